@@ -1,3 +1,4 @@
+import { Option } from 'commander';
 import { describeDuration } from '../../model/cluster-spec/duration.ts';
 import { SKEP } from '../../model/commands.ts';
 import { agree } from '../agree.ts';
@@ -23,11 +24,10 @@ export const addMove: AddCommand = ({ program, context, action }) => {
     .argument('<name>', 'the cluster')
     .argument('<service>', 'the service, such as shop_db')
     .argument('<node>', 'the node that gets it. While it moves, the node that it comes from calls it off')
-    .option(
-      '--away <duration>',
-      'how long it may be away; then it goes on where it was (default 5m)',
-      parsePause,
-      AWAY_MS,
+    .addOption(
+      new Option('--away <duration>', 'how long it may be away; then it goes on where it was')
+        .argParser(parsePause)
+        .default(AWAY_MS, describeDuration(AWAY_MS)),
     )
     .option('--yes-i-know <name>', 'for scripts: the name again, to agree in advance');
   withPaths(command, 'specs', 'status', 'state').action(
