@@ -103,6 +103,11 @@ it('has each page and heading that the program, its templates and copied alert r
   expect([...new Set([...named, ...COPIED])].filter(isMissing)).toEqual([]);
 });
 
+it('the manual has at most 30,000 words, as wc counts them, without the reasons of decisions', () => {
+  const manual = pages.filter((page) => page.startsWith('docs/') && !page.endsWith('/decisions.md'));
+  expect(manual.flatMap((page) => textOf(page).match(/\S+/g) ?? []).length).toBeLessThanOrEqual(30_000);
+});
+
 it('docs/README.md leads to every page', () => {
   const index = textOf('docs/README.md');
   const own = pages.filter((page) => /^docs\/(guides|reference|contributing)\/[^/]+$/.test(page));

@@ -4,8 +4,8 @@ import { GROUPS } from '../../../src/cli/help.ts';
 import { programOf } from '../../../src/cli/run-cli.ts';
 import { prose } from './reference.ts';
 
-/** An option or argument that so many commands have is told once. */
-const COMMON = 6;
+/** Nearly every command has some of them, so none names them. */
+const DIRECTORIES = ['--specs', '--status', '--state'];
 
 /** Those that no option names. `test/docs.test.ts` fails when skep reads a variable that the page lacks. */
 const VARIABLES: Readonly<Record<string, string>> = {
@@ -24,9 +24,7 @@ const VARIABLES: Readonly<Record<string, string>> = {
 /** docs/reference/commands.md */
 export function commandsReference(): string {
   const program = programOf({ env: {}, stdout: {}, stderr: {}, version: '0' } as CliContext, () => async () => {});
-  const all = program.commands.flatMap((command) => [command, ...command.commands]);
-  const items = all.flatMap(itemsOf);
-  const common = [...new Set(items)].filter((item) => items.filter((each) => each === item).length >= COMMON);
+  const common = commonTo(program.commands);
   const named = Object.values(GROUPS).flatMap((group) => Object.keys(group));
   const rest = program.commands.map((command) => command.name()).filter((name) => !named.includes(name));
   const groups = [...Object.entries(GROUPS).map(([heading, group]) => [heading, Object.keys(group)] as const)];
@@ -35,15 +33,18 @@ export function commandsReference(): string {
       `## ${heading}`,
       ...program.commands
         .filter((command) => names.includes(command.name()))
-        .flatMap((command) => [command, ...command.commands])
-        .map((command) => sectionOf(command, common)),
+        .flatMap((command) => [
+          sectionOf(command, common),
+          ...command.commands.map((inner) => sectionOf(inner, [...common, ...commonTo(command.commands)])),
+        ]),
     ],
   );
   return `${[
     '# Commands',
-    'Written by `npm run docs` from what the program declares; do not edit. `skep COMMAND --help` says the same.',
+    'Written by `npm run docs`; do not edit. `skep COMMAND --help` says the same.',
     'Exit codes: 0 as wanted, also with warnings, 1 trouble, 2 bad input; `skep plan --detailed-exitcode` also has 3, changes pending.',
-    '## Options of many commands',
+    '## What several commands have',
+    'Commands take the directories that they work with. The other options stand after "Also".',
     common.join('\n'),
     ...sections,
     '## Environment variables',
@@ -54,18 +55,29 @@ export function commandsReference(): string {
   ].join('\n\n')}\n`;
 }
 
+/** What several of these commands have is told once. */
+function commonTo(commands: readonly Command[]): readonly string[] {
+  const items = commands.flatMap(itemsOf);
+  const repeated = new Set(items.filter((item, index) => items.indexOf(item) < index));
+  const isOption = (item: string): number => longFlag(item).length;
+  return [...repeated].sort((a, b) => isOption(a) - isOption(b));
+}
+
 function sectionOf(command: Command, common: readonly string[]): string {
-  const parents = command.parent?.parent ? `${command.parent.name()} ` : '';
-  const typed = [...command.registeredArguments.map(placeOf)].join(' ');
+  const parent = command.parent?.parent ? [command.parent.name()] : [];
+  const typed = ['skep', ...parent, command.name(), ...command.registeredArguments.map(placeOf)].join(' ');
   const items = itemsOf(command);
-  const own = items.filter((item) => !common.includes(item));
-  const shared = items.filter((item) => common.includes(item) && item.startsWith('- `-')).flatMap(longFlag);
-  const aliases = command.aliases().map((alias) => `, short \`${alias}\``);
+  const own = [...items.filter((item) => !common.includes(item)), ...commonTo(command.commands)];
+  const shared = items
+    .filter((item) => common.includes(item))
+    .flatMap(longFlag)
+    .filter((flag) => parent.length > 0 || !DIRECTORIES.includes(flag));
+  const aliases = command.aliases().map((alias) => ` Short: \`${alias}\`.`);
   return [
-    `### skep ${parents}${command.name()}`,
-    `\`skep ${parents}${command.name()}${typed === '' ? '' : ` ${typed}`}\`${aliases.join('')}: ${prose(command.description())}`,
+    `### \`${typed}\``,
+    `${prose(command.description())}${aliases.join('')}`,
     ...(own.length > 0 ? [own.join('\n')] : []),
-    ...(shared.length > 0 ? [`Also ${shared.join(', ')}.`] : []),
+    ...(shared.length > 0 ? [`Also ${shared.map((flag) => `\`${flag}\``).join(', ')}.`] : []),
   ].join('\n\n');
 }
 
@@ -88,7 +100,4 @@ function placeOf(argument: Argument): string {
   return argument.required ? `<${name}>` : `[${name}]`;
 }
 
-const longFlag = (item: string): readonly string[] => {
-  const flag = /--[a-z-]+/.exec(item)?.[0];
-  return flag ? [`\`${flag}\``] : [];
-};
+const longFlag = (item: string): readonly string[] => /^- `(?:-\w, )?(--[a-z-]+)/.exec(item)?.slice(1) ?? [];

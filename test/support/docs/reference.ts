@@ -51,7 +51,7 @@ export function specReference(): string {
   const texts = [...sections].map(([section, lines]) => `## ${section}\n\n${lines.join('\n').trim()}`);
   return `# ClusterSpec
 
-Written by \`npm run docs\` from the schema that the parser works by; do not edit.
+Written by \`npm run docs\`; do not edit.
 
 A cluster is one YAML document, such as [these](../../manifests/examples). \`skep validate PATH\` checks it, \`skep schema\` prints its
 [JSON Schema](../../manifests/schema/clusterspec.v1alpha1.json), and \`skep plan --show-spec\` prints it with every default.
@@ -120,7 +120,7 @@ function allowed(schema: Schema): string {
   if (schema.type === 'object') return schema.properties ? '' : 'map';
   if (schema.type === 'integer' || schema.type === 'number') return range(schema) || 'number';
   const example = schema.examples?.[0];
-  return example === undefined ? '' : `such as ${code(example)}`;
+  return example === undefined ? '' : `e.g. ${code(example)}`;
 }
 
 const range = ({ minimum, maximum }: Schema): string =>
@@ -134,7 +134,7 @@ export function eventsReference(): string {
     .map((name) => `- ${name}${EVENTS[name].level === 'info' ? '' : ` (${EVENTS[name].level})`}: ${EVENTS[name].text}`);
   return `# Events
 
-Written by \`npm run docs\` from [src/base/events.ts](../../src/base/events.ts); do not edit.
+Written by \`npm run docs\`; do not edit.
 
 \`skep events\` shows them. A code that is retired is not used again. 1xx: specs and their directory. 2xx: plans. 3xx: effects. 4xx: loop, lease and stores.
 5xx: commands and the web page. 6xx: the agent on a node. The level is info unless it stands there.

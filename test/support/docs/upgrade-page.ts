@@ -34,8 +34,8 @@ export async function upgradePage(): Promise<string> {
   return `${[INTRODUCTION, '## What `skep plan` shows', ...plans.flat(), ...moments.flat()].join('\n\n')}\n`;
 }
 
-/** The batches that the page shows: up to the end of the canary. */
-const SHOWN = 8;
+/** The batches that the page shows: up to the first drain. */
+const SHOWN = 6;
 
 /** The beginning and the end of that plan, for docs/guides/rollouts.md. */
 export async function upgradePlan(): Promise<string> {

@@ -123,10 +123,9 @@ export async function expectPromotion(promotion: Promotion): Promise<void> {
   expect(await promotion.versions()).toEqual([3, 2, 2]);
 }
 
-/** The last step of the workflow that the page shows, with the variables that it sets. */
+/** The last step of the workflow that skep comes with, with the variables that it sets. */
 function workflow(): { readonly run: string; readonly env: Readonly<Record<string, string>> } {
-  const page = readFileSync(join(ROOT, 'docs/guides/ci.md'), 'utf8');
-  const [, text = ''] = /```yaml\n(name: promote\n[\s\S]*?)```/.exec(page) ?? [];
+  const text = readFileSync(join(ROOT, 'manifests/ci/github-promote.yml'), 'utf8');
   const { run, env } = parse(text).jobs.promote.steps.at(-1);
   return { run, env };
 }

@@ -4,11 +4,11 @@ import { expect, it } from 'vitest';
 import manifest from '../../../../package.json' with { type: 'json' };
 import { readTemplate } from '../../../support/aws/cloudformation-template.ts';
 
-const page = readFileSync(new URL('../../../../docs/guides/aws-own-template.md', import.meta.url), 'utf8');
-/** What adds the agent to a template of one's own, as docs/guides/aws-own-template.md has it. */
-const lines = /^```\n(set -eu\n.*?)^```/ms.exec(page)?.[1] ?? '';
+const file = new URL('../../../../manifests/cloudformation/agent-user-data.sh', import.meta.url);
+/** What adds the agent to a template of one's own, without its head. */
+const lines = readFileSync(file, 'utf8').replace(/^#.*\n/, '');
 
-/** The boot of skep's own machines, which real engines run, with the page's example for its parameters. */
+/** The boot of skep's own machines, which real engines run, with the file's example for its parameters. */
 function bootScript(): readonly string[] {
   const data = readTemplate('pool').Resources.LaunchTemplate?.Properties.LaunchTemplateData;
   const { UserData } = data as { UserData: { 'Fn::Base64': { 'Fn::Sub': string } } };
