@@ -7,6 +7,7 @@ import { BaseSequencer, type TestSpecification } from 'vitest/node';
 process.env.SKEP_WEB ??= 'off';
 
 const SLOW = 'test/**/*.{slow,property}.test.ts';
+const SEEDED = { setupFiles: 'test/env/seed.ts' };
 const AWS = { AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED: 'true' };
 /** What starts programs waits for them, and on a busy machine for long. Only what hangs gets to these limits. */
 const PATIENT = { testTimeout: 900_000, hookTimeout: 600_000 };
@@ -37,6 +38,7 @@ export default defineConfig({
       {
         test: {
           name: 'unit',
+          ...SEEDED,
           pool: 'forks',
           // vitest's own defaults leave a core idle and load every module anew for each file: a third of the time.
           maxWorkers: '100%',
@@ -53,6 +55,7 @@ export default defineConfig({
       {
         test: {
           name: 'slow',
+          ...SEEDED,
           pool: 'forks',
           maxWorkers: '100%',
           include: [SLOW],
@@ -87,6 +90,7 @@ export default defineConfig({
       {
         test: {
           name: 'stores',
+          ...SEEDED,
           pool: 'forks',
           maxWorkers: 1,
           include: ['test/stores/**/*.test.ts'],

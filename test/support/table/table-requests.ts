@@ -209,9 +209,19 @@ const asking = <T extends object>(action: string, input: fc.Arbitrary<T>, wanted
 const page = { Limit: maybe(fc.constantFrom(1, 2, 100)), ExclusiveStartKey: maybe(key) };
 const given = (all: object): object => Object.fromEntries(Object.entries(all).filter(([, each]) => each !== undefined));
 
+/**
+ * Where DynamoDB Local is no witness: asked for what was updated within a list or a map it gives the whole attribute, and AWS that part. And it lets
+ * an update give the key of an index another type, when the item had none.
+ */
+function isAnsweredAsAtAws({ input }: TableRequest): boolean {
+  const expression = String(input.UpdateExpression);
+  const isOfPart = input.ReturnValues === 'UPDATED_NEW' && /[.[]/.test(expression);
+  return !isOfPart && !/\bg [=:]/.test(expression);
+}
+
 export const tableRequest: fc.Arbitrary<TableRequest> = fc.oneof(
   { weight: 5, arbitrary: asking('PutItem', put, returned()) },
-  { weight: 6, arbitrary: asking('UpdateItem', change, returned('ALL_NEW', 'UPDATED_NEW')) },
+  { weight: 6, arbitrary: asking('UpdateItem', change, returned('ALL_NEW', 'UPDATED_NEW')).filter(isAnsweredAsAtAws) },
   { weight: 1, arbitrary: asking('UpdateItem', assign, returned('UPDATED_OLD')) },
   { weight: 1, arbitrary: asking('DeleteItem', remove, returned()) },
   {

@@ -53,10 +53,23 @@ describe('tables of a region', () => {
     await expect(ask('GetItem', { Key: key(1) }, bob)).rejects.toMatchObject({ code: 'ResourceNotFoundException' });
   });
 
+  // DynamoDB Local answers otherwise. ScyllaDB's tests, which are run against AWS, have these cases: test/alternator/test_returnvalues.py.
+  it.each([
+    ['SET b.x = n', { b: { M: { x: { N: '1' } } } }],
+    ['SET a[1] = n', { a: { L: [{ N: '1' }] } }],
+    ['REMOVE a[1]', { a: { L: [{ N: '30' }] } }],
+  ])('give only that part of an attribute as updated after %s', async (UpdateExpression, Attributes) => {
+    const a = { L: [{ N: '10' }, { N: '20' }, { N: '30' }] };
+    await ask('PutItem', { Item: { ...key(1), a, b: { M: { x: { N: '5' }, y: { N: '6' } } } } });
+    const update = { Key: key(1), UpdateExpression, ReturnValues: 'UPDATED_NEW' };
+    expect(await ask('UpdateItem', update)).toEqual({ Attributes });
+  });
+
   it.each([
     ['Expected is not supported here', 'PutItem', { Item: key(1), Expected: {} }],
     ['ReturnConsumedCapacity', 'PutItem', { Item: key(1), ReturnConsumedCapacity: 'TOTAL' }],
     ['size is a reserved word', 'UpdateItem', { Key: key(1), UpdateExpression: 'REMOVE size' }],
+    ['g is a key of an index', 'UpdateItem', { Key: key(1), UpdateExpression: 'SET g = if_not_exists(n, k)' }],
     ['overlap', 'GetItem', { Key: key(1), ProjectionExpression: 'a, a.b' }],
     ['The key', 'GetItem', { Key: { k: { S: 'x' } } }],
     ['n (N)', 'GetItem', { Key: { ...key(1), n: { S: '1' } } }],
