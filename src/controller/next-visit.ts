@@ -20,6 +20,8 @@ const AGAIN_MS = 250;
  * at most a tenth of its age.
  */
 const HOLD_MS = { atFirst: 5_000, atLast: 60_000 } as const;
+/** Whoever asks for a shorter pause again and again gets the back-off: no tight loop. Our choice. */
+const LEAST_EXACT_MS = 1_000;
 
 type Failed = readonly { readonly step: Step; readonly problem: Problem }[];
 
@@ -126,6 +128,7 @@ function troubled(problem: Problem, because: string, plan: Plan): Outcome {
   const retry = retryFor(problem);
   return {
     nextMs: retry.when === 'after' ? retry.ms : null,
+    ...(retry.when === 'after' && retry.isExact && retry.ms >= LEAST_EXACT_MS && { isExact: true }),
     failed: true,
     rest: problem.kind === 'refused' ? { ok: false, because } : restOf(plan),
   };

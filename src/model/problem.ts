@@ -10,7 +10,10 @@ export type Problem =
   | { readonly kind: 'gone'; readonly what: string }
   /** Something else changed it after skep looked ("update out of sequence", a lost compare-and-set). Plan again. */
   | { readonly kind: 'conflict'; readonly what: string }
-  /** The receiver asks for fewer requests. `what`: who that is, and what it said. */
+  /**
+   * The receiver asks for fewer requests. `what`: who that is and what it said, where it named the time itself. Without it the
+   * time is skep's guess.
+   */
   | { readonly kind: 'throttled'; readonly retryAfterMs: number; readonly what?: string }
   /** There is no room: no addresses, disk or instances. */
   | { readonly kind: 'no-capacity'; readonly what: string }
@@ -44,7 +47,8 @@ export const refused = (detail: string, field: string | null = null): Result<nev
 
 export type Retry =
   | { readonly when: 'now' }
-  | { readonly when: 'after'; readonly ms: number }
+  /** `isExact`: then, and not after a longer back-off. */
+  | { readonly when: 'after'; readonly ms: number; readonly isExact: boolean }
   | { readonly when: 'backoff' };
 
 /** When to try again after each kind of problem. The compiler asks for an answer here for every new kind. */
@@ -54,7 +58,7 @@ export function retryFor(problem: Problem): Retry {
     case 'conflict':
       return { when: 'now' };
     case 'throttled':
-      return { when: 'after', ms: problem.retryAfterMs };
+      return { when: 'after', ms: problem.retryAfterMs, isExact: problem.what !== undefined };
     case 'no-capacity':
     case 'unreachable':
     case 'no-leader':

@@ -11,6 +11,8 @@ export interface Outcome {
   readonly nextMs: number | null;
   /** True: back off before the next look, and for `nextMs` at least. */
   readonly failed: boolean;
+  /** Whoever failed the pass said when to ask again: `nextMs` counts, and no back-off. */
+  readonly isExact?: true;
   /**
    * Null: the cluster is still changing. Otherwise it is at rest: `ok` when that is as wanted, else held or stalled,
    * with the reason. For `--once`.
@@ -19,8 +21,8 @@ export interface Outcome {
 }
 
 /** How long until the next look, ms; null: until the next resync. `retryMs`: the back-off of a failed pass. */
-export function delayOf({ nextMs, failed }: Outcome, retryMs: number): number | null {
-  return failed ? Math.max(retryMs, nextMs ?? 0) : nextMs;
+export function delayOf({ nextMs, failed, isExact }: Outcome, retryMs: number): number | null {
+  return failed && !isExact ? Math.max(retryMs, nextMs ?? 0) : nextMs;
 }
 
 export interface Rest {

@@ -22,6 +22,7 @@ export function standing(ask: StatusInput): Standing | null {
   const isSame = specHash === (declared.kind === 'document' ? declared.desired.specHash : null);
   if (!isSame || observed.now - fromIsoTime(staleSince) >= STANDS_MS) return null;
   const known = conditions.find(({ type }) => type === 'Ready')?.message ?? phase;
-  const because = `${known}, as last seen; waits, since skep was asked to send fewer requests; looks again ${nextLook(ask)}.`;
+  const [who = 'skep was asked to send fewer requests'] = problems.flatMap((p) => ('what' in p && p.what) || []);
+  const because = `${known}, as last seen; waits, since ${who}; looks again ${nextLook(ask)}.`;
   return { phase, because, conditions, holds, drift, staleSince };
 }

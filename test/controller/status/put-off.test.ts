@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { delayOf } from '../../../src/controller/loop/workers.ts';
 import type { Problem } from '../../../src/model/problem.ts';
 import type { Call } from '../../../src/providers/simulated/faults.ts';
 import { createKeeper } from '../../support/planner/keeper.ts';
@@ -6,10 +7,10 @@ import { createKeeper } from '../../support/planner/keeper.ts';
 const THROTTLED: Problem = { kind: 'throttled', retryAfterMs: 5_000 };
 
 /** A cluster that is Ready, and calls that are told to wait from then on. */
-async function aReadyCluster() {
+async function aReadyCluster(problem = THROTTLED) {
   let isPutOff = (_: Call): boolean => false;
   const faults = {
-    before: (call: Call) => (isPutOff(call) ? ({ kind: 'refuse', problem: THROTTLED } as const) : null),
+    before: (call: Call) => (isPutOff(call) ? ({ kind: 'refuse', problem } as const) : null),
   };
   const keeper = createKeeper(1, { faults });
   keeper.declare({ workers: { web: 1 } });
@@ -42,6 +43,17 @@ describe('a look that is only told to wait', () => {
     putOff(() => false);
     await keeper.pass();
     expect(keeper.status().status).toMatchObject({ phase: 'Ready', because: 'everything is as declared.' });
+  });
+
+  it.each([
+    ['a cloud that says until when', { what: 'plover is busy: too many requests' }, 15_000, 15_000],
+    ['a cloud that says no time at all', { what: 'plover is busy: too many requests' }, 0, 50_000],
+    ['somebody who does not say it', {}, 15_000, 50_000],
+  ])('names who is busy, and comes again when that ends, however often: %s', async (_, who, retryAfterMs, delayMs) => {
+    const { keeper, putOff } = await aReadyCluster({ kind: 'throttled', retryAfterMs, ...who });
+    putOff((call) => call.port === 'infrastructure');
+    expect(delayOf(await keeper.pass(), 50_000)).toBe(delayMs);
+    expect(keeper.status().status.because).toContain(`waits, since ${'what' in who ? who.what : 'skep was asked'}`);
   });
 
   it('leaves a held cluster held, and by what', async () => {
