@@ -38,11 +38,16 @@ describe('a program', () => {
     ['echo "{}"; echo it is late >&2; exit 3', 'it ended with 3: it is late'],
     ['kill -9 $$', 'it ended with SIGKILL'],
     ['', 'it answered nothing'],
-    ['echo "{"', 'its answer is no JSON'],
+    ['echo "{"', 'its answer is no JSON, and begins with: {'],
     ['echo "[]"', 'its answer is no JSON object'],
     [`echo '{"error": {"kind": "odd", "message": "?"}}'`, 'it answered an error that skep does not know'],
   ])('leaves it open what happened when it ends like this: %s', async (script, message) => {
     expect(await ask(script)).toEqual(unclear(message));
+  });
+
+  it('that prints more than its answer is shown by its first words, without a secret or a part of one', async () => {
+    const said = await ask('echo "logs in with $CLOUD_TOKEN"; echo "{}"', DELETE, { CLOUD_TOKEN: 'x'.repeat(80) });
+    expect(said).toEqual(unclear('its answer is no JSON, and begins with: logs in with (secret) {}'));
   });
 
   it('that is not there leaves it open too', async () => {

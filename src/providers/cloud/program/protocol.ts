@@ -156,13 +156,15 @@ export type ProgramAnswer =
   | { readonly about: About }
   | { readonly done: Done };
 
+export const NO_JSON = 'its answer is no JSON';
+
 /** What a program that ended well has answered. Anything that is not a whole answer is `unclear`. */
 export function parseAnswer(request: Request['do'], text: string): ProgramAnswer {
   let said: unknown;
   try {
     said = JSON.parse(text);
   } catch {
-    return unclear(text.trim() === '' ? 'it answered nothing' : 'its answer is no JSON');
+    return unclear(text.trim() === '' ? 'it answered nothing' : NO_JSON);
   }
   if (typeof said !== 'object' || said === null || Array.isArray(said)) return unclear('its answer is no JSON object');
   if ('error' in said) {

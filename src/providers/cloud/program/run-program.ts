@@ -3,7 +3,15 @@ import type { Clock } from '../../../base/clock.ts';
 import { NO_LONGER } from '../../../base/clock.ts';
 import { withWayOut } from '../../../base/http/trust.ts';
 import { started } from '../../../base/started.ts';
-import { type Asker, type ProgramAnswer, parseAnswer, type Request, requestText, unclear } from './protocol.ts';
+import {
+  type Asker,
+  NO_JSON,
+  type ProgramAnswer,
+  parseAnswer,
+  type Request,
+  requestText,
+  unclear,
+} from './protocol.ts';
 import { reasonIn, withoutSecrets } from './without-secrets.ts';
 
 /** One question of ours to a cloud takes seconds. To make or end a machine may take minutes. Our choice. */
@@ -15,6 +23,8 @@ const GRACE_MS = 30_000;
 const LEFT_OPEN_MS = 1_000;
 const MAX_OUTPUT = 16 * 1024 * 1024;
 const MAX_SAID = 64 * 1024;
+/** So much of an answer that is no JSON shows where it comes from. Our choice. */
+const FIRST_WORDS = 60;
 
 /** How a program is started. */
 export interface ProgramFile {
@@ -112,5 +122,7 @@ async function run(
   if (failure !== null) return unclear(reason === null ? failure : `${failure}: ${reason}`);
   const answer = parseAnswer(request.do, out);
   if (!('error' in answer)) return answer;
+  if (answer.error.kind === 'unclear' && answer.error.message === NO_JSON)
+    return unclear(`${NO_JSON}, and begins with: ${withoutSecrets(out, env).slice(0, FIRST_WORDS)}`);
   return { error: { ...answer.error, message: withoutSecrets(answer.error.message, env) } };
 }
