@@ -4,7 +4,7 @@ import { dirname, resolve, sep } from 'node:path';
 import { promisify } from 'node:util';
 import { fail, ok, type Result } from '../../base/result.ts';
 import { isNoClient, NO_CLIENT, type RunProgram } from '../../base/run-program.ts';
-import { decodeText } from '../../base/text-file.ts';
+import { decodeText, isText } from '../../base/text-file.ts';
 import { withoutValues } from '../../docker/without-values.ts';
 import type { StackDeclaration } from '../../model/cluster-spec/stacks-schema.ts';
 import { canonicalJson } from '../../model/hash.ts';
@@ -76,7 +76,11 @@ export function createRenderer(specs: string, run: RunProgram, unseal: Unseal): 
     const files = [];
     for (const shown of stack.compose) {
       const path = resolve(folder, shown);
-      files.push({ path, shown, text: decodeText(await read(path)) });
+      const bytes = await read(path);
+      const text = decodeText(bytes);
+      // UTF-16 without its mark is good UTF-8, with a zero beside each letter. Of both docker says "control characters".
+      if (!isText(bytes) || text.includes('\0')) return fail(`${shown} is no UTF-8 text: save it as UTF-8`);
+      files.push({ path, shown, text });
     }
     const remarks: string[] = [];
     const values = stack.env === null ? {} : await readEnv(resolve(folder, stack.env));

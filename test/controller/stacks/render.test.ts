@@ -126,6 +126,19 @@ describe('the files of a stack', () => {
     expect(await renderer.changed()).toEqual(['demo shop']);
   });
 
+  it('are refused with the cure in an encoding that docker cannot read', async () => {
+    const save = (text: string, encoding: BufferEncoding) => writeFile(join(specs, 'shop.yaml'), text, encoding);
+    for (const [text, encoding] of [
+      ['# Käse', 'latin1'],
+      ['# cheese', 'utf16le'],
+    ] as const) {
+      await save(text, encoding);
+      await expect(rendered(open())).rejects.toThrow('shop.yaml is no UTF-8 text: save it as UTF-8');
+    }
+    await save('\uFEFF# Käse', 'utf16le');
+    expect((await rendered(open())).desired.services).toHaveLength(1);
+  });
+
   it('are read as soon as there is a docker client', async () => {
     let isThere = false;
     const none = Object.assign(new Error('spawn docker ENOENT'), { code: 'ENOENT', path: 'docker' });
