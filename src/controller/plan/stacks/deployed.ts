@@ -5,10 +5,11 @@ import { isScheduled } from '../../../model/jobs/schedule.ts';
 import type { StackRecord } from '../../../model/stack.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
+import { isJob } from '../drains/placement.ts';
 import { recheckAfter } from '../situation.ts';
 import { deploy, isAtWork } from './deploying.ts';
 import { changesByHand } from './differences.ts';
-import { explained, mayLackLogin, mustBeginAnew, strengthOf, undone, weakest } from './health.ts';
+import { explained, isShort, mayLackLogin, mustBeginAnew, strengthOf, undone, weakest } from './health.ts';
 import { unsettled } from './homes.ts';
 import { isAskedAgain, pauseOf, type StackPlan, type StackSituation, subjectOf, UNDER_WAY_MS } from './verdict.ts';
 
@@ -103,7 +104,11 @@ function rolledBackOf({ desired, seen }: StackSituation, note: StackRecord): Rea
 }
 
 /** Docker stopped an update, or took a service back. Null: neither happened. */
-function judgeStopped({ declared }: StackSituation, own: readonly ServiceView[], note: StackRecord): StackPlan | null {
+function judgeStopped(
+  { declared, at }: StackSituation,
+  own: readonly ServiceView[],
+  note: StackRecord,
+): StackPlan | null {
   const { rolledBack = {} } = note;
   const [first] = Object.entries(rolledBack);
   const paused = own.find(({ deployment }) => deployment?.stopped === 'paused');
@@ -113,7 +118,9 @@ function judgeStopped({ declared }: StackSituation, own: readonly ServiceView[],
   const rest =
     others > 0 ? `; the other ${others === 1 ? 'service has' : `${others} services have`} the new version` : '';
   const what = paused ? `the update of ${name} stopped` : `${name} was rolled back`;
-  const because = `${what}${why && `: ${explained(why, declared)}`}${rest}; ${whatTriesAgain(declared)}`;
+  // With start-first Docker stops no old task before a new one is well.
+  const goesOn = paused && !isJob(paused) && !isShort(paused, at.swarm) ? '; it still has all its tasks' : '';
+  const because = `${what}${why && `: ${explained(why, declared)}`}${goesOn}${rest}; ${whatTriesAgain(declared)}`;
   return { state: paused ? 'Failed' : 'RolledBack', because };
 }
 

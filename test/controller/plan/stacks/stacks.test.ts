@@ -299,6 +299,16 @@ describe('a compose stack', () => {
     expect(plan({ services, tasks })).toMatchObject({ state: 'Degraded', states: [{ running: 0, declared: 1 }] });
   });
 
+  it('whose update stopped says whether its tasks run on, and that a followed tag may end it', () => {
+    const services = [aStackService('shop_web', { replicas: 1 }, { stopped: 'paused' })];
+    const stopped = 'the update of shop_web stopped: its tasks failed';
+    const again = 'a new commit or skep retry NAME tries again';
+    expect(plan({ services }).because).toBe(`${stopped}; it still has all its tasks; ${again}`);
+    expect(plan({ services, tasks: [], stack: { images: 'Follow' } }).because).toBe(
+      `${stopped}; another image behind its tag, ${again}`,
+    );
+  });
+
   describe('that Docker rolled back', () => {
     const labels = { 'com.docker.stack.namespace': 'shop', 'skep.deployed': 'w1' };
     const facts = { specHash: 's1', error: { why: 'exit 1', at: START - 9_000 } };
