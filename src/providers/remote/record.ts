@@ -109,7 +109,12 @@ export function createRecords(options: RecordsOptions): HostRecords {
     if (!trouble) return ok(others[0] ?? null);
     // Whose the swarm is helps more than that another manager is silent, or cut off from it.
     const theirs = others.find(({ config }) => config !== null);
-    return theirs ? refused(whoseSwarm(theirs), places.words.field) : fail(trouble);
+    if (theirs) return refused(whoseSwarm(theirs), places.words.field);
+    const [led] = others;
+    if (led === undefined || trouble.kind !== 'no-leader') return fail(trouble);
+    // What a manager says that is cut off is not true of the swarm.
+    const detail = `it reaches no leader, and ${led.machine} does: look at the network between the managers`;
+    return fail({ kind: 'unreachable', what: 'a manager', detail, isAnswer: true });
   }
 
   async function keptBy(

@@ -274,6 +274,17 @@ it('is noted by whoever reads it on another computer, so that commands there fin
   expect(places.of(CLUSTER).map(({ line }) => line.name)).toContain(M1);
 });
 
+it('that is not there yet does not make a swarm leaderless of which one manager is cut off', async () => {
+  const told = async () => {
+    const read = await records().read(CLUSTER, signal);
+    return read.ok ? 'ok' : describeProblem(read.problem);
+  };
+  hosts.m2.swarm = { ...hosts.m2.swarm, hasLeader: false };
+  expect(await told()).toMatch(/^a manager answers: it reaches no leader, and m[13] does: look at the network/);
+  hosts.m1.swarm.hasLeader = false;
+  expect(await told()).toMatch(/^the swarm has no leader/);
+});
+
 describe('in a folder that was copied to another computer', () => {
   const copied = () => records([CLUSTER], createFakeClock(), textsIn(directory), 'copy');
   /** What skep tells when it reads the record there, and when it writes one. */
