@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
 import type { Ran } from '../../../src/simulation/run-schedule.ts';
 import type { EventKind, Story } from '../../../src/simulation/story.ts';
+import { looksOf } from '../../../src/simulation/trace.ts';
 import { drawOperatorStory } from '../search/operator/draw-story.ts';
 import { runStory } from '../search/run-schedule.ts';
 
@@ -60,6 +61,29 @@ it('servers that were given up as lost come back with the old swarm, leave it, a
   expect(seen).toContainEqual(expect.objectContaining({ as: 'member' }));
   expect(phaseIn(ran)).toBe('Ready');
 });
+
+it.each(['empty', 'elsewhere'] as const)(
+  'a cloud that forgets its machines and remembers them costs the operator none of them: %s',
+  async (how) => {
+    const story = storyWith('cloud');
+    const at = story.quietAt;
+    const ran = await runStory({
+      ...story,
+      events: [{ at, what: { cluster: 0, kind: 'cloud', how, roll: 0, ms: 300_000 } }],
+      quietAt: at + 360_000,
+      operator: { at: 'terminal', everyMs: 20_000 },
+    });
+    expect(ran.broken).toEqual([]);
+    const looks = looksOf(ran.trace).filter((look) => look.at >= at);
+    expect(looks.flatMap(({ plan }) => plan.holds.map(({ reason }) => reason))).toContain('StackNeedsHuman');
+    expect(ran.trace.entries).toContainEqual(
+      expect.objectContaining({ kind: 'followed', command: 'skep retry alpha', refusal: null }),
+    );
+    const steps = looks.flatMap(({ plan }) => plan.batch.map(({ kind }) => kind));
+    expect(steps.filter((kind) => kind !== 'write-record' && kind !== 'ensure-carriers')).toEqual([]);
+    expect(phaseIn(ran)).toBe('Ready');
+  },
+);
 
 it('a service whose programs ended for good runs again after the operator read the status', async () => {
   const ran = await runStory(storyWith('end-tasks'));
