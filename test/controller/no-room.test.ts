@@ -37,6 +37,7 @@ it('a machine for which a cloud has no room is asked for until there is some, an
       /^could not make demo-web-\w+: no room: paper: the account may have 3 machines; tries again$/,
     ),
   ]);
+  expect(keeper.status().status.nodes.map(({ state }) => state)).not.toContain('stopped');
   limit = 4;
   await keepFor(60_000);
   expect(keeper.status().status.phase).toBe('Ready');

@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { noFailpoint } from '../../src/base/failpoint.ts';
 import { seededRandom } from '../../src/base/random.ts';
 import { ok, type Result } from '../../src/base/result.ts';
+import { explainText } from '../../src/cli/render/explain.ts';
 import { planCluster } from '../../src/controller/plan/plan-cluster.ts';
 import { reconcile } from '../../src/controller/reconcile.ts';
 import type { Declared } from '../../src/model/declared.ts';
@@ -11,6 +12,7 @@ import type { Problem } from '../../src/model/problem.ts';
 import type { StatusFile } from '../../src/model/status/status.ts';
 import type { Call } from '../../src/providers/simulated/faults.ts';
 import { createSimulatedProvider } from '../../src/providers/simulated/provider.ts';
+import { noPaint } from '../../src/report/paint.ts';
 import { createKeeper } from '../support/planner/keeper.ts';
 
 type Keeper = ReturnType<typeof createKeeper>;
@@ -125,6 +127,16 @@ describe('a status while a pass lasts', () => {
     await passing;
     expect(keeper.status().status.because).toBe('everything is as declared.');
   });
+});
+
+it('a local cluster without an engine says what to do, also in skep explain', async () => {
+  const keeper = createKeeper();
+  keeper.declare({ workers: { web: 1 }, spec: { provider: 'local' } });
+  blind(keeper, 'records', SILENCE);
+  await keeper.pass();
+  expect(keeper.status().status.because).toContain('to see what Docker lacks here: skep doctor');
+  const explained = explainText(keeper.status(), { now: keeper.clock.now(), alive: true }, 200, noPaint).join('\n');
+  expect(explained).toContain('What you can do:\n  * start Docker; what it lacks here is told by: skep doctor');
 });
 
 it('a status tells what the machines cost, also when a later look fails', async () => {

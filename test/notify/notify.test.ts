@@ -144,6 +144,14 @@ describe('notifications', () => {
     expect(await fleet.lead(10 * MINUTE)).toEqual([]);
   });
 
+  it('count no deleted cluster in their greeting', async () => {
+    const fleet = createFleet();
+    fleet.rows = [FINE, { ...FINE, name: 'old', phase: 'Deleted' }];
+    fleet.tell(`slack ${origin()}/services/T0/SECRET`);
+    await fleet.lead(2 * MINUTE);
+    expect(got[0]?.text).toContain('It keeps 1 cluster,');
+  });
+
   it('tell of trouble that lasts, once, and again after a day', async () => {
     const fleet = await aKnownFleet();
     fleet.rows = [{ ...FINE, ...DEGRADED }];

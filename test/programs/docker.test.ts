@@ -48,3 +48,12 @@ it('wants to be asked again while another request has the name, and there is no 
   const machine = { name: 'one', userData: '#cloud-config', tags: {} };
   expect(ask(`${folder}:/usr/bin:/bin`, { do: 'create', machine })).toMatchObject({ error: { kind: 'busy' } });
 });
+
+it.each(['Cannot connect to the Docker daemon', 'failed to connect to the docker API'])(
+  'wants to be asked again while no engine answers: %s',
+  (said) => {
+    const folder = aFolder();
+    writeFileSync(join(folder, 'docker'), `#!/bin/sh\necho ${said} >&2; exit 1\n`, { mode: 0o755 });
+    expect(ask(folder, { do: 'list' })).toEqual({ error: { kind: 'busy', message: said } });
+  },
+);

@@ -90,7 +90,7 @@ describe('the program hetzner', () => {
     // cx32 cannot be ordered any more.
     expect([...new Set(sizes.map(({ name }) => name))].sort()).toEqual(['cpx21', 'cx23', 'cx33']);
     const [one] = sizes.filter(({ name, zone }) => name === 'cx33' && zone === 'hel1');
-    expect(one).toMatchObject({ cpus: 4, memoryGiB: 8, currency: 'EUR' });
+    expect(one).toMatchObject({ cpus: 4, memoryGiB: 8, currency: 'EUR', available: true });
     expect(one?.perHour).toBeCloseTo((0.01 + 0.001) * 1.19, 3);
     expect(one?.perMonth).toBeCloseTo((6 + 0.5) * 1.19, 3);
   });

@@ -21,7 +21,9 @@ describe('the API', () => {
     async (path) => {
       const bench = await createWebBench();
       await bench.show(aStatus());
-      expect((await bench.ask(path)).status).toBe(404);
+      const answer = await bench.ask(path);
+      expect(answer.status).toBe(404);
+      expect(await answer.text(), 'it speaks of clusters, not of files').not.toContain('.json');
     },
   );
 

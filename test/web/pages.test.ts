@@ -196,6 +196,27 @@ describe('the page of the fleet', () => {
     expect(await bench.text('/?q=pro')).toContain('href="clusters/prod"');
   });
 
+  it('has nothing to know of what carried a cluster that is deleted', async () => {
+    const bench = await createWebBench();
+    const infrastructure = { state: 'absent' as const, differences: [] };
+    await bench.show(
+      aStatus('old', { phase: 'Deleted', infrastructure }),
+      aStatus('shop', { phase: 'Degraded', infrastructure }),
+    );
+    expect(await bench.text('/clusters/old')).not.toContain('nfrastructure: absent');
+    expect(await bench.text('/clusters/shop')).toContain('nfrastructure: absent');
+  });
+
+  it('says of a rollout that goes well how far it is, and keeps the sentence of the moment in its details', async () => {
+    const bench = await createWebBench();
+    const pools = [{ name: 'web', role: 'worker', declared: 11, machines: 11, ready: 11, outdated: 4 } as const];
+    await bench.show(aStatus('shop', { phase: 'Updating', because: 'the swarm forgets w7', pools }));
+    const [shown, details] = (await bench.text('/clusters/shop')).split('At the moment');
+    expect(shown).toContain('7 of 11');
+    expect(shown).not.toContain('forgets w7');
+    expect(details).toContain('forgets w7');
+  });
+
   it('folds clusters on their way when there are many', async () => {
     const bench = await createWebBench();
     const names = Array.from({ length: 61 }, (_, i) => `c${i}`);
@@ -299,6 +320,16 @@ describe('a request to skep', () => {
     expect(answer.status).toBe(409);
     expect(await answer.text()).toContain('Its file is there again');
     expect(bench.left).toEqual([]);
+  });
+
+  it('that is refused keeps the reason that was typed', async () => {
+    const bench = await createWebBench();
+    await bench.show(aStatus('shop'));
+    const path = '/clusters/shop/do/pause';
+    const form = { ...(await formOf(await bench.text(path, AS_ADA))), seen: 'what is over', reason: 'new disks' };
+    const answer = await bench.ask(path, { ...AS_ADA, form });
+    expect(answer.status).toBe(409);
+    expect(await answer.text()).toContain('value="new disks"');
   });
 
   it('deletes only what somebody has named', async () => {

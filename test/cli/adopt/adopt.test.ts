@@ -87,7 +87,10 @@ async function aSwarmOfPeople(
   } as unknown as Provider;
   const bench = await createBench({ provider: async () => provider, defaultOwner: () => 'me', ask: async () => null });
   const file = join(bench.dir, 'clusters', 'demo.yaml');
-  return { bench, changes, file, silent, trouble, labels: () => swarm.members.map((m) => m.labels) };
+  const note = (more: Partial<ClusterRecord>) => {
+    record = record && { ...record, ...more };
+  };
+  return { bench, changes, file, silent, trouble, note, labels: () => swarm.members.map((m) => m.labels) };
 }
 
 describe('skep adopt', () => {
@@ -221,6 +224,14 @@ describe('skep release', () => {
     expect(bench.stdout.text()).toContain(
       'w2 did not answer, and may keep empty volumes of skep. To remove them, run there',
     );
+  });
+
+  it('names the notes that stay on servers which skep restarted', async () => {
+    const { bench, note } = await aSwarmOfPeople();
+    await bench.run(...ADOPT, '--yes-i-know', 'demo');
+    note({ restarts: [{ machine: 'w1' as MachineId, why: 'its kernel', state: 'over', at: 0 }] });
+    expect(await bench.run('release', 'demo', '--yes-i-know', 'demo')).toBe(0);
+    expect(bench.stdout.text()).toContain('keep its notes on that in /var/lib/skep');
   });
 
   it('says how apt upgrades Docker again, if skep kept its version', async () => {

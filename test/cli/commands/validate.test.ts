@@ -146,3 +146,14 @@ it.each([
   expect(out).toMatch(/^clusters\/demo\.yaml:1:1: stack shop: /);
   expect(code).toBe(2);
 });
+
+it('does not count files that are good among those with complaints', async () => {
+  const bench = await createBench();
+  const good =
+    'apiVersion: skep/v1alpha1\nkind: ClusterSpec\nmetadata: {name: web}\nspec: {provider: simulated, managers: {count: 1}}\n';
+  await mkdir(join(bench.dir, 'clusters'), { recursive: true });
+  await writeFile(join(bench.dir, 'clusters/web.yaml'), good);
+  await writeFile(join(bench.dir, 'clusters/db.yaml'), good.replace('web', 'db').replace('count: 1', 'count: 2'));
+  expect(await bench.run('validate', 'clusters')).toBe(2);
+  expect(bench.stderr.text()).toContain('1 complaint; 2 files read.');
+});

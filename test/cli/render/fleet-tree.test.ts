@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { timeInWords } from '../../../src/model/iso-time.ts';
 import type { StatusFile } from '../../../src/model/status/status.ts';
 import { LEARNT } from '../../../src/model/step.ts';
 import { drawTree } from '../../../src/report/branch.ts';
@@ -199,6 +200,23 @@ describe('the tree', () => {
       └─ release: skep confirm old
       ? x.json: no JSON"
     `);
+  });
+
+  it('says a mistake in a file once', () => {
+    const complaints = ['a.yaml:3:5: unknown key "cuont"'];
+    const why = `its file has errors (1), first at ${complaints[0]}`;
+    const hold = { reason: 'SpecInvalid', what: 'apply it', why, release: 'correct it', since: '' } as const;
+    const source = { directory: '/specs', commit: null, complete: true, vanished: false, documents: 1, conflicts: [] };
+    const fleet: Fleet = {
+      ...fleetOf([aStatus('a', { phase: 'Held', because: why, holds: [hold], complaints })]),
+      source: { apiVersion: 'skep/v1alpha1', kind: 'SourceStatus', ...source, complaints, heldDeletions: [] },
+    };
+    expect(draw(fleet, 200).match(/cuont/g)).toHaveLength(1);
+  });
+
+  it('says from when nodes are that it cannot see now', () => {
+    const staleSince = new Date(NOW - 120_000).toISOString();
+    expect(draw(fleetOf([aStatus('a', { phase: 'Degraded', staleSince })]), 200)).toContain(timeInWords(NOW - 120_000));
   });
 
   it('begins with a cluster that will be deleted, whatever else is wrong', () => {

@@ -9,8 +9,9 @@ import { createStack, deleteStack, type Stack, updateStack } from '../../../src/
 import { resourceStatus, stackStatus } from '../../../src/local-aws/template/status.ts';
 
 const context = { stack: 'shop', stackId: 'arn:shop', region: 'eu-west-1', account: '1' };
+const nested = { 'a.yaml': { text: 'Resources: {}', nested: {} } };
 const design = (text: string) => {
-  const made = resolveTemplate(text, { parameters: new Map(), exports: new Map(), context });
+  const made = resolveTemplate(text, { parameters: new Map(), exports: new Map(), context, nested });
   if (!made.resolved) throw new Error(made.complaints.join());
   return made.resolved;
 };
@@ -26,7 +27,7 @@ Outputs:
 async function run(stack: Stack, failing = '') {
   const statuses: string[] = [];
   const answer = async ({ name }: { readonly name: string }) =>
-    name === failing ? fail('no room') : ok({ attributes: { PrivateIp: '10.0.0.7' } });
+    name === failing ? fail('no room') : ok({ attributes: { PrivateIp: '10.0.0.7', 'Outputs.Address': '10.0.0.7' } });
   const after = await runStack(stack, {
     handler: { create: answer, update: answer, delete: answer },
     signal: new AbortController().signal,
@@ -57,6 +58,22 @@ it('what was learnt of a resource by making it still counts when the resource is
   expect(foreseen.changes.map(({ name, act }) => `${act} ${name}`)).toEqual(['update First']);
   // Another value would be refused while other stacks use it.
   expect(outputsOf(foreseen.end)).toMatchObject([{ value: 'http://10.0.0.7', exported: 'shop-address' }]);
+});
+
+it.each([
+  ['a custom resource', 'Custom::Zones, Properties: {ServiceToken: any, Size: one}', 'PrivateIp'],
+  [
+    'a nested stack',
+    'AWS::CloudFormation::Stack, Properties: {TemplateURL: a.yaml, Parameters: {Size: one}}',
+    'Outputs.Address',
+  ],
+])('%s can be changed while another resource uses what it answered', async (_, resource, attribute) => {
+  const text = `Resources:
+  First: {Type: ${resource}}
+  Second: {Type: AWS::EC2::Instance, Properties: {UserData: !GetAtt First.${attribute}}}`;
+  const { stack } = await run(createStack(context, design(text)));
+  const foreseen = previewChanges(updateStack(stack, design(text.replace('Size: one', 'Size: two'))));
+  expect(foreseen).toMatchObject({ changes: expect.arrayContaining([expect.objectContaining({ name: 'First' })]) });
 });
 
 it('a rolling update that needs more members than its group may have is refused, as on AWS', async () => {

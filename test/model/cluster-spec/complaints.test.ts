@@ -125,6 +125,11 @@ describe('each complaint stands where the mistake is and says what is allowed', 
       'drainTimeout: 5 min',
       '22:27 spec.rollout.drainTimeout: "5 min" is not allowed (allowed: a duration such as 30s, 15m, 1h30m or 90d)',
     ],
+    [
+      'drainTimeout: 5m',
+      'drainTimeout: 900',
+      '22:27 spec.rollout.drainTimeout: expected a string, found the number 900 (allowed: such as 30s, 15m, 1h30m, 90d)',
+    ],
     ['drainTimeout: 5m', 'drainTimeout: 9999d', '22:27 spec.rollout.drainTimeout: too long (allowed: at most 365d)'],
     [
       '[/srv/data:/data:ro]',

@@ -55,4 +55,10 @@ describe('the brake', () => {
       /^all 2/,
     ],
   ])('is on when bad are %s', (_, all, why) => expect(brake(...all)).toMatch(why));
+
+  it('names no zone on a cloud that has none', () => {
+    const all = checked('web', '', ['bad', 'bad']);
+    const node = all[0]?.node as Checked['node'];
+    expect(brakeOn(node, web, [...all, ...inA('well', 'well')])).toBe('all 2 nodes look bad');
+  });
 });

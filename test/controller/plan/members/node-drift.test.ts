@@ -46,6 +46,9 @@ describe('a node', () => {
     });
   });
 
+  it('says of a label that is declared without a value that it is', () =>
+    expect(changed({}, { nodeLabels: { tier: '' } })?.[0]).toBe('tier is web, declared empty'));
+
   it('loses labels that its pool declares no more, and keeps what others put there', () => {
     const labels = { ...MINE, ssd: 'yes', rack: '7' };
     expect(changed({ labels }, {}, { web: ['ssd', 'tier'] })).toEqual([
