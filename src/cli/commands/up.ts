@@ -13,19 +13,25 @@ interface Flags extends PathFlags, SyncFlags, ProviderFlag {
   readonly size?: number;
 }
 
+const isNumber = (word: string): boolean => /^\d+$/.test(word);
+
 export const addUp: AddCommand = ({ program, context, action }) => {
   const command = program
     .command('up')
     .description('Declare a cluster of this size: write its document, or set the size of its first worker pool.')
     .argument('[name]', 'name of the cluster (default: the only declared one, else demo)')
+    .allowExcessArguments() // to say what a number there was meant for
     .option('--size <n>', 'nodes of the first worker pool', parseCount)
     .addOption(providerOption().default(undefined, 'local'));
   withPaths(withSync(command), 'specs', 'status').action(
     action(async (given: string | undefined, flags: Flags) => {
+      const [, more] = command.args;
+      if (more !== undefined)
+        throw badInput(`${more} is one word too many${isNumber(more) ? `. For so many nodes: --size ${more}` : ''}`);
       const paths = pathsOf(flags, context);
       const name = given ?? (await onlyName(paths));
       const isThere = placesOf(await readSpecDirectory(paths.specs), name).length > 0;
-      if (!isThere && /^\d+$/.test(name))
+      if (!isThere && isNumber(name))
         throw badInput(`${name} would be the name of a new cluster. For so many nodes: --size ${name}`);
       return isThere ? resize(name, flags, paths, context) : begin(name, flags, paths, context);
     }),

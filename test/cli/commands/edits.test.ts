@@ -72,6 +72,8 @@ spec:
     [['create', 'demo', '--set', 'spec.colour=red'], 'unknown key'],
     [['create', 'shop'], 'declared already, in shop.yaml:2'],
     [['up', '5'], 'For so many nodes: --size 5'],
+    [['up', 'demo', '5'], 'For so many nodes: --size 5'],
+    [['up', 'demo', 'web'], 'web is one word too many'],
     [['adopt'], 'For example: skep adopt deploy@203.0.113.11'],
     [['explain', 'shop'], 'shop is declared, and no controller has looked at it yet'],
     [['create', 'demo', '--provider', 'paper'], `Allowed choices are ${PROVIDER_KINDS.join(', ')}`],
