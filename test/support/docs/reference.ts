@@ -53,7 +53,7 @@ export function specReference(): string {
 
 Written by \`npm run docs\`; do not edit.
 
-A cluster is one YAML document, such as [these](../../manifests/examples). \`skep validate PATH\` checks it, \`skep schema\` prints its
+A cluster is one YAML document, such as [these](../../manifests/examples), in a directory of at most 10,000 YAML files. \`skep validate PATH\` checks it, \`skep schema\` prints its
 [JSON Schema](../../manifests/schema/clusterspec.v1alpha1.json), and \`skep plan --show-spec\` prints it with every default.
 \`[]\` stands for each entry of a list. Durations are written \`30s\`, \`15m\`, \`1h30m\`, \`90d\`. What has no default is off, empty or 0.
 ↻: a change replaces machines.
