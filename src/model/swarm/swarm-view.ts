@@ -101,6 +101,7 @@ export interface ServiceView {
   readonly digests?: readonly string[];
   /** Declared replicas; null for global services. */
   readonly replicas: number | null;
+  /** Those of skep, Docker and swarm-cronjob. */
   readonly labels: Readonly<Record<string, string>>;
   /** Sources of `local` volumes and writable bind mounts (sockets left out). */
   readonly localData: readonly string[];

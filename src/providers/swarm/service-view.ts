@@ -3,6 +3,9 @@ import { isLocalFolder, isLocalVolume } from '../../model/swarm/local-thing.ts';
 import type { Resources, ServiceView } from '../../model/swarm/swarm-view.ts';
 import type { ApiMount, ApiResources, ApiService, ApiServiceSpec } from './api.ts';
 
+/** The labels that skep reads. Others may hold passwords, as those for proxies do, and views get into status files and so into git. */
+const READ_LABEL = /^(skep|com\.docker|swarm\.cronjob)\./;
+
 /** Turns a service, as Docker lists it, into the planner's terms. Pure. Missing fields get Docker's defaults. */
 export function parseService({ ID, Version, Spec, PreviousSpec, Endpoint, UpdateStatus }: ApiService): ServiceView {
   const { Mode } = Spec;
@@ -25,7 +28,7 @@ export function parseService({ ID, Version, Spec, PreviousSpec, Endpoint, Update
     replicas: Mode.Replicated?.Replicas ?? Mode.ReplicatedJob?.TotalCompletions ?? (Mode.Replicated ? 1 : null),
     ...(image && { image }),
     ...(digests.length > 0 && { digests }),
-    labels: Spec.Labels ?? {},
+    labels: Object.fromEntries(Object.entries(Spec.Labels ?? {}).filter(([name]) => READ_LABEL.test(name))),
     localData: mounts.filter(holdsLocalData).map((m) => m.Source || m.Target),
     ...(pluginData.length > 0 && { pluginData }),
     constraints: task.Placement?.Constraints ?? [],

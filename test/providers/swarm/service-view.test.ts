@@ -76,6 +76,17 @@ describe('parseService', () => {
     });
   });
 
+  it('has only the labels that skep reads: others may hold passwords, and status files go into git', () => {
+    const read = {
+      'skep.drain': 'surge',
+      'com.docker.stack.namespace': 'shop',
+      'com.docker.aws.lb.arn': 'arn:aws:acm:eu-west-1:1:certificate/1',
+      'swarm.cronjob.enable': 'true',
+    };
+    const Labels = { ...read, 'traefik.http.middlewares.a.basicauth.users': 'ada:$apr1$x', 'homepage.widget.key': 'x' };
+    expect(parseService(service({ Labels })).labels).toEqual(read);
+  });
+
   it.each([
     ['updating', true],
     ['rollback_started', true],
