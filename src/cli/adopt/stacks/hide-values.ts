@@ -1,7 +1,7 @@
 import { isOfTheLoader } from '../../../docker/client-env.ts';
 import type { ComposeFile } from './compose-file.ts';
 import type { Fields } from './declarations.ts';
-import { isSecretLabel, isSecretVariable, secretArguments } from './may-be-secret.ts';
+import { beginOf, isSecretLabel, isSecretVariable, secretArguments } from './may-be-secret.ts';
 
 /** What stands in the place of a value that is in the `env` file. */
 export class Reference {
@@ -49,6 +49,13 @@ export function hideValues(file: ComposeFile, known: ReadonlySet<string>): Hidde
     Object.fromEntries(
       Object.entries(all as Texts).map(([name, value]) => [name, value === null ? null : change(name, value)]),
     );
+  /** Of a volume or a network, and of a service's place in one. */
+  const options = (all: unknown): unknown =>
+    map(all, (key, fields) => {
+      const hidden = (some: unknown): unknown =>
+        map(some, (name, value) => (isSecretLabel(name, value, known) ? hide(key, name, value) : value));
+      return within(within(fields, 'driver_opts', hidden), 'labels', hidden);
+    });
 
   const services = Object.entries(file.services).map(([key, service]) => {
     const variables = (name: string, value: string): unknown =>
@@ -60,34 +67,31 @@ export function hideValues(file: ComposeFile, known: ReadonlySet<string>): Hidde
       const secret = all ? secretArguments(all, known) : [];
       return all?.map((part, i) => {
         if (!secret[i]) return part;
-        const [, begin = '', option] = /^(-{0,2}([\w.-]+)=)/.exec(part) ?? [];
-        const before = /^-+([\w.-]{2,})$/.exec(all[i - 1] ?? '')?.[1];
-        return hide(key, `${key}_${lastWords(option ?? before ?? name)}`, part.slice(begin.length), begin);
+        const begin = beginOf(part, all[i - 1] ?? '');
+        const before = secret[i - 1] ? undefined : /^-+([\w.-]{2,})$/.exec(all[i - 1] ?? '')?.[1];
+        const option = begin.replace(/^-+|=$/g, '') || before;
+        return hide(key, `${key}_${lastWords(option ?? name)}`, part.slice(begin.length), begin);
       });
     };
-    const { environment, labels: own, entrypoint, command: args, healthcheck, logging, deploy } = service;
+    const { environment, labels: own, entrypoint, command: args, healthcheck, logging, deploy, networks } = service;
     const changed: Fields = {
       environment: map(environment, variables),
       labels: map(own, labels),
       entrypoint: command('entrypoint', entrypoint),
       command: command('command', args),
       healthcheck: within(healthcheck, 'test', (test) => command('healthcheck', test)),
-      logging: within(logging, 'options', (options) => map(options, labels)),
+      logging: within(logging, 'options', (all) => map(all, labels)),
+      networks: Array.isArray(networks) ? networks : options(networks),
       deploy: within(deploy, 'labels', (all) => map(all, labels)),
     };
     return [key, Object.fromEntries(Object.entries(service).map(([name, value]) => [name, changed[name] ?? value]))];
   });
-  const volumes = Object.entries(file.volumes ?? {}).map(([key, volume]) => [
-    key,
-    within(volume, 'driver_opts', (options) =>
-      map(options, (name, value) => (isSecretLabel(name, value, known) ? hide(key, name, value) : value)),
-    ),
-  ]);
   return {
     file: {
       ...file,
       services: Object.fromEntries(services),
-      ...(file.volumes && { volumes: Object.fromEntries(volumes) }),
+      ...(file.networks && { networks: options(file.networks) as typeof file.networks }),
+      ...(file.volumes && { volumes: options(file.volumes) as typeof file.volumes }),
     },
     values: Object.fromEntries([...values].sort(([a], [b]) => (a < b ? -1 : 1))),
   };

@@ -10,9 +10,17 @@ const TELLING = new RegExp(TELLS, 'i');
 /** `--password x` and `token=x` within a text. A variable or a path in its place is none. */
 const TOLD = new RegExp(`(${TELLS})[\\w-]*["']?\\s*[=:\\s]\\s*["']?[^\\s$/"']`, 'i');
 
+/** Words that tell wherever they stand in a long name, and as a part of a command of what follows them. */
+const SECRET_WORD = /^(pass(word|wd)?|secret|token|credential)s?$/i;
+/**
+ * A login before a host, also without a scheme (`root:word@tcp(db)`, `scott/tiger@db`), and one by itself (`ada:word:1001`).
+ * A port, a tag with a digit or a path after the colon is none.
+ */
+const LOGIN = /:\/\/\S*@|[:/][^\s:@]+@|^[\w.-]+:[^\s\d/:]\S*$/;
+
 /** The last words of names whose values are about how a program runs. */
 const HARMLESS_NAME =
-  /(^|[^a-z])(host|hostname|hosts|ports?|addr|address|domains?|url|uri|servers?|endpoint|dir|directory|path|file|root|home|folder|level|mode|env|environment|tz|timezone|lang|language|locale|lc|enabled?|disabled?|debug|verbose|version|timeout|interval|delay|size|limit|max|min|count|workers|threads|replicas|name|db|database|type|driver|engine|format|region|zone|bucket|queue|topic|prefix|suffix|uid|gid|puid|pgid|umask|protocol|scheme|network|interface|logs?|theme|title|role|cluster|node|memory|heap|opts|ips?|ttl|provider|e?mail|from|action|filter)$/i;
+  /(^|[^a-z])(host|hostname|hosts|ports?|addr|address|domains?|url|uri|servers?|endpoint|dir|directory|path|file|home|folder|level|mode|env|environment|tz|timezone|lang|language|locale|lc|enabled?|disabled?|debug|verbose|version|timeout|interval|delay|size|limit|max|min|count|workers|threads|replicas|name|db|database|type|driver|engine|format|region|zone|bucket|queue|prefix|suffix|uid|gid|puid|pgid|umask|protocol|scheme|network|interface|logs?|theme|title|role|cluster|node|memory|heap|opts|ips?|ttl|provider|e?mail|from|action|filter)$/i;
 
 /** Values that say the same in every program. */
 const HARMLESS_VALUE =
@@ -37,27 +45,47 @@ export const isSecretVariable = (name: string, value: string, known: ReadonlySet
     isPlainPath(value)
   );
 
-/** Labels, and options of drivers, say what they are for: proxies and others read them. */
+/** Labels, and options of drivers, say what they are for: proxies and others read them. No shell fills in a `$` there. */
 export const isSecretLabel = (name: string, value: string, known: ReadonlySet<string>): boolean =>
-  (OPEN_LABEL.test(name) && !NO_SECRET.test(value)) || isSecret(lastWord(name), value, known);
+  (OPEN_LABEL.test(name) && !NO_SECRET.test(value)) ||
+  TOLD.test(value.replaceAll('$', 'S')) ||
+  isSecret(tellingWord(name), value, known);
 
 /** Which parts of a command may be secrets: `--name=value`, what follows an option, and texts with words such as these. */
 export function secretArguments(parts: readonly string[], known: ReadonlySet<string>): readonly boolean[] {
   return parts.map((part, i) => {
-    const [, option, value] = /^(-{0,2}[\w.-]+)=(.*)$/s.exec(part) ?? [];
-    if (option !== undefined && value !== undefined) return isSecret(lastWord(option), value, known);
-    if (SHORT_LOGIN.test(part)) return true;
     const before = parts[i - 1] ?? '';
+    const begin = beginOf(part, before);
+    if (begin !== '') return isSecret(tellingWord(begin.slice(0, -1)), part.slice(begin.length), known);
+    if (SHORT_LOGIN.test(part)) return true;
+    if (isToldBy(before, part)) return isSecret(tellingWord(before), part, known);
     const isValue = before.startsWith('-') && !before.includes('=') && !part.startsWith('-');
-    if (isValue && /^-[pau]$/.test(before)) return !(HARMLESS_VALUE.test(part) || isPlainPath(part));
-    return isSecret(isValue ? lastWord(before) : '', part, known);
+    if (isValue && /^-[pauPwk]$/.test(before)) return !(HARMLESS_VALUE.test(part) || isPlainPath(part));
+    return isSecret(isValue ? tellingWord(before) : '', part, known);
   });
 }
+
+/** `--token=` of `--token=word`. Empty: the part has no name, and what stands before a `=` in it may be half a password. */
+export function beginOf(part: string, before: string): string {
+  const [begin = '', name = ''] = /^(-{0,2}[\w.-]+)=(?!=)/.exec(part) ?? [];
+  const isName = name.startsWith('--') || (name.split(/[^a-z\d]+/i).every(isWord) && !isToldBy(before, part));
+  return isName ? begin : '';
+}
+
+/** Whether the part before says that this one is a secret: `--password x`, `auth x`. */
+const isToldBy = (before: string, part: string): boolean =>
+  !part.startsWith('--') &&
+  !before.includes('=') &&
+  (before.startsWith('-') ? TELLING.test(tellingWord(before)) : SECRET_WORD.test(before) || /^auth$/i.test(before));
 
 /** `mysql -psecret`, `redis-cli -asecret`. */
 const SHORT_LOGIN = /^-[pau][^/$-]/;
 
-const lastWord = (name: string): string => name.split('.').at(-1) ?? '';
+/** Of a name with dots. Those before the last one are often names that people chose, such as `auth` for a router. */
+function tellingWord(name: string): string {
+  const words = name.replace(/^-+/, '').split('.');
+  return words.find((word) => SECRET_WORD.test(word)) ?? words.at(-1) ?? '';
+}
 
 function isSecret(name: string, value: string, known: ReadonlySet<string>): boolean {
   if (NO_SECRET.test(value)) return false;
@@ -74,7 +102,8 @@ const isOfWords = (value: string, known: ReadonlySet<string>): boolean =>
 
 /** No login and no hook in an address, no password behind an option, and only what a person would type as a word. */
 const looksPlain = (value: string): boolean =>
-  !/:\/\/[^/\s]*@|:\/\/\S*(hook|token|secret)|[?&]\w+=|(^|\s)-[pau]\s*["']?\w/.test(value) &&
+  !LOGIN.test(value) &&
+  !/:\/\/\S*(hook|token|secret)|[?&]\w+=|(^|\s)-[pauPw]\s*["']?\w/.test(value) &&
   !TOLD.test(value) &&
   value.split(/[^a-z\d]+/i).every(isWord);
 

@@ -12,6 +12,12 @@ describe('a variable', () => {
     ['CHAT_URL', 'https://chat.example.com/hooks/word'],
     ['PIN', '4711'],
     ['DB_PW', 'x'],
+    ['DATA_SOURCE_NAME', 'exporter:word@(db:3306)/'],
+    ['DATABASE_URL', 'root:word@tcp(db:3306)/shop'],
+    ['DATABASE_URL', 'postgres://app:some/word@db/shop'],
+    ['ORACLE_URL', 'jdbc:oracle:thin:scott/tiger@db:1521/shop'],
+    ['MYSQL_ROOT', 'word'],
+    ['NTFY_TOPIC', 'word'],
     // Nothing tells what these are for.
     ['ANYTHING', 'letmein'],
     ['CHAT', '123456789'],
@@ -34,6 +40,8 @@ describe('a variable', () => {
     ['NODE_ID', '{{.Node.ID}}'],
     ['REQUIRE_AUTH', 'true'],
     ['EMPTY_TOKEN', ''],
+    ['DOCUMENT_ROOT', '/var/www'],
+    ['MAIL_FROM', 'shop@example.com'],
   ])('is none: %s=%s', (name, value) => expect(isSecretVariable(name, value, KNOWN)).toBe(false));
 });
 
@@ -42,6 +50,8 @@ describe('a label, or an option of a driver', () => {
     ['traefik.http.middlewares.admin.basicauth.users', 'ada:$apr1$H6uskkkW$IgXLP6ewTrSuBkTrqE8wj/'],
     ['traefik.http.middlewares.api.headers.customrequestheaders.X-Shop', 'word'],
     ['splunk-token', 'word'],
+    ['com.example.password.db', 'word'],
+    ['o', 'addr=10.0.0.5,password=$word'],
     ['o', 'username=shop,password=word,addr=10.0.0.5'],
     ['loki-url', 'https://shop:word@loki.example.com/push'],
   ])('may be a secret: %s=%s', (name, value) => expect(isSecretLabel(name, value, KNOWN)).toBe(true));
@@ -50,6 +60,7 @@ describe('a label, or an option of a driver', () => {
     ['traefik.http.routers.auth.rule', 'Host(`shop.example.com`) && PathPrefix(`/api`)'],
     ['traefik.http.routers.shop.tls.certresolver', 'letsencrypt'],
     ['traefik.http.routers.shop.middlewares', 'auth@docker'],
+    ['traefik.http.routers.passbolt.entrypoints', 'web'],
     ['max-size', '10m'],
     ['device', ':/exports/shop'],
   ])('is none: %s=%s', (name, value) => expect(isSecretLabel(name, value, KNOWN)).toBe(false));
@@ -66,8 +77,21 @@ describe('a part of a command', () => {
     expect(hidden('mysqldump', '-pword')).toEqual(['-pword']);
   });
 
+  it.each([
+    [['redis-server', '--requirepass'], 'd29yZHdvcmR3b3JkIQ=='],
+    [['app', '--password'], '-word'],
+    [['app'], 'd29yZHdvcmR3b3JkIQ=='],
+    [['CMD', 'sqlcmd', '-P'], 'Word'],
+    [['CMD', 'ldapwhoami', '-w'], 'word'],
+    [['CMD', 'redis-cli', 'auth'], 'word'],
+    [['CMD-SHELL'], 'mosquitto_sub -P word'],
+    [[], 'ada:word:1001'],
+    [['app'], '--secret.value=word'],
+  ])('may be a secret after %j: %s', (before, part) => expect(hidden(...before, part)).toEqual([part]));
+
   it('is none when it only names where a secret is', () => {
     expect(hidden('sh', '-c', 'mysqladmin ping -h localhost -p$MYSQL_ROOT_PASSWORD')).toEqual([]);
+    expect(hidden('--no-auth', '--bind', '0.0.0.0:8080', 'db:5432', 'http://api:3000')).toEqual([]);
     expect(hidden('nginx', '-g', 'daemon off;')).toEqual([]);
     expect(hidden('--config', '/etc/prometheus/prometheus.yml', '-p', '8080')).toEqual([]);
     expect(hidden('CMD-SHELL', 'curl -f http://localhost/health || exit 1')).toEqual([]);
