@@ -28,9 +28,14 @@ export interface Job {
 /** What the record is to say of a job: how its run fares, and whether another one is to begin. */
 export function noteAfter(before: JobNote, job: Job): JobNote {
   const note = nextIn(endIn(before, job), job);
-  if (note.run || !isOwed(note) || job.askedAt <= Math.max(note.last?.endedAt ?? 0, note.missed?.due ?? 0)) return note;
+  const isAsked = job.askedAt > Math.max(note.last?.endedAt ?? 0, note.missed?.due ?? 0);
+  if (isBusy(note, job.service) || !isOwed(note) || !isAsked) return note;
   return { ...note, run: { due: job.askedAt, at: job.now } };
 }
+
+/** Whether a run goes on, whoever began it. Another start would end it half way. */
+const isBusy = ({ run }: JobNote, { deployment }: ServiceView): boolean =>
+  run !== undefined || (deployment?.run?.open ?? 0) > 0;
 
 /** Whether the last run failed, or none has ended since one was left out that did not have to be. */
 export const isOwed = ({ last, missed }: JobNote): boolean =>
@@ -81,7 +86,7 @@ function nextIn(before: JobNote, { service, schedule, times, now }: Job): JobNot
   // What is still to begin does for both.
   if (note.run && !hasBegun(note, service)) return { ...note, until: due };
   const count = countBetween(times, note.until, due);
-  if (note.run && !schedule.replaces) {
+  if (isBusy(note, service) && !schedule.replaces) {
     const more = missed?.why === 'busy' ? missed.count : 0;
     return { ...decided, missed: { count: count + more, due, why: 'busy' } };
   }

@@ -68,3 +68,28 @@ describe('a job that something else is about to start', () => {
     expect(noteAfter(before, { ...seen({ open: 1 }, 6, null), schedule: cronjob }).run).toEqual(before.run);
   });
 });
+
+describe('a run that skep did not begin', () => {
+  const note = { schedule: '', until: DUE - 1 };
+  const long = seen({ madeAt: DUE - 3_600_000, open: 1 }, 5, null);
+
+  it.each([
+    ['a person, or the deployment of a global service', schedule],
+    ['a swarm-cronjob that is gone or that skep does not see', { ...schedule, isCronjobs: true }],
+  ])('is not ended by the next one: %s', (_, of) => {
+    expect(noteAfter(note, { ...long, schedule: of })).toEqual({
+      schedule: '',
+      until: DUE,
+      missed: { count: 1, due: DUE, why: 'busy' },
+    });
+  });
+
+  it('is ended by the next one where its file allows that', () => {
+    expect(noteAfter(note, { ...long, schedule: { ...schedule, replaces: true } }).run).toMatchObject({ due: DUE });
+  });
+
+  it('is not ended when a person asks for one that was left out', () => {
+    const owed = { schedule: '', until: DUE, missed: { count: 1, due: DUE, why: 'away' } };
+    expect(noteAfter(owed, { ...long, askedAt: DUE + 1_000 })).toEqual(owed);
+  });
+});
