@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { ok } from '../../../src/base/result.ts';
-import { serviceDifferences } from '../../../src/controller/plan/stacks/differences.ts';
+import { describeDifferent, serviceDifferences } from '../../../src/controller/plan/stacks/differences.ts';
 import { readCompose } from '../../../src/controller/stacks/compose-text.ts';
 import { desiredFrom, fileToDeploy, type StackFile } from '../../../src/controller/stacks/stack-file.ts';
 import type { SwarmView } from '../../../src/model/swarm/swarm-view.ts';
@@ -81,5 +81,37 @@ describe('a plan for a service', () => {
       expect(planOf(version, { ...version, secret: 'b2' }, { 'skep.deployed': 'x', ...more })).toBe(
         'its files changed',
       );
+  });
+});
+
+describe('what came through env', () => {
+  const [old, next] = ['a', 'b'].map((digit) => `sha256:${digit.repeat(64)}`) as [string, string];
+  const deployedAs = (image: string) =>
+    aService('shop_web', {
+      labels: {
+        'com.docker.stack.namespace': 'shop',
+        'com.docker.stack.image': `web:hunter1@${old}`,
+        'skep.deployed': 'w1',
+        'skep.fields': JSON.stringify({ image }),
+      },
+    });
+  const following = (image: string, written: string) => ({
+    ...desiredFrom('shop', { services: { web: { image } } }, { web: [{ image: written }] }),
+    followed: { filesHash: 'h', images: { [image]: next } },
+  });
+  const changeOf = (desired: ReturnType<typeof desiredFrom>, services: readonly object[]) =>
+    serviceDifferences([{ name: 'shop', desired: ok(desired), doing: null, last: null }], {
+      services,
+    } as unknown as SwarmView)[0]?.change;
+
+  it('is not shown of a tag that leads to another image', () => {
+    const desired = following('web:hunter1', 'web:$TAG');
+    const different = [{ name: 'shop_web', isThere: true }];
+    const why = describeDifferent(different, desired, [deployedAs('web:$TAG')], { images: { 'web:hunter1': old } });
+    expect(why).toBe('shop_web: its tag is now sha256:bbbbbbbbbbbb');
+  });
+
+  it('is not shown of the image before', () => {
+    expect(changeOf(following('web:3', 'web:3'), [deployedAs('web:$TAG')])).toBe('image web:$TAG → web:3');
   });
 });

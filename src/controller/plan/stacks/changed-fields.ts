@@ -33,6 +33,10 @@ export function changedFields({ labels }: ServiceView, { fields }: DesiredServic
   return more > 0 ? `${named.slice(0, NAMED).join(', ')} and ${more} more` : named.join(', ');
 }
 
+/** Whether its files name the image otherwise than when it was deployed. */
+export const hasOtherImage = ({ labels }: ServiceView, { fields }: DesiredService): boolean =>
+  fieldsIn(labels[LABEL.fields])?.image !== fields?.image;
+
 /** Null: there are none, or somebody wrote something else there. */
 function fieldsIn(label: string | undefined): WrittenFields | null {
   try {

@@ -10,7 +10,7 @@ import {
 import { LABEL } from '../../../model/swarm/labels.ts';
 import type { ServiceView, SwarmView } from '../../../model/swarm/swarm-view.ts';
 import { timesInWords } from '../jobs/who-starts.ts';
-import { changedFields } from './changed-fields.ts';
+import { changedFields, hasOtherImage } from './changed-fields.ts';
 import type { StackSituation } from './verdict.ts';
 
 /** In what the services of compose stacks differ from their files, or from what skep deployed. */
@@ -62,10 +62,11 @@ export function describeDifferent(
   before: Pick<StackRecord, 'images'> = {},
 ): string {
   const moved = different.flatMap(({ name }) => {
-    const { image = '' } = services.find((one) => one.name === name) ?? {};
+    const { image = '', fields: { image: written = image } = {} } = services.find((one) => one.name === name) ?? {};
     const [was, is] = [before.images?.[image], followed?.images[image]];
     if (!was || !is || was === is) return [];
-    const tag = /:([^:/]+)$/.exec(image)?.[1] ?? 'latest';
+    // Else a part of it came through env.
+    const tag = written === image ? (/:([^:/]+)$/.exec(image)?.[1] ?? 'latest') : 'its tag';
     return [{ name, why: `${name}: ${tag} is now ${is.slice(0, SHORT_DIGEST)}` }];
   });
   const others = different.filter(({ name }) => !moved.some((one) => one.name === name));
@@ -102,7 +103,7 @@ function changeOf(service: ServiceView, desired: DesiredService, followed: Decla
   const digest = followed?.images[image ?? ''];
   const isSame = digest ? before?.endsWith(digest) : before === image;
   const changed = changedFields(service, desired);
-  if (changed !== null && (!digest || isSame)) return changed;
+  if (changed !== null && (!digest || isSame || hasOtherImage(service, desired))) return changed;
   if (!before || !image || isSame) return 'its files changed';
   // A part of it came through env.
   if (fields?.image !== undefined && fields.image !== image) return 'its image';
