@@ -105,6 +105,13 @@ it('reads the compose files of stacks, and says what a swarm ignores', async () 
   });
 });
 
+it('says once what makes a gap at each update, and finds nothing wrong', async () => {
+  const { code, err } = await withStack('services: {web: {image: web, ports: ["80:8080"]}}');
+  expect(err.match(/may fail at each update/g)).toHaveLength(1);
+  expect(err).toMatch(/stack shop: requests to web .*\n +order: start-first .*\n +healthcheck: /);
+  expect(code).toBe(0);
+});
+
 it('names the line of the stack that is wrong', async () => {
   const bench = await createBench();
   const head = 'apiVersion: skep/v1alpha1\nkind: ClusterSpec\nmetadata: {name: web}\nspec:\n  provider: simulated\n';

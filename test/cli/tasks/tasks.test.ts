@@ -62,7 +62,11 @@ async function anEngine(at: string, tasks: readonly Task[]): Promise<void> {
 }
 
 /** Nodes with their tasks. Null: its engine does not answer. The status says where `shop_web` runs. */
-async function aCluster(nodes: Readonly<Record<string, readonly Task[] | null>>, runsOn: readonly string[] = []) {
+async function aCluster(
+  nodes: Readonly<Record<string, readonly Task[] | null>>,
+  runsOn: readonly string[] = [],
+  down: readonly string[] = [],
+) {
   const bench = await createBench();
   const bin = join(bench.dir, 'bin');
   await mkdir(bin);
@@ -70,7 +74,10 @@ async function aCluster(nodes: Readonly<Record<string, readonly Task[] | null>>,
   await chmod(join(bin, 'docker'), 0o755);
   for (const [name, tasks] of Object.entries(nodes)) if (tasks) await anEngine(join(bench.dir, name), tasks);
   const seen = Object.keys(nodes).map((name) =>
-    aNode(name, runsOn.includes(name) ? { services: { shop_web: 1 } } : {}),
+    aNode(name, {
+      ...(runsOn.includes(name) && { services: { shop_web: 1 } }),
+      ...(down.includes(name) && { state: 'down' }),
+    }),
   );
   const services = [{ name: 'shop_web', running: 1, declared: 1 }];
   await putStatus(bench.dir, aStatus('demo', { nodes: seen, services }));
@@ -150,6 +157,17 @@ describe('skep logs', () => {
     expect(await bench.calls()).toBe(
       'logs --follow --since=42m --tail=5 shop_web.1.b\nlogs shop_web.2.c\nlogs shop_web.1.a\n',
     );
+  });
+
+  it('reads from a node that the swarm calls down, unless its task has a successor', async () => {
+    const alone = await aCluster({ w1: [{ name: 'shop_web.1.old' }], w2: [] }, ['w1'], ['w1']);
+    await alone.run('logs', 'demo', 'shop_web');
+    expect(await alone.calls()).toBe('logs shop_web.1.old\n');
+    const both = { w1: [{ name: 'shop_web.1.old' }], w2: [{ name: 'shop_web.1.new' }] };
+    const bench = await aCluster(both, ['w1', 'w2'], ['w1']);
+    await bench.run('logs', 'demo', 'shop_web');
+    await bench.run('logs', 'demo', 'shop_web', '--node', 'w1');
+    expect(await bench.calls()).toBe('logs shop_web.1.new\nlogs shop_web.1.old\n');
   });
 });
 

@@ -1,0 +1,55 @@
+import { join } from 'node:path';
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { runProgram } from '../../../src/base/run-program.ts';
+import { createStacks } from '../../../src/controller/stacks/stacks.ts';
+import { SOURCE } from '../../support/planner/builders.ts';
+import { createKeeper } from '../../support/planner/keeper.ts';
+import { createBench } from '../support/cli-context.ts';
+import { put } from '../support/status-builder.ts';
+
+const CHANGE = 'image web:2 → web:3, replicas 2 → 5, variable LEVEL';
+
+it('a plan, its comment and the history name the fields that change, and no value of a variable', async () => {
+  const bench = await createBench();
+  // Simulated clusters do without a docker client.
+  vi.stubEnv('PATH', bench.dir);
+  onTestFinished(() => void vi.unstubAllEnvs());
+  const write = async (tag: number, replicas: number) => {
+    const environment = { LEVEL: `hunter${tag}`, KEY: '$KEY' };
+    const web = { image: `web:${tag}`, environment, deploy: { replicas } };
+    await put(bench.dir, 'clusters/shop.yaml', { services: { web } });
+    await put(bench.dir, 'clusters/shop.env', `KEY=hunter${replicas}\n`);
+  };
+  const keeper = createKeeper();
+  const stacks = createStacks({ specs: join(bench.dir, 'clusters'), env: {}, run: runProgram });
+  onTestFinished(() => stacks.close());
+  Object.assign(keeper.ports, { stacks });
+  const { spec } = keeper.declare({
+    managers: 1,
+    spec: { provider: 'simulated', stacks: [{ name: 'shop', compose: ['shop.yaml'], env: 'shop.env' }] },
+  });
+  await put(bench.dir, join('clusters', SOURCE.path), spec);
+  const healthy = (tasks: number) =>
+    expect
+      .poll(
+        async () => {
+          await keeper.clock.step((await keeper.pass()).nextMs ?? 1_000);
+          return keeper.status().status.stacks;
+        },
+        { interval: 1 },
+      )
+      .toMatchObject([{ state: 'Healthy', running: tasks }]);
+  await write(2, 2);
+  await healthy(2);
+  await put(bench.dir, 'seen/demo.json', keeper.status());
+  await write(3, 5);
+  for (const output of ['text', 'markdown', 'json']) {
+    const before = bench.stdout.text().length;
+    expect(await bench.run('plan', '--observed', 'seen', '--output', output), bench.stderr.text()).toBe(0);
+    expect(bench.stdout.text().slice(before).replace(/\s+/g, ' '), output).toContain(CHANGE);
+  }
+  await healthy(5);
+  const history = JSON.stringify(keeper.events);
+  expect(history).toContain(`changed: shop_web (${CHANGE})`);
+  expect([bench.stdout.text(), history, JSON.stringify(keeper.status())].join()).not.toContain('hunter');
+});
