@@ -83,6 +83,8 @@ secrets:
   other: {external: true, name: other_v3}
 `;
 
+const RUNS_AGAIN = 'when skep takes it over, the job shop_job runs once more: Docker does that at each deployment';
+
 /** `docker stack deploy` tells it to a swarm that is not there. Engines add little to that: see `specDifferences`. */
 async function deployed(folder: string, name: string): Promise<LivingSwarm> {
   const services: LivingService[] = [];
@@ -137,7 +139,7 @@ describe('the compose file of a stack that runs', () => {
   it('says all that runs, as a person would, and no secret', async () => {
     const { stacks, left } = await find(living);
     expect(left).toEqual([]);
-    expect(stacks).toMatchObject([{ name: 'shop', isStack: true, services: 3, notes: [] }]);
+    expect(stacks).toMatchObject([{ name: 'shop', isStack: true, services: 3, notes: [RUNS_AGAIN] }]);
     expect(stacks[0]?.compose).toMatchSnapshot();
     expect(stacks[0]?.env).toMatchSnapshot();
   });
@@ -202,6 +204,7 @@ describe('the compose file of a stack that runs', () => {
     const { stacks } = await find(other);
     expect(stacks[0]?.notes).toEqual([
       'when skep takes it over, the tasks of shop_web start anew: TaskTemplate.ContainerSpec.Env says the same in another form',
+      RUNS_AGAIN,
     ]);
   });
 

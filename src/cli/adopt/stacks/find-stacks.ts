@@ -1,5 +1,6 @@
 import { mapLimit } from '../../../base/concurrency.ts';
 import { NO_CLIENT, type RunProgram } from '../../../base/run-program.ts';
+import { isScheduled } from '../../../model/jobs/schedule.ts';
 import { STACK_LABEL } from '../../../model/stack.ts';
 import type { ClusterRef } from '../../../providers/provider.ts';
 import { Refusal } from '../../exit.ts';
@@ -86,8 +87,17 @@ async function describeStack(
       ({ service, field }) =>
         `when skep takes it over, the tasks of ${service} start anew: ${field} says the same in another form`,
     );
-  return { name, isStack, services: services.length, ...texts, notes: isStack ? notes : [] };
+  const jobs = services
+    .filter(({ Spec }) => runsAgain(Spec))
+    .map(
+      ({ Spec }) => `when skep takes it over, the job ${Spec.Name} runs once more: Docker does that at each deployment`,
+    );
+  return { name, isStack, services: services.length, ...texts, notes: isStack ? [...notes, ...jobs] : [] };
 }
+
+/** Each update begins a job anew, also one of its labels alone (swarmkit, controlapi, UpdateService). One with a schedule has no tasks then. */
+const runsAgain = ({ Mode, Labels }: ServiceSpec): boolean =>
+  Boolean(Mode?.GlobalJob) || (Boolean(Mode?.ReplicatedJob) && !isScheduled(Labels ?? {}));
 
 /** A service that no stack has, with what Docker gives to each service of one: a name, a label and a network. */
 function inStack(spec: ServiceSpec, next: ServiceSpec, swarm: LivingSwarm): ServiceSpec {

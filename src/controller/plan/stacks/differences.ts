@@ -1,3 +1,4 @@
+import { isScheduled } from '../../../model/jobs/schedule.ts';
 import type { Difference } from '../../../model/plan.ts';
 import {
   type DeclaredStack,
@@ -112,11 +113,11 @@ function changeOf(service: ServiceView, desired: DesiredService, followed: Decla
 }
 
 /**
- * Why Docker restarts a service when skep takes it over, as far as that is known: another image, or configs and secrets that get
- * names of skep's. Empty: only another difference between its files and what runs would do it.
+ * Why Docker restarts a service when skep takes it over, as far as that is known: another image, a job, or configs and secrets that
+ * get names of skep's. Empty: only another difference between its files and what runs would do it.
  */
 function whyRestarted(
-  { labels, image: living, digests = [] }: ServiceView,
+  { labels, mode, image: living, digests = [] }: ServiceView,
   { image, renamed = [] }: DesiredService,
 ): string {
   const before = labels[STACK_IMAGE_LABEL];
@@ -124,6 +125,7 @@ function whyRestarted(
   const isSame = before === image || digests.some((digest) => image === `${living}@${digest}`);
   return [
     ...(before !== undefined && !isSame ? ['another image'] : []),
+    ...(mode.endsWith('-job') && !isScheduled(labels) ? ['Docker runs a job again at each deployment'] : []),
     ...(renamed.length > 0 ? [`new names for ${renamed.join(', ')}`] : []),
   ].join(', ');
 }

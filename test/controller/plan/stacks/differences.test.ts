@@ -25,3 +25,13 @@ it.each([
   };
   expect(serviceDifferences([stack], swarm)).toEqual([{ sign: '~', subject: 'service shop_web', change }]);
 });
+
+it.each([
+  [{}, 'taken over and restarted: Docker runs a job again at each deployment'],
+  [{ 'skep.schedule': '0 3 * * *' }, 'taken over; restarted only if its files say otherwise than what runs'],
+])('a plan says whether a takeover runs a job with the labels %j once more', (more, change) => {
+  const labels = { 'com.docker.stack.namespace': 'shop', ...more };
+  const swarm = { services: [aService('shop_migrate', { mode: 'replicated-job', labels })] } as unknown as SwarmView;
+  const desired = ok({ hash: 'h', services: [{ name: 'shop_migrate', hash: 'm', ports: [], isLive: false }] });
+  expect(serviceDifferences([{ name: 'shop', desired, doing: null, last: null }], swarm)).toMatchObject([{ change }]);
+});
