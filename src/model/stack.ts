@@ -46,6 +46,8 @@ export interface DesiredService {
   readonly fields?: WrittenFields;
   /** Configs and secrets that get names of skep's when others deployed the service: for these Docker begins its tasks anew. */
   readonly renamed?: readonly string[];
+  /** The fields in which its tasks would differ from those that others deployed. Left out: they were not compared. */
+  readonly otherwise?: readonly string[];
 }
 
 /** What a service keeps on the nodes where it runs. */

@@ -5,9 +5,15 @@ import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vites
 import { runProgram } from '../../src/base/run-program.ts';
 import { findStacks } from '../../src/cli/adopt/stacks/find-stacks.ts';
 import type { LivingFile, LivingNetwork, LivingService, LivingSwarm } from '../../src/cli/adopt/stacks/living.ts';
+import { lookAtStacks } from '../../src/cli/plan/look.ts';
+import { withTakeovers } from '../../src/cli/plan/takeovers.ts';
+import { serviceDifferences } from '../../src/controller/plan/stacks/differences.ts';
 import { dialImagined } from '../../src/docker/imagined-swarm.ts';
 import { openManagerSocket } from '../../src/docker/manager-socket.ts';
+import type { SwarmView } from '../../src/model/swarm/swarm-view.ts';
 import type { Provider } from '../../src/providers/provider.ts';
+import type { ApiService } from '../../src/providers/swarm/api.ts';
+import { parseService } from '../../src/providers/swarm/service-view.ts';
 import { createBench } from '../cli/support/cli-context.ts';
 import { aStatus, put } from '../cli/support/status-builder.ts';
 import { aRef } from '../support/planner/builders.ts';
@@ -296,4 +302,31 @@ spec:
     expect(await bench.run(...ADOPT, '--yes-i-know', 'demo')).toBe(0);
     expect(read('demo.yaml')).toContain('stacks/demo/shop/compose.yaml');
   });
+});
+
+it('the plan for a takeover says which services restart and why, and no value', async () => {
+  const { dir, context } = await createBench({ env: process.env });
+  const file = (word: string, more: object = {}) => ({
+    services: {
+      same: { image: 'web', environment: { KEY: 'hunter1' }, deploy: { labels: { word } } },
+      other: { image: 'web', environment: { KEY: word }, command: ['serve', word] },
+      vault: { image: 'web', ...more },
+    },
+  });
+  await put(dir, 'shop.yaml', file('hunter1'));
+  const swarm = await deployed(dir, 'shop');
+  await put(dir, 'key.txt', 'hunter3');
+  await put(dir, 'shop.yaml', { ...file('hunter2', { secrets: ['key'] }), secrets: { key: { file: './key.txt' } } });
+  const ref = {
+    ...aRef({ spec: { stacks: [{ name: 'shop', compose: ['shop.yaml'] }] } }),
+    path: join(dir, 'demo.yaml'),
+  };
+  const dial = dialImagined(({ kind }) => [200, swarm[kind as keyof LivingSwarm] ?? {}]);
+  const stacks = await withTakeovers(await lookAtStacks(ref, {}, dir, context), ['shop'], ref, { dial }, dir, context);
+  const services = swarm.services.map((service) => parseService(service as ApiService));
+  expect(serviceDifferences(stacks, { services } as unknown as SwarmView)).toMatchObject([
+    { subject: 'service shop_other', change: 'taken over and restarted: changes in command, environment' },
+    { subject: 'service shop_same', change: 'taken over without a restart' },
+    { subject: 'service shop_vault', change: 'taken over and restarted: new names for secret key' },
+  ]);
 });

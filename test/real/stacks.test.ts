@@ -90,6 +90,11 @@ describe('a stack', () => {
     expect(await readFile(join(c.place.specs, 'stacks/shop/compose.yaml'), 'utf8')).not.toContain('w0rd');
     const { change = '', because } = await until('Held');
     expect(because).not.toContain('restarts');
+    const plan = skep('plan');
+    expect([await plan.ended, plan.log()]).toEqual([
+      0,
+      expect.stringMatching(/shop_web +taken over without a restart/),
+    ]);
     expect(await skep('confirm', 'st', '--change', change).ended).toBe(0);
     await until('Healthy');
     expect(await inspect('shop_web', '{{index .Spec.Labels "skep.deployed"}}')).toMatch(/^\w+$/);

@@ -4,8 +4,10 @@ import type { ClusterName, ProviderKind } from '../../model/ids.ts';
 import type { Observed } from '../../model/observed.ts';
 import type { Paths } from '../../model/paths.ts';
 import type { Problem } from '../../model/problem.ts';
-import { NO_VALUES, type ObservedStack } from '../../model/stack.ts';
+import { isSimulated } from '../../model/provider-traits.ts';
+import { NO_VALUES, type ObservedStack, STACK_LABEL } from '../../model/stack.ts';
 import type { StatusFile } from '../../model/status/status.ts';
+import { LABEL } from '../../model/swarm/labels.ts';
 import type { ClusterRef, Provider } from '../../providers/provider.ts';
 import { readStatus } from '../../report/status-files.ts';
 import type { CliContext } from '../context.ts';
@@ -79,7 +81,19 @@ export function createLive(paths: Paths, context: CliContext): WorldView {
       if (observed === null) return null;
       const unkept = document && (await lookAtUnkept(name, document, observed, provider, context));
       const { withLastKnownState } = await import('../../controller/last-known-state.ts');
-      const stacks = await stacksOf(name, place, observed, paths.specs, context);
+      const declared = await stacksOf(name, place, observed, paths.specs, context);
+      const theirs = stacksOfOthers(declared, observed);
+      const stacks =
+        document && theirs.length > 0 && !isSimulated(kind)
+          ? await (await import('./takeovers.ts')).withTakeovers(
+              declared,
+              theirs,
+              { cluster: name, ...document },
+              provider,
+              paths.specs,
+              context,
+            )
+          : declared;
       return { observed: { ...withLastKnownState(observed, status), stacks }, owner, told: status, unkept };
     },
     async preview({ name, place }, observed, signal) {
@@ -96,6 +110,15 @@ export function createLive(paths: Paths, context: CliContext): WorldView {
       }
     },
   };
+}
+
+/** Those with services that skep did not deploy. */
+function stacksOfOthers(stacks: readonly ObservedStack[], { swarm }: Observed): readonly string[] {
+  const services = swarm.ok ? (swarm.value?.services ?? []) : [];
+  const theirs = services.flatMap(({ labels }) =>
+    labels[LABEL.deployed] === undefined ? (labels[STACK_LABEL] ?? []) : [],
+  );
+  return stacks.flatMap(({ name }) => (theirs.includes(name) ? name : []));
 }
 
 /** Null: there is no good one. */

@@ -1,5 +1,10 @@
+import type { Clock } from '../../../base/clock.ts';
 import { unless } from '../../../docker/containers.ts';
-import { type Engine, segment } from '../../../docker/engine.ts';
+import { createEngine, type Engine, segment } from '../../../docker/engine.ts';
+import type { ClusterName } from '../../../model/ids.ts';
+import { describeProblem } from '../../../model/problem.ts';
+import type { Provider } from '../../../providers/provider.ts';
+import { Refusal } from '../../exit.ts';
 
 /** What runs in a swarm, as its engine lists it. Fields that skep writes into no compose file are there too. */
 export interface LivingSwarm {
@@ -174,7 +179,26 @@ export interface LivingFile {
 /** A person waits, also where a manager is busy. Our choice. */
 const LIMIT_MS = 60_000;
 
-export async function readLiving(engine: Engine, signal: AbortSignal): Promise<LivingSwarm> {
+/** Asks a manager of the cluster. */
+export async function lookAtLiving(
+  cluster: ClusterName,
+  provider: Pick<Provider, 'dial'>,
+  clock: Clock,
+  signal: AbortSignal,
+): Promise<LivingSwarm> {
+  const engine = createEngine({
+    clock,
+    keep: 1, // a second connection takes longer than the answers
+    async connect(inner) {
+      const dialled = await provider.dial(cluster, inner);
+      if (dialled.ok) return dialled.value;
+      throw new Refusal(describeProblem(dialled.problem));
+    },
+  });
+  return readLiving(engine, signal).finally(() => engine.close());
+}
+
+async function readLiving(engine: Engine, signal: AbortSignal): Promise<LivingSwarm> {
   const list = <T>(kind: string): Promise<readonly T[]> =>
     engine.call({ method: 'GET', path: `/${kind}`, limitMs: LIMIT_MS }, signal);
   const [{ ApiVersion: apiVersion }, services, networks, secrets, configs] = await Promise.all([

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { fail, ok, type Result } from '../../../base/result.ts';
 import type { RunProgram } from '../../../base/run-program.ts';
 import { createCarryOut } from '../../../controller/stacks/execute.ts';
-import { createRenderer } from '../../../controller/stacks/render.ts';
+import { createRenderer, type Rendered } from '../../../controller/stacks/render.ts';
 import { dialImagined } from '../../../docker/imagined-swarm.ts';
 import { stacksSchema } from '../../../model/cluster-spec/stacks-schema.ts';
 import type { ClusterRef } from '../../../providers/provider.ts';
@@ -46,17 +46,32 @@ export async function rehearse(
     const unseal = () => Promise.reject(new Error('nothing is encrypted here'));
     const renderer = createRenderer(folder, run, unseal);
     const render = () => renderer.render(name, stack, join(folder, 'cluster.yaml'), signal);
-    const rendered = await render();
-    if (!rendered.ok) return rendered;
-    const { hash, services } = rendered.value.desired;
-    const copy = copyOf(swarm);
-    const names = services.map((service) => service.name);
-    const step = { kind: 'deploy', stack: name, hash, services: names, kept: {}, first: [], why: '' } as const;
-    const { problem } = await createCarryOut({ run, env: {}, unseal, render })(ref, copy, step, signal);
-    return problem === null ? ok(copy) : fail(problem);
+    return await rehearseRendered(name, render, swarm, ref, run, signal);
   } finally {
     await rm(folder, { recursive: true, force: true });
   }
+}
+
+/** The same for files that are somewhere already. */
+export async function rehearseRendered(
+  name: string,
+  render: () => Promise<Result<Rendered, string>>,
+  swarm: LivingSwarm,
+  ref: ClusterRef,
+  run: RunProgram,
+  signal: AbortSignal,
+): Promise<Result<Rehearsal, string>> {
+  // Neither logins for registries nor the content of a secret change a field.
+  const plain = { ...ref, spec: { ...ref.spec, spec: { ...ref.spec.spec, stacks: [] } } };
+  const unseal = async () => Buffer.from('sealed');
+  const rendered = await render();
+  if (!rendered.ok) return rendered;
+  const { hash, services } = rendered.value.desired;
+  const copy = copyOf(swarm);
+  const names = services.map((service) => service.name);
+  const step = { kind: 'deploy', stack: name, hash, services: names, kept: {}, first: [], why: '' } as const;
+  const { problem } = await createCarryOut({ run, env: {}, unseal, render })(plain, copy, step, signal);
+  return problem === null ? ok(copy) : fail(problem);
 }
 
 /** Where there is one, a folder in memory: the values are secret. */
@@ -70,12 +85,18 @@ function copyOf(swarm: LivingSwarm): Rehearsal & { readonly dial: ReturnType<typ
   const services = new Map<string, ServiceSpec>();
   const made: string[] = [];
   const { apiVersion, services: living, networks, secrets, configs } = swarm;
-  const all: Readonly<Record<string, readonly Thing[]>> = { services: living, networks, secrets, configs };
+  const all: Record<string, readonly Thing[]> = { services: living, networks, secrets, configs };
   const dial = dialImagined(({ method, kind, name, filter, body }) => {
     if (method === 'POST') {
       const spec = body as ServiceSpec;
       if (kind === 'services') services.set(spec.Name, spec);
       else made.push(`${kind} ${spec.Name}`);
+      // The client asks for it again, for the services that use it.
+      if (name === 'create' && (kind === 'secrets' || kind === 'configs'))
+        all[kind] = [
+          ...(all[kind] ?? []),
+          { ID: `new-${spec.Name}`, Version: { Index: 1 }, Spec: { Name: spec.Name } },
+        ];
       return [name === 'create' ? 201 : 200, { ID: 'new', Id: 'new' }];
     }
     const things = all[kind] ?? [];

@@ -1,18 +1,15 @@
 import { runProgram } from '../../../base/run-program.ts';
-import { createEngine } from '../../../docker/engine.ts';
 import type { ClusterSpec } from '../../../model/cluster-spec/schema.ts';
 import { SKEP } from '../../../model/commands.ts';
 import type { ClusterName } from '../../../model/ids.ts';
-import { describeProblem } from '../../../model/problem.ts';
 import type { Provider } from '../../../providers/provider.ts';
 import { printable } from '../../../report/printable.ts';
 import { nameList } from '../../../report/words.ts';
 import { print, say } from '../../command.ts';
 import type { CliContext } from '../../context.ts';
 import { appendTo } from '../../edit/change-document.ts';
-import { Refusal } from '../../exit.ts';
 import { findStacks } from './find-stacks.ts';
-import { readLiving } from './living.ts';
+import { lookAtLiving } from './living.ts';
 import { declarationOf, describeFiles, type PlacedStack, placeStack } from './place-stacks.ts';
 
 /** The document of one cluster. */
@@ -40,36 +37,23 @@ export async function withStacks(
 ): Promise<WithStacks> {
   const cluster = name as ClusterName;
   provider.learn?.({ spec, path });
-  const engine = createEngine({
-    clock,
-    keep: 1, // a second connection takes longer than the answers
-    async connect(inner) {
-      const dialled = await provider.dial(cluster, inner);
-      if (dialled.ok) return dialled.value;
-      throw new Refusal(describeProblem(dialled.problem));
-    },
-  });
-  try {
-    const living = await readLiving(engine, signal);
-    const found = await findStacks(living, { cluster, spec, path }, runProgram, signal);
-    const stacks: PlacedStack[] = [];
-    const left = [...found.left];
-    for (const stack of found.stacks) {
-      const taken = stacks.map(({ folder }) => folder);
-      const placed = await placeStack(path, name, stack, taken);
-      // No document names the file of a service without a stack, so that would be written each time.
-      if (placed && (placed.isStack || !placed.isThere)) stacks.push(placed);
-      if (!placed) left.push(`${stack.name}: stacks/${stack.name} has other files already, and skep writes over none`);
-    }
-    const declared = stacks.filter(({ isStack }) => isStack).map(declarationOf);
-    return {
-      text: declared.length > 0 ? appendTo(text, name, 'spec.stacks', declared) : text,
-      stacks,
-      left,
-    };
-  } finally {
-    engine.close();
+  const living = await lookAtLiving(cluster, provider, clock, signal);
+  const found = await findStacks(living, { cluster, spec, path }, runProgram, signal);
+  const stacks: PlacedStack[] = [];
+  const left = [...found.left];
+  for (const stack of found.stacks) {
+    const taken = stacks.map(({ folder }) => folder);
+    const placed = await placeStack(path, name, stack, taken);
+    // No document names the file of a service without a stack, so that would be written each time.
+    if (placed && (placed.isStack || !placed.isThere)) stacks.push(placed);
+    if (!placed) left.push(`${stack.name}: stacks/${stack.name} has other files already, and skep writes over none`);
   }
+  const declared = stacks.filter(({ isStack }) => isStack).map(declarationOf);
+  return {
+    text: declared.length > 0 ? appendTo(text, name, 'spec.stacks', declared) : text,
+    stacks,
+    left,
+  };
 }
 
 /** Shows what cannot be written, and what people should know of the rest. */

@@ -95,9 +95,10 @@ function changeOf(service: ServiceView, desired: DesiredService, followed: Decla
   const { labels } = service;
   if (labels[LABEL.deployed] === undefined) {
     const why = whyRestarted(service, desired);
-    return why === ''
-      ? 'taken over; restarted only if its files say otherwise than what runs'
-      : `taken over and restarted: ${why}`;
+    if (why !== '') return `taken over and restarted: ${why}`;
+    return desired.otherwise?.length === 0
+      ? 'taken over without a restart'
+      : 'taken over; restarted only if its files say otherwise than what runs';
   }
   const before = labels[LABEL.image] ?? labels[STACK_IMAGE_LABEL];
   const { image, fields } = desired;
@@ -113,18 +114,22 @@ function changeOf(service: ServiceView, desired: DesiredService, followed: Decla
 }
 
 /**
- * Why Docker restarts a service when skep takes it over, as far as that is known: another image, a job, or configs and secrets that
+ * Why Docker restarts a service when skep takes it over, as far as that is known: other fields, a job, or configs and secrets that
  * get names of skep's. Empty: only another difference between its files and what runs would do it.
  */
 function whyRestarted(
   { labels, mode, image: living, digests = [] }: ServiceView,
-  { image, renamed = [] }: DesiredService,
+  { image, renamed = [], otherwise = [] }: DesiredService,
 ): string {
   const before = labels[STACK_IMAGE_LABEL];
   // Somebody may have given the service the very image that its files have now.
   const isSame = before === image || digests.some((digest) => image === `${living}@${digest}`);
+  // Under other constraints, tasks stay where these allow it.
+  const told = ['image', 'placement', ...renamed.map((one) => `${one.split(' ')[0]}s`)];
+  const fields = otherwise.filter((field) => !told.includes(field));
   return [
-    ...(before !== undefined && !isSame ? ['another image'] : []),
+    ...((before !== undefined && !isSame) || otherwise.includes('image') ? ['another image'] : []),
+    ...(fields.length > 0 ? [`changes in ${fields.join(', ')}`] : []),
     ...(mode.endsWith('-job') && !isScheduled(labels) ? ['Docker runs a job again at each deployment'] : []),
     ...(renamed.length > 0 ? [`new names for ${renamed.join(', ')}`] : []),
   ].join(', ');

@@ -1,0 +1,68 @@
+import { ok } from '../../base/result.ts';
+import { runProgram } from '../../base/run-program.ts';
+import { createRenderer } from '../../controller/stacks/render.ts';
+import { createUnseal } from '../../controller/stacks/sealed-files.ts';
+import type { ObservedStack } from '../../model/stack.ts';
+import type { ClusterRef, Provider } from '../../providers/provider.ts';
+import { lookAtLiving } from '../adopt/stacks/living.ts';
+import { rehearseRendered } from '../adopt/stacks/rehearse.ts';
+import { specDifferences } from '../adopt/stacks/spec-differences.ts';
+import type { CliContext } from '../context.ts';
+
+/** Fields of Docker's API that compose files call otherwise. */
+const WRITTEN: Readonly<Record<string, string>> = {
+  Args: 'command',
+  CapabilityAdd: 'cap_add',
+  CapabilityDrop: 'cap_drop',
+  Command: 'entrypoint',
+  Dir: 'working_dir',
+  DNSConfig: 'dns',
+  EndpointSpec: 'ports',
+  Env: 'environment',
+  Hosts: 'extra_hosts',
+  LogDriver: 'logging',
+  Mounts: 'volumes',
+};
+
+/**
+ * Finds out in which fields the files of these stacks would change the tasks that others deployed. The docker client deploys them to
+ * an image of the swarm, so nothing changes. Where that cannot be done, a stack stays as it is, and its plan says that it does not know.
+ * @param theirs the stacks that are still to be taken over
+ */
+export async function withTakeovers(
+  stacks: readonly ObservedStack[],
+  theirs: readonly string[],
+  ref: ClusterRef,
+  provider: Pick<Provider, 'dial'>,
+  specs: string,
+  { clock, env, signal }: CliContext,
+): Promise<readonly ObservedStack[]> {
+  const living = await lookAtLiving(ref.cluster, provider, clock, signal).catch(() => null);
+  const renderer = createRenderer(specs, runProgram, createUnseal(runProgram, env));
+  const compared = async (look: ObservedStack): Promise<ObservedStack> => {
+    const { name, desired } = look;
+    const stack = ref.spec.spec.stacks?.find((one) => one.name === name);
+    // Where a followed tag leads, only the controller asks.
+    if (!living || !stack || stack.images === 'Follow' || !desired?.ok || !theirs.includes(name)) return look;
+    const render = () => renderer.render(name, stack, ref.path, signal);
+    const rehearsed = await rehearseRendered(name, render, living, ref, runProgram, signal).catch(() => null);
+    if (!rehearsed?.ok) return look;
+    const services = desired.value.services.map((service) => {
+      const before = living.services.find(({ Spec }) => Spec.Name === service.name)?.Spec;
+      const next = rehearsed.value.services.get(service.name);
+      if (!before || !next) return service;
+      const otherwise = specDifferences(before, next, living.networks).flatMap(({ field }) => writtenAs(field));
+      return { ...service, otherwise: [...new Set(otherwise)].sort() };
+    });
+    return { ...look, desired: ok({ ...desired.value, services }) };
+  };
+  const all: ObservedStack[] = [];
+  for (const look of stacks) all.push(await compared(look));
+  return all;
+}
+
+/** Empty: a change of it restarts no task. Only its first word is told: further ones may be names that people chose. */
+function writtenAs(field: string): readonly string[] {
+  const [, name] = /^(?:TaskTemplate\.(?:ContainerSpec\.)?|(?=EndpointSpec))(\w+)/.exec(field) ?? [];
+  return name === undefined ? [] : [WRITTEN[name] ?? name.replace(/(?<=[a-z])(?=[A-Z])/g, '_').toLowerCase()];
+}
