@@ -227,6 +227,20 @@ describe('the compose file of a stack that runs', () => {
     expect(after).toEqual(before);
   });
 
+  it('names an image as its file did, where Docker has shortened that', async () => {
+    const short = changed(({ Labels, TaskTemplate, ...spec }) => ({
+      ...spec,
+      Labels: { ...Labels, 'com.docker.stack.image': 'docker.io/library/web' },
+      TaskTemplate: {
+        ...TaskTemplate,
+        ContainerSpec: { ...TaskTemplate.ContainerSpec, Image: `web:latest@sha256:${'0'.repeat(64)}` },
+      },
+    }));
+    const { stacks, left } = await find(short);
+    expect(left).toEqual([]);
+    expect(stacks[0]?.compose).toContain('image: docker.io/library/web\n');
+  });
+
   it('has the digest of an image that somebody gave the living service', async () => {
     const image = `shop/web:3@sha256:${'0'.repeat(64)}`;
     const other = changed(({ TaskTemplate, ...spec }) => ({

@@ -1,6 +1,8 @@
+import { imageOf as partsOf } from '../../../controller/stacks/registry/images.ts';
 import { isScheduled } from '../../../model/jobs/schedule.ts';
 import { withoutHome } from '../../../model/policy/home.ts';
 import { keptOff, withSurge } from '../../../model/policy/surge.ts';
+import { isSameJson } from '../../../model/same-json.ts';
 import { STACK_IMAGE_LABEL } from '../../../model/stack.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import { type Declarations, type Fields, filled, present, withoutStack } from './declarations.ts';
@@ -87,7 +89,9 @@ function imageOf({ Labels, TaskTemplate }: ServiceSpec): string | undefined {
   const living = TaskTemplate.ContainerSpec?.Image;
   const [name = ''] = living?.split('@') ?? [];
   const declared = Labels?.[LABEL.image] ?? Labels?.[STACK_IMAGE_LABEL];
-  const isSame = declared === living || declared === name || `${declared}:latest` === name;
+  // Docker adds `:latest`, and takes `docker.io/` and `library/` away.
+  const isSame =
+    declared === living || (declared?.includes('@') === false && isSameJson(partsOf(declared), partsOf(name)));
   return (isSame ? declared : living) || undefined;
 }
 
