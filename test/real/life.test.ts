@@ -105,15 +105,28 @@ describe('a file and its real swarm', () => {
     }
   });
 
-  it('let people into a task wherever it runs, with pipes and exit codes, to its logs and to its port', async () => {
+  it('let people into a task wherever it runs, and to its logs, with the bytes and exit codes of docker, and to its port', async () => {
     const type = await openTerminal(c.place, c.engine.dockerHost);
     const node = await c.node('web', 1);
     const task = `${c.name} hello --node ${node}`;
-    const count = "sh -c 'busybox wc -c; echo heard >/proc/1/fd/1; exit 3'";
-    expect(await type(`head -c 3000000 /dev/zero | skep exec ${task} -- ${count} || echo ended with $?`)).toMatch(
-      /^3000000\s+ended with 3\s*$/,
-    );
-    expect(await type(`skep logs ${task} --tail 1`)).toBe('heard\n');
+    const container = await c.engine.inNode(node, 'ps', '--quiet', '--filter', 'name=hello');
+    const docker = `docker exec -i ${node} docker`;
+    const [sent, aside] = [join(c.place.state, 'sent'), join(c.place.state, 'aside')];
+    const sum = await type(`head -c 100000000 /dev/urandom | tee ${sent} | cksum`);
+    /** The sum of what a line prints, what it says besides, and its exit code. */
+    const outcome = (line: string) => type(`(${line}; echo "ended with $?" >&2) 2>${aside} | cksum; cat ${aside}`);
+    async function beside(ours: string, dockers: string): Promise<string> {
+      const seen = await outcome(ours);
+      expect(seen, ours).toBe(await outcome(dockers));
+      return seen;
+    }
+    const run = (words: string) => beside(`skep exec ${task} -- ${words}`, `${docker} exec -i ${container} ${words}`);
+    const echo = "sh -c 'cat; echo aside >&2; echo heard >/proc/1/fd/1; echo warned >/proc/1/fd/2; exit 3'";
+    expect(await run(`${echo} <${sent}`)).toBe(`${sum}aside\nended with 3\n`);
+    expect(await run('nothing </dev/null')).toMatch(/ended with 12[67]\n$/);
+    const logs = await beside(`skep logs ${task} --timestamps`, `${docker} logs --timestamps ${container}`);
+    expect(logs).toMatch(/^\d+ [1-9]\d+\n.*Z warned\n.*Z warned\nended with 0\n$/);
+    rmSync(sent);
     const forward = await type.keep(`skep forward ${task} 0:8080`);
     await expect.poll(forward.said, { timeout: 30_000 }).toContain('Open until');
     const [at] = /127\.0\.0\.1:\d+/.exec(forward.said()) ?? [];
