@@ -34,7 +34,7 @@ export function scheduleOf(labels: Labels): Schedule | null {
     return {
       text: own,
       timeZone: null,
-      replaces: false,
+      replaces: labels[LABEL.overlap] === 'replace',
       replicas: Number(labels[LABEL.runReplicas] ?? 1),
       isCronjobs: false,
     };
@@ -54,7 +54,7 @@ export function scheduleFault(labels: Labels): string | null {
   if (own !== undefined)
     return isTrue(labels[LABEL.cronjob])
       ? `${LABEL.schedule} and ${LABEL.cronjob} would both start it: take one of them out`
-      : cronFault(own);
+      : (cronFault(own) ?? overlapFault(labels[LABEL.overlap]));
   if (!isTrue(labels[LABEL.cronjob])) return null;
   const written = labels[CRONJOB.schedule];
   if (written === undefined) return `${LABEL.cronjob} needs ${CRONJOB.schedule}`;
@@ -62,6 +62,9 @@ export function scheduleFault(labels: Labels): string | null {
   if (timeZone !== undefined && timeZoneFault(timeZone) !== null) return timeZoneFault(timeZone);
   return intervalOf(text) === null ? cronFault(plainly(text), [5, 6]) : null;
 }
+
+const overlapFault = (text = 'skip'): string | null =>
+  text === 'skip' || text === 'replace' ? null : `${LABEL.overlap} is ${text}: write skip or replace`;
 
 /** The times of a schedule. @param timeZone that of the cluster */
 export function timesOf({ text, timeZone: own }: Schedule, timeZone: string): Starts {

@@ -70,6 +70,8 @@ export const LABEL = {
   replicas: 'skep.replicas',
   /** On a service: when it runs, as a cron expression. */
   schedule: 'skep.schedule',
+  /** Beside it, `skip` or `replace`: what becomes of a run whose time comes while the one before goes on. */
+  overlap: 'skep.schedule.overlap',
   /** On a service with a schedule: for which time its last run was begun. So the swarm itself says so, also after a crash. */
   run: 'skep.run',
   /** How many tasks a run has. Until then the service has none. */

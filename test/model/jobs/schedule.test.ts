@@ -14,6 +14,13 @@ function next(schedule: string): string | null {
   return at === null ? null : isoTime(at).slice(5, 19);
 }
 
+it("a schedule of skep's own replaces a run that goes on only where its file allows it", () => {
+  const own = { 'skep.schedule': '0 3 * * *' };
+  expect(scheduleOf(own)?.replaces).toBe(false);
+  expect(scheduleOf({ ...own, 'skep.schedule.overlap': 'skip' })?.replaces).toBe(false);
+  expect(scheduleOf({ ...own, 'skep.schedule.overlap': 'replace' })?.replaces).toBe(true);
+});
+
 describe('a schedule of swarm-cronjob', () => {
   it.each([
     ['* * * * *', '06-01T00:01:00'],
@@ -40,6 +47,7 @@ describe('a schedule of swarm-cronjob', () => {
     [{ 'swarm.cronjob.enable': 'true' }, /needs swarm.cronjob.schedule/],
     [cronjob('CRON_TZ=Mars 0 3 * * *'), /no time zone/],
     [cronjob('0 3 * * *', { 'skep.schedule': '0 3 * * *' }), /take one of them out/],
+    [{ 'skep.schedule': '0 3 * * *', 'skep.schedule.overlap': 'yes' }, /is yes: write skip or replace/],
     [{ 'skep.schedule': '@daily' }, /has not five fields/],
   ])('%j is refused in clear words', (labels, fault) => {
     expect(scheduleFault(labels)).toMatch(fault);
