@@ -64,7 +64,7 @@ describe('a stack', () => {
     const web = service({
       environment: { DB_PASSWORD: "w0rd$'", LEVEL: 'info' },
       ports: ['8080:8080', { target: 8081, published: 8081, mode: 'host' }],
-      volumes: ['data:/data', '/etc/hostname:/name:ro', { type: 'tmpfs', target: '/scratch' }],
+      volumes: ['uploads:/data', '/etc/hostname:/name:ro', { type: 'tmpfs', target: '/scratch' }],
       networks: { default: { aliases: ['www'] } },
       healthcheck: { test: ['CMD', 'true'], interval: '5s' },
       stop_grace_period: '1s',
@@ -76,7 +76,7 @@ describe('a stack', () => {
       },
     });
     const file = join(c.place.specs, '..', 'by-hand.json');
-    await writeFile(file, JSON.stringify({ services: { web }, volumes: { data: {} } }).replaceAll('$', '$$$$'));
+    await writeFile(file, JSON.stringify({ services: { web }, volumes: { uploads: {} } }).replaceAll('$', '$$$$'));
     const deploy = skep('docker', 'st', '--', 'stack', 'deploy', '--detach=true', '-c', file, 'shop');
     expect(await deploy.ended, deploy.log()).toBe(0);
     await eventually('it runs', 60_000, async () => (await services()).join() === 'shop_web 1/1');
