@@ -1,4 +1,5 @@
 import type { DesiredPool } from '../../../model/desired.ts';
+import type { Machine } from '../../../model/observed.ts';
 import { isAdmitted, type Node } from '../nodes.ts';
 
 export interface Checked {
@@ -10,7 +11,11 @@ export interface Checked {
  * The brake (safety.md 4): why skep does not remove a machine that looks bad. Null: it may. When many nodes look bad at
  * once, the cause is rarely in each of them.
  */
-export function brakeOn({ machine }: Node, pool: DesiredPool, all: readonly Checked[]): string | null {
+export function brakeOn(
+  { machine }: { readonly machine: Pick<Machine, 'zone'> },
+  pool: DesiredPool,
+  all: readonly Checked[],
+): string | null {
   // Missing nodes, and replacements that are not admitted yet, count as unhealthy here.
   const well = all.filter((c) => c.node.machine.pool === pool.name && !c.looksBad && isAdmitted(c.node)).length;
   const bad = pool.count - well;

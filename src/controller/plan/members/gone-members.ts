@@ -1,8 +1,12 @@
+import type { NodeId } from '../../../model/ids.ts';
 import { traitsOf } from '../../../model/provider-traits.ts';
 import type { Step } from '../../../model/step.ts';
+import { meetsConstraints } from '../../../model/swarm/constraints.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
-import type { Member } from '../../../model/swarm/swarm-view.ts';
+import type { Member, ServiceView } from '../../../model/swarm/swarm-view.ts';
 import { localDataHold } from '../drains/local-data.ts';
+import { brakeOn } from '../healing/brake.ts';
+import { symptomOf } from '../healing/symptoms.ts';
 import { intentOf, isOurs, keptByLabel, type Node, whyGone } from '../nodes.ts';
 import { labelHold, type Part, type Situation } from '../situation.ts';
 
@@ -29,7 +33,8 @@ export function planGone(at: Situation): Part {
       }),
       ...dead.flatMap((node): readonly Step[] => {
         const { member } = node;
-        if (member.state === 'down' || !mayBeginAnew(node) || hasData(node, at) || !isFew(member, lost, at)) return [];
+        if (member.state === 'down' || !mayBeginAnew(node, at) || hasData(node, at) || !isFew(member, lost, at))
+          return [];
         // The machine may come back in the middle of this. By its label skep then knows its own drain, and ends it.
         const mark = { [LABEL.intent]: `replace:${at.facts.term}` };
         return [takenOut(member, OFF, mark)];
@@ -73,23 +78,36 @@ function isGoneForGood({ hostname }: Member, { desired, infrastructure }: Situat
   );
 }
 
-/** Whether the node would be the same if it joined anew. What people wrote on its member would be lost. */
-function mayBeginAnew({ member, pool }: DeadNode): boolean {
+/** Whether the node would be the same if it joined anew. What people wrote on its member would be lost, and so would its id. */
+function mayBeginAnew({ member, pool }: DeadNode, { swarm }: Situation): boolean {
+  const anew = { ...member, id: '' as NodeId };
+  const needsId = ({ constraints }: ServiceView): boolean =>
+    meetsConstraints(constraints, member) && !meetsConstraints(constraints, anew);
   const isDeclared = (key: string): boolean => key.startsWith('skep.') || Object.hasOwn(pool?.nodeLabels ?? {}, key);
   return (
     keptByLabel(member) === null &&
     (member.availability === 'active' || intentOf(member) !== null) &&
-    Object.keys(member.labels).every(isDeclared)
+    Object.keys(member.labels).every(isDeclared) &&
+    !swarm?.services.some(needsId)
   );
 }
 
 const hasData = (node: DeadNode, { swarm, record }: Situation): boolean =>
   node.pool?.localData !== 'Discard' && localDataHold(node, swarm, 'replace', record.recoveredAt) !== null;
 
-/** With too many losses at once it may be the list of machines that is wrong. Then skep waits for the swarm's own word. */
-function isFew(member: Member, lost: readonly Member[], { desired, mayShrink }: Situation): boolean {
+/**
+ * With too many losses at once it may be the list of machines that is wrong. Then skep waits for the swarm's own word, and
+ * so it does under the brake (safety.md 4), which also counts nodes that look bad, and those that were taken out before.
+ */
+function isFew(member: Member, lost: readonly Member[], at: Situation): boolean {
+  const { desired, mayShrink, nodes } = at;
   const poolOf = ({ labels }: Member): string | undefined => labels[LABEL.pool];
   const pool = desired.pools.find(({ name }) => name === poolOf(member));
   const its = lost.filter((each) => poolOf(each) === poolOf(member));
-  return mayShrink && pool !== undefined && its.length <= pool.health.maxUnhealthy;
+  if (!mayShrink || pool === undefined || its.length > pool.health.maxUnhealthy) return false;
+  const all = nodes.map((node) => ({ node, looksBad: node.machine.isDead === true || symptomOf(node, at) !== null }));
+  const machine = nodes.find((node) => node.member?.id === member.id)?.machine ?? {
+    zone: member.labels[LABEL.zone] ?? '',
+  };
+  return brakeOn({ machine }, pool, all) === null;
 }
