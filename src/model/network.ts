@@ -86,6 +86,8 @@ export interface NetworkFindings {
   readonly entries: readonly EntryFound[];
   /** What it could not be asked, for lack of rights or of a program. Left out: nothing. */
   readonly unknown?: readonly ('ways' | 'sizes' | 'names' | 'entries')[];
+  /** True: that is so because Docker has made no namespace there, as in the moment after the server started. */
+  readonly isEarly?: true;
   /** How much of a core the question took there. Left out: not known. */
   readonly cpuMs?: number;
 }
@@ -136,6 +138,8 @@ export interface NetworkFault {
   readonly carries?: number;
   /** With `PacketsLost`, true: names are lost too, so the ports of gossip may be closed as well. */
   readonly isGossipLost?: true;
+  /** With `NameLost`, true: no server on its networks finds any task of it. */
+  readonly isLostToAll?: true;
   /** What is wrong, in words that stay the same. A time may follow. */
   readonly saw: string;
   /** What people notice of it, as a sentence. */

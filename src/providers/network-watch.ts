@@ -14,7 +14,10 @@ import { isSameJson } from '../model/same-json.ts';
 const AT_ONCE = 8;
 /** The first round may only tell addresses, and the second who is in doubt. */
 const MOST_ROUNDS = 3;
-/** A server that has just restarted may not answer at once. After so many looks nobody waits for its answer. Our choice. */
+/**
+ * A server that has just restarted may not answer at once, and in a swarm without an ingress network a drained one has no way to
+ * try. After so many looks nobody waits for it. Our choice.
+ */
 const MOST_SILENCES = 3;
 
 /** While a server comes back, the managers are asked so often whether it is ready: it takes no tasks before its look. Our choice. */
@@ -58,7 +61,7 @@ interface Watched {
   restsUntil: number;
   /** How the engine of each machine was, as `lifeOf` says. */
   lives: ReadonlyMap<MachineId, string>;
-  /** In how many looks machines have not answered, one after the other. */
+  /** In how many looks machines have told nothing of their ways, one after the other. */
   readonly silences: Map<MachineId, number>;
   /** Machines that began anew since the last look began: what they said in it does not count. */
   readonly anew: Set<MachineId>;
@@ -93,14 +96,13 @@ export function createNetworkWatch({ networksOf, ask, hints, clock }: NetworkWat
   /** One look at all servers. Returns how long to wait for the next. */
   async function look(cluster: ClusterName, known: Watched, machines: readonly Machine[]): Promise<number> {
     const networks = await networksOf(cluster, machines);
-    if (networks === null) return pauseAfter([], 0, clock.now());
+    if (networks === null) return pauseAfter([], 0, clock.now(), true);
     const ready = new Set(networks.servers.flatMap(({ id, isReady }) => (isReady ? id : [])));
     const members = machines.flatMap(({ id, engine }) => (engine?.nodeId ? [{ id, node: engine.nodeId }] : []));
     const there = members.filter(({ node }) => ready.has(node));
     const awaited = members.flatMap(({ id, node }) => (ready.has(node) ? [] : [id])).join(' ');
     if (awaited !== '' && awaited === known.awaited && clock.monotonic() < known.restsUntil) return RETURN_MS;
     const asked = new Set<MachineId>();
-    const silent = new Set<MachineId>();
     let answers = known.answers;
     let cpuMs = 0;
     for (let round = 0; round < MOST_ROUNDS; round += 1) {
@@ -109,20 +111,17 @@ export function createNetworkWatch({ networksOf, ask, hints, clock }: NetworkWat
       const said = await mapLimit(there, AT_ONCE, async ({ id, node }) => {
         const question = questionFor(node, networks, { findings, doubts, now: clock.now() });
         const found = await ask(cluster, id, question).catch(() => null);
-        if (found === null) silent.add(id);
-        else if (found.unknown || question.ways.length > 0 || there.length === 1) asked.add(id);
+        if (found && !found.isEarly && (found.unknown || question.ways.length > 0 || there.length === 1)) asked.add(id);
         cpuMs = Math.max(cpuMs, found?.cpuMs ?? 0);
         return found ? [[id, { node, findings: found }] as const] : [];
       });
       answers = new Map(said.flat());
       if (!isMoreToAsk(findings, byNode(answers))) break;
     }
-    for (const id of silent) {
-      const looks = (known.silences.get(id) ?? 0) + 1;
-      known.silences.set(id, looks);
-      if (looks >= MOST_SILENCES) asked.add(id);
+    for (const { id } of there) {
+      if (asked.has(id)) known.silences.delete(id);
+      else if (isSilentOnceMore(known, id)) asked.add(id);
     }
-    for (const { id } of there) if (!silent.has(id)) known.silences.delete(id);
     const now = clock.now();
     const left = known.faults.filter(({ servers }) => servers.some((server) => ready.has(server)));
     const heard = byNode(answers);
@@ -139,8 +138,10 @@ export function createNetworkWatch({ networksOf, ask, hints, clock }: NetworkWat
     known.anew.clear();
     const pauseMs = await look(cluster, known, machines).catch(() => {
       // The managers do not tell what to ask. That is no fault of any server.
-      known.asked = new Set(machines.map(({ id }) => id));
-      return pauseAfter([], 0, clock.now());
+      known.faults = afterLook(known.faults, [], new Set(), clock.now());
+      const over = machines.filter(({ id }) => known.asked.has(id) || isSilentOnceMore(known, id));
+      known.asked = new Set(over.map(({ id }) => id));
+      return pauseAfter([], 0, clock.now(), over.length < machines.length);
     });
     known.asked = new Set([...known.asked].filter((id) => !known.anew.has(id)));
     known.dueAt = clock.monotonic() + (known.anew.size === 0 ? pauseMs : 0);
@@ -181,6 +182,13 @@ export function createNetworkWatch({ networksOf, ask, hints, clock }: NetworkWat
       knownOf(cluster).dueAt = clock.monotonic();
     },
   };
+}
+
+/** Notes a look in which a machine told nothing. True: nobody waits for it any more. */
+function isSilentOnceMore({ silences }: Watched, id: MachineId): boolean {
+  const looks = (silences.get(id) ?? 0) + 1;
+  silences.set(id, looks);
+  return looks >= MOST_SILENCES;
 }
 
 const byNode = (answers: Answers): ReadonlyMap<NodeId, NetworkFindings> =>

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { createVirtualClock } from '../../src/base/virtual-clock.ts';
 import type { ClusterName, MachineId } from '../../src/model/ids.ts';
-import type { NetworkFindings, NetworkQuestion } from '../../src/model/network.ts';
+import type { NetworkFindings, NetworkQuestion, SwarmNetworks } from '../../src/model/network.ts';
 import type { Machine } from '../../src/model/observed.ts';
 import { createNetworkWatch } from '../../src/providers/network-watch.ts';
 import { INGRESS, idOf, someNetworks } from '../support/network/networks.ts';
@@ -17,15 +17,15 @@ function machineOf(name: string): Machine {
 
 type Say = (machine: string, question: NetworkQuestion) => Partial<NetworkFindings> | null;
 
-/** A watch over three servers, which answer what `say` says; null: nothing. */
-function aWatch(say: Say = () => ({})) {
+/** A watch over three servers, which answer what `say` says; null: nothing. `tell` changes what the managers say. */
+function aWatch(say: Say = () => ({}), tell = (all: SwarmNetworks): SwarmNetworks | null => all) {
   const clock = createVirtualClock(0);
   const asked: string[] = [];
   const news: number[] = [];
   const watch = createNetworkWatch({
     clock,
     hints: { give: () => void news.push(clock.now()), areHeard: () => true },
-    networksOf: async () => someNetworks(NAMES, ['w1', 'w2']),
+    networksOf: async () => tell(someNetworks(NAMES, ['w1', 'w2'])),
     async ask(_, machine, question) {
       asked.push(`${machine} ${question.ways.length}`);
       const said = say(machine, question);
@@ -53,10 +53,20 @@ describe('the look at networks beside the passes', () => {
     expect(news).toHaveLength(1);
   });
 
-  it('comes once a minute while all is well', async () => {
+  it('comes with each routine pass while all is well, also with one that is early', async () => {
+    const { see, clock, asked } = aWatch();
+    for (let pass = 0; pass < 5; pass += 1) {
+      see();
+      await clock.step(53_000);
+    }
+    // The first look has two rounds.
+    expect(asked.length / NAMES.length).toBe(6);
+  });
+
+  it('does not come with each pass when those are many', async () => {
     const { live, asked } = aWatch();
     await live(5 * 60_000);
-    expect(asked.length / NAMES.length).toBe(7);
+    expect(asked.length / NAMES.length).toBe(8);
   });
 
   it('finds no fault in silence, nor in a server that knows nothing', async () => {
@@ -71,6 +81,34 @@ describe('the look at networks beside the passes', () => {
     isSilent = false;
     expect((await live(15_000))?.asked).toEqual(NAMES);
     expect(see()?.faults).toEqual([]);
+  });
+
+  it('waits only for three looks where no way can be asked for: the swarm has no ingress network', async () => {
+    const { live } = aWatch(undefined, (all) => ({ ...all, networks: all.networks.filter((one) => !one.isIngress) }));
+    expect((await live(40_000))?.asked).toEqual(NAMES);
+  });
+
+  it('asks a server again whose Docker has no namespaces yet', async () => {
+    const early = { addresses: {}, ways: [], unknown: ['ways', 'names'], isEarly: true } as const;
+    const { live } = aWatch((machine) => (machine === 'w1' ? early : {}));
+    expect((await live(10_000))?.asked).toEqual(['m1', 'w2']);
+    expect((await live(30_000))?.asked).toEqual(NAMES);
+  });
+
+  it('takes nobody for asked because the managers failed once, and everybody after three times', async () => {
+    const { live } = aWatch(undefined, () => {
+      throw new Error('the swarm does not have a leader');
+    });
+    expect((await live(10_000))?.asked).toEqual([]);
+    expect((await live(30_000))?.asked).toEqual(NAMES);
+  });
+
+  it('comes again soon when no manager was there yet', async () => {
+    let isThere = false;
+    const { live } = aWatch(undefined, (all) => (isThere ? all : null));
+    await live(5_000);
+    isThere = true;
+    expect((await live(15_000))?.asked).toEqual(NAMES);
   });
 
   it('forgets what a server said before its engine was upgraded, and asks it at once', async () => {

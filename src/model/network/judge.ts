@@ -1,5 +1,5 @@
 import type { NodeId } from '../ids.ts';
-import type { EntryFound, NetworkFault, NetworkFindings, SwarmNetworks, WayFound } from '../network.ts';
+import type { EntryFound, NetworkFault, NetworkFindings, NetworkService, SwarmNetworks, WayFound } from '../network.ts';
 import { type Blamed, blame, type Tried } from './blame.ts';
 
 /** VXLAN's, unless the swarm was made with another one. */
@@ -179,12 +179,8 @@ function waysLost(findings: Findings, isCut: IsCut, { name, serviceAt }: Speaker
 }
 
 /** One fault for each service. */
-function namesLost(
-  findings: Findings,
-  { services }: SwarmNetworks,
-  isCut: IsCut,
-  speak: Speaker,
-): readonly NetworkFault[] {
+function namesLost(findings: Findings, swarm: SwarmNetworks, isCut: IsCut, speak: Speaker): readonly NetworkFault[] {
+  const { services } = swarm;
   return services.flatMap((service): readonly NetworkFault[] => {
     const { id, name, tasks } = service;
     const isExplained = (on: NodeId): boolean => tasks.some(({ server }) => server !== on && isCut(on, server));
@@ -203,6 +199,7 @@ function namesLost(
         key: keyOf('NameLost', [id]),
         servers,
         service: { id, name },
+        ...(isLostToAll(service, lacks, swarm) && { isLostToAll: true as const }),
         saw:
           found === 0
             ? `${who} ${verb('does', 'do')} not find ${name} by its name, though ${count === 1 ? 'its task runs' : `its ${count} tasks run`}`
@@ -211,4 +208,17 @@ function namesLost(
       },
     ];
   });
+}
+
+/** Whether each server that has a task on a network of the service has said that it finds none of the service's there. */
+function isLostToAll(
+  { tasks }: NetworkService,
+  lacks: readonly { readonly on: NodeId; readonly network: string; readonly found: number }[],
+  { services, networks }: SwarmNetworks,
+): boolean {
+  const its = networks.filter(({ id, isIngress }) => !isIngress && tasks.some(({ addresses }) => id in addresses));
+  const blind = new Set(lacks.flatMap(({ on, network, found }) => (found === 0 ? `${on} ${network}` : [])));
+  return services
+    .flatMap((service) => service.tasks)
+    .every(({ server, addresses }) => its.every(({ id }) => !(id in addresses) || blind.has(`${server} ${id}`)));
 }

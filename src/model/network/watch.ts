@@ -18,8 +18,10 @@ export interface NetworkView {
 export interface SeenFault extends NetworkFault {
   /** When a look first showed it, in ms since the epoch. */
   readonly since: number;
-  /** How many looks have shown it. It does not rise beyond `ENOUGH_LOOKS`. */
+  /** How many looks have shown it. It reaches `ENOUGH_LOOKS` with one that is `ENOUGH_MS` after the first, and stays there. */
   readonly looks: number;
+  /** True: the last look learnt nothing of it. It may be over. */
+  readonly isUnheard?: true;
 }
 
 /**
@@ -45,15 +47,20 @@ export function afterLook(
 ): readonly SeenFault[] {
   const seen = found.map((fault): SeenFault => {
     const { since = now, looks = 0 } = before.find(({ key }) => key === fault.key) ?? {};
-    return { ...fault, since, looks: Math.min(looks + 1, ENOUGH_LOOKS) };
+    // Time alone proves nothing: the fault may have ended since the last look.
+    const most = now - since >= ENOUGH_MS ? ENOUGH_LOOKS : ENOUGH_LOOKS - 1;
+    return { ...fault, since, looks: Math.min(looks + 1, most) };
   });
   const isKept = ({ key, servers }: SeenFault): boolean =>
     !servers.some((server) => heard.has(server)) && !found.some((fault) => fault.key === key);
-  return [...seen, ...before.filter(isKept)];
+  return [...seen, ...before.filter(isKept).map((fault): SeenFault => ({ ...fault, isUnheard: true }))];
 }
 
-/** How often each server is asked. Our choice. */
-const EVERY_MS = 60_000;
+/**
+ * Each server is asked once a minute. A look begins with a pass, and routine ones are 53 to 66 s apart: it must be due by then, or
+ * waits for the one after. Our choice.
+ */
+const EVERY_MS = 45_000;
 /** The same while a fault is young, or while a server was not asked yet. Our choice. */
 export const SOON_MS = 10_000;
 /** Looks take a hundredth of a core at most. */

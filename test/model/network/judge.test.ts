@@ -110,6 +110,17 @@ describe('judgeNetwork', () => {
     ]);
   });
 
+  it('calls a name lost to all only when no server on its networks finds any task', () => {
+    const none = { names: [SHOP, SECRET].map((network) => ({ network, name: 'api', tasks: 2, found: 0 })) };
+    const one = { names: none.names.map((name) => ({ ...name, found: 1 })) };
+    const isLostToAll = (more: Parameters<typeof askedAll>[2]) =>
+      judgeNetwork(askedAll(FIVE, undefined, more), swarm).map((fault) => fault.isLostToAll === true);
+    expect(isLostToAll({ w1: none, w2: none })).toEqual([true]);
+    expect(isLostToAll({ w1: none })).toEqual([false]);
+    expect(isLostToAll({ w1: none, w2: one })).toEqual([false]);
+    expect(isLostToAll({ w1: none, w2: lacksName(0) })).toEqual([false]);
+  });
+
   it('names the server that has lost a way, and what is there', () => {
     const seen = askedAll(FIVE, undefined, {
       m1: { entries: [entry('w2', 'no-way')] },

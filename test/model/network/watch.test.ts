@@ -38,23 +38,29 @@ describe('a fault of a network', () => {
     expect(two && isLasting(two, 3_600_000)).toBe(false);
   });
 
+  it('does not count for the time that has passed since the last look', () => {
+    const [three] = afterLooks(api, api, api).seen;
+    expect(three && isLasting(three, 30_000)).toBe(false);
+  });
+
   it('begins anew when a look does not show it', () => {
     expect(afterLooks(api, api, [], api).seen).toEqual([{ ...api[0], since: 30_000, looks: 1 }]);
   });
 
   it('neither ages nor ends while its servers do not answer', () => {
-    expect(afterLooks(api, null, null).seen).toEqual([{ ...api[0], since: 0, looks: 1 }]);
+    expect(afterLooks(api, null, null).seen).toEqual([{ ...api[0], since: 0, looks: 1, isUnheard: true }]);
+    expect(afterLooks(api, null, api).seen).toEqual([{ ...api[0], since: 0, looks: 2 }]);
   });
 });
 
 describe('the pause after a look', () => {
   const young = { ...fault('api', w1), since: 0, looks: 1 };
 
-  it('is a minute, and 10 seconds while a fault is young or a server was not asked', () => {
+  it('is nearly a minute, and 10 seconds while a fault is young or a server was not asked', () => {
     expect([pauseAfter([], 0, 0), pauseAfter([young], 0, 0), pauseAfter([], 0, 0, true)]).toEqual([
-      60_000, 10_000, 10_000,
+      45_000, 10_000, 10_000,
     ]);
-    expect(pauseAfter([{ ...young, looks: 3 }], 0, 30_000)).toBe(60_000);
+    expect(pauseAfter([{ ...young, looks: 3 }], 0, 30_000)).toBe(45_000);
   });
 
   it('is a hundred times the CPU that the look took', () => {

@@ -118,6 +118,21 @@ describe('the script that asks a server about its networks', () => {
     });
   });
 
+  it('says when Docker has no namespaces yet', () => {
+    const { out } = shellHost(SERVER).run(networkScript(QUESTION));
+    expect(parseFindings(out, QUESTION)).toMatchObject({ ways: [], isEarly: true });
+  });
+
+  it('takes an answer that had no room for all tasks for none', () => {
+    const question = { ...QUESTION, ways: [], names: [{ network: SHOP, name: 'api', tasks: 300 }] };
+    const answering = (flags: string) => {
+      const bash = `cat >/dev/null; printf '\\000\\000\\${flags}\\200\\000\\001\\000\\375'`;
+      return ask({}, question, { ...SERVER, bash }).names;
+    };
+    expect(answering('201')).toMatchObject([{ found: 253 }]);
+    expect(answering('203')).toEqual([]);
+  });
+
   it('never takes a word of another server for a command', () => {
     const hostile = { network: SHOP, name: 'x;touch /run/hacked', tasks: 1 };
     const address = '$(touch /run/hacked)';

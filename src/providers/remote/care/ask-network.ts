@@ -11,6 +11,15 @@ import type { Tunnels } from '../ssh/tunnels.ts';
 /** Measured: about a second, and ten where ways are closed. Our choice. */
 const LIMIT_MS = 30_000;
 
+/** What is known of a server where the user may not be root. Always this same object. */
+export const WITHOUT_ROOT: NetworkFindings = {
+  addresses: {},
+  ways: [],
+  names: [],
+  entries: [],
+  unknown: ['ways', 'sizes', 'names', 'entries'],
+};
+
 /** Asks a server about its networks. Rejects with a sentence for people. Without root there it knows nothing. */
 export function askNetwork(
   tunnels: Pick<Tunnels, 'read'>,
@@ -23,7 +32,7 @@ export function askNetwork(
     try {
       return parseFindings(await text(await tunnels.read(way, networkScript(question), LIMIT_MS, inner)), question);
     } catch (error) {
-      if (error instanceof NeedsRoot) return parseFindings('unknown ways sizes names entries', question);
+      if (error instanceof NeedsRoot) return WITHOUT_ROOT;
       throw error;
     }
   });

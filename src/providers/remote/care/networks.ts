@@ -4,7 +4,7 @@ import { answer } from '../../../docker/problems.ts';
 import { ON_SERVER } from '../../../model/commands.ts';
 import type { SshMachine, SshMachines } from '../../../model/hosts/host-places.ts';
 import type { ClusterName, MachineId } from '../../../model/ids.ts';
-import type { EntryAsked, EntryFound, NetworkFindings } from '../../../model/network.ts';
+import type { EntryAsked, EntryFound } from '../../../model/network.ts';
 import { createNetworkWatch, type NetworkWatch } from '../../network-watch.ts';
 import type { Infrastructure, Provider } from '../../provider.ts';
 import { examineMachines } from '../../swarm/network/examine-networks.ts';
@@ -12,7 +12,7 @@ import { readNetworks } from '../../swarm/networks-view.ts';
 import type { Connections } from '../connections.ts';
 import { type SshTarget, wayTo } from '../ssh/ssh-args.ts';
 import type { Tunnels } from '../ssh/tunnels.ts';
-import { askNetwork } from './ask-network.ts';
+import { askNetwork, WITHOUT_ROOT } from './ask-network.ts';
 
 interface NetworksNeeds {
   readonly places: SshMachines;
@@ -35,7 +35,7 @@ const MEND_MS = 30_000;
 /** Looks at the networks of a swarm from the servers themselves, by ssh, and puts their tables right. */
 export function createNetworks({ places, connections, tunnels, hints, clock, closing }: NetworksNeeds): Networks {
   /** sudo refuses the user there, and tells the administrators each time. So skep asks it once. */
-  const withoutRoot = new Map<string, NetworkFindings>();
+  const withoutRoot = new Set<string>();
 
   function placeOf(cluster: ClusterName, machine: MachineId): SshMachine {
     const place = places.find(cluster, machine);
@@ -58,8 +58,8 @@ export function createNetworks({ places, connections, tunnels, hints, clock, clo
     async ask(cluster, machine, question) {
       const way = wayTo(placeOf(cluster, machine));
       const key = JSON.stringify(way);
-      const said = withoutRoot.get(key) ?? (await askNetwork(tunnels, way, question, clock, closing));
-      if (said.unknown?.includes('names')) withoutRoot.set(key, said);
+      const said = withoutRoot.has(key) ? WITHOUT_ROOT : await askNetwork(tunnels, way, question, clock, closing);
+      if (said === WITHOUT_ROOT) withoutRoot.add(key);
       return said;
     },
   });

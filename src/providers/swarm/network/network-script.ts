@@ -13,7 +13,8 @@ const START = `export LC_ALL=C PATH="$PATH:/usr/sbin:/sbin"
 renice -n 19 -p $$ >/dev/null 2>&1
 at=${NAMESPACES}
 has() { command -v "$1" >/dev/null; }
-if [ "$(id -u)" != 0 ] || [ ! -d $at ] || ! has nsenter || ! has ip; then echo unknown ways sizes names entries; exit 0; fi
+if [ "$(id -u)" != 0 ] || ! has nsenter || ! has ip; then echo unknown ways sizes names entries; exit 0; fi
+if [ ! -d $at ]; then echo unknown ways sizes names entries; echo early; exit 0; fi
 has ping || echo unknown sizes
 has bridge || echo unknown entries
 # In the network namespace that is the first word.
@@ -52,7 +53,8 @@ way() {
 
 /**
  * Docker's name server answers at once for what it knows, and asks the server's own for the rest. Of each answer the
- * first 8 bytes are read: they have its number, and how many addresses are in it.
+ * first 8 bytes are read: they have its number, and how many addresses are in it. An answer that had no room for all addresses counts
+ * as none: it says so itself, and the 512 bytes of `nslookup` may be full with 26.
  */
 const NAMES = `
 # NAMESPACE QUESTIONS NUMBER:NAME…
@@ -62,11 +64,11 @@ names() {
   if has bash; then
     echo "$questions" | base64 -d | inside "$box" bash -c 'exec 3<>/dev/udp/127.0.0.11/53
       dd ibs=1 obs=${QUESTION_BYTES} >&3 2>/dev/null; timeout 9 dd bs=8 count='$#' <&3 2>/dev/null' |
-      od -An -v -tu1 -w8 | awk '$4 % 16 ~ /^[023]$/ { print "name", $1 * 256 + $2, $7 * 256 + $8 }'
+      od -An -v -tu1 -w8 | awk '$3 % 4 < 2 && $4 % 16 ~ /^[023]$/ { print "name", $1 * 256 + $2, $7 * 256 + $8 }'
   else
     for each in "$@"; do
       inside "$box" nslookup -type=a "tasks.${'$'}{each#*:}" 127.0.0.11 2>&1 | awk -v n="${'$'}{each%:*}" '/^Name:/ { on = 1 }
-        on && /^Address/ { found++ } /timed out|no servers/ { silent = 1 } END { if (!silent) print "name", n, found + 0 }'
+        on && /^Address/ { found++ } /timed out|no servers/ { silent = 1 } END { if (!silent && found < 26) print "name", n, found + 0 }'
     done
   fi
 }

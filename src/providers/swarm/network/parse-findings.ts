@@ -37,6 +37,7 @@ export function parseFindings(text: string, { ways, names, entries }: NetworkQue
       };
     }),
     ...(unknown.length > 0 && { unknown }),
+    ...(told('early').length > 0 && { isEarly: true as const }),
     ...(spent.length > 0 && { cpuMs: Math.round(spent.reduce((sum, one) => sum + one, 0) * 1_000) }),
   };
 }

@@ -1,0 +1,107 @@
+import { Readable } from 'node:stream';
+import { describe, expect, it } from 'vitest';
+import { createVirtualClock } from '../../../src/base/virtual-clock.ts';
+import type { MachineId, NodeId } from '../../../src/model/ids.ts';
+import { createNetworks } from '../../../src/providers/remote/care/networks.ts';
+import { NeedsRoot } from '../../../src/providers/remote/ssh/run-script.ts';
+import { aMachine, aRef } from '../../support/planner/builders.ts';
+
+const NODES = ['m1', 'w1', 'w2'].map((name, i) => ({
+  ID: name,
+  Version: { Index: 9 },
+  Spec: { Role: 'worker', Availability: 'active' },
+  Description: { Hostname: name },
+  Status: { State: 'ready', Addr: `192.0.2.${i + 1}` },
+}));
+const SERVICE = { ID: 's1', Version: { Index: 12 }, Spec: { Name: 'api', Mode: { Replicated: { Replicas: 1 } } } };
+const taskOn = (NodeID: string) => ({
+  ID: 't1',
+  ServiceID: 's1',
+  NodeID,
+  DesiredState: 'running',
+  Status: { State: 'running', Timestamp: '1970-01-01T00:00:00Z' },
+  NetworksAttachments: [{ Network: { ID: 'shop1' }, Addresses: ['10.0.1.3/24'] }],
+});
+
+/** skep reaches m1, which answers what `say` says. The task of `api` is on w1 at first. */
+function aServer(say: () => string) {
+  const clock = createVirtualClock(0);
+  const { signal } = new AbortController();
+  const ref = aRef();
+  const swarm: Record<string, unknown> = {
+    '/nodes': NODES,
+    '/services': [SERVICE],
+    '/tasks': [taskOn('w1')],
+    '/networks': [{ Id: 'shop1', Name: 'shop' }],
+    '/swarm': {},
+  };
+  const written: string[] = [];
+  const networks = createNetworks({
+    places: { find: () => ({ line: { name: 'm1', ssh: 'm1' }, isDeclared: true }) } as never,
+    connections: { to: () => ({ call: async ({ path }: { path: string }) => swarm[path] }) } as never,
+    tunnels: {
+      read: async () => Readable.from([say()]),
+      run: async (_: unknown, script: string) => void written.push(script),
+    } as never,
+    hints: { give: () => {}, areHeard: () => true },
+    clock,
+    closing: signal,
+  });
+  const { engine, ...m1 } = aMachine('m1');
+  const machines = [{ ...m1, engine: engine && { ...engine, nodeId: 'm1' as NodeId, isManager: true } }];
+  async function live(ms: number) {
+    for (const end = clock.now() + ms; clock.now() < end; await clock.step(5_000)) {
+      networks.of(ref.cluster, machines);
+      await new Promise(setImmediate);
+    }
+    return networks.of(ref.cluster, machines);
+  }
+  const entry = { network: 'shop1', address: '10.0.1.3', server: 'w1' as NodeId, via: '192.0.2.2' };
+  const mend = () => networks.mendWay(ref, 'm1' as MachineId, [{ ...entry, is: 'no-way' } as never], signal);
+  return { swarm, written, live, mend };
+}
+
+describe('an entry that skep is to put right', () => {
+  const LOST = 'entry 0 no-way 1-shop1';
+
+  it('is written when the task still needs it, and the table still lacks it', async () => {
+    const { live, mend, written } = aServer(() => LOST);
+    await live(5_000);
+    expect(await mend()).toMatchObject({ ok: true });
+    expect(written).toEqual([expect.stringContaining('fdb replace 02:42:0a:00:01:03 dev vxlan0 dst 192.0.2.2 ')]);
+  });
+
+  it.each([
+    ['its task has ended', [], LOST],
+    ['a task on another server has its address now', [taskOn('w2')], LOST],
+    ['Docker has put it right itself', [taskOn('w1')], ''],
+  ])('is not written when %s', async (_, tasks, said) => {
+    const { live, mend, written, swarm } = aServer(() => said);
+    await live(5_000);
+    swarm['/tasks'] = tasks;
+    expect(await mend()).toMatchObject({ ok: true });
+    expect(written).toEqual([]);
+  });
+});
+
+describe('a server that can tell nothing of its networks', () => {
+  it('is asked once when sudo refuses the user', async () => {
+    let times = 0;
+    const { live } = aServer(() => {
+      times += 1;
+      throw new NeedsRoot('a password is required');
+    });
+    await live(180_000);
+    expect(times).toBe(1);
+  });
+
+  it('is asked again otherwise: a program may be installed, or Docker may only have started', async () => {
+    let times = 0;
+    const { live } = aServer(() => {
+      times += 1;
+      return 'unknown ways sizes names entries';
+    });
+    await live(180_000);
+    expect(times).toBeGreaterThan(2);
+  });
+});
