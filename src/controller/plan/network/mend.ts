@@ -6,6 +6,7 @@ import { LABEL } from '../../../model/swarm/labels.ts';
 import type { ServiceView, SwarmView } from '../../../model/swarm/swarm-view.ts';
 import { isUpdatePaused } from '../drains/placement.ts';
 import { dueAt } from '../members/upkeep.ts';
+import { keptByLabel } from '../nodes.ts';
 import { outsideWindow } from '../rollout/pace.ts';
 import { isLive, type LiveSituation, type Situation } from '../situation.ts';
 import { isOfWays, lastingFaults } from './faults.ts';
@@ -43,8 +44,7 @@ export function planMending(at: Situation, isCalm: boolean): Mending {
   const nothing = { steps: [], corrected: [], renewals, lookAgainMs: null };
   if (!mends(at) || !isLive(at)) return nothing;
   const ways = mendWays(at);
-  const faults = lastingFaults(at.infrastructure, at.now);
-  const lost = faults.filter(({ kind }) => kind === 'NameLost');
+  const lost = lastingFaults(at.infrastructure, at.now).filter(({ kind }) => kind === 'NameLost');
   const begun = renewals.find(
     (one) => at.now - one.at < BEGINS_WITHIN_MS && serviceOf(one.service, at)?.forceUpdate === one.forceUpdate,
   );
@@ -58,27 +58,29 @@ export function planMending(at: Situation, isCalm: boolean): Mending {
       steps: [...ways.steps, { kind: 'restart-service', service: id, name, version, why }],
     };
   }
-  const isBusy = renewals.some((one) => serviceOf(one.service, at)?.updating);
+  // Docker calls a service updating only a moment after it was changed.
+  const isBusy = renewals.some((one) => at.now - one.at < BEGINS_WITHIN_MS || serviceOf(one.service, at)?.updating);
   const next =
-    isCalm && !isStorm(faults, renewals) && !isBusy ? lost.find((fault) => isNext(fault, at, renewals)) : undefined;
+    isCalm && !isStorm(at, renewals) && !isBusy ? lost.find((fault) => isNext(fault, at, renewals)) : undefined;
   const wanted = next && serviceOf(next.service?.id, at);
   if (!wanted) return { ...nothing, ...ways };
   const note = { service: wanted.id, forceUpdate: wanted.forceUpdate, at: at.now };
   return { ...ways, renewals: [...renewals, note], lookAgainMs: NEXT_MS };
 }
 
-/** The cause is not the services. Nothing is restarted for it. */
-const isStorm = (faults: readonly SeenFault[], renewals: readonly Renewal[]): boolean =>
-  faults.filter(({ kind }) => kind === 'NameLost').length >= MOST_CONCERNED ||
-  renewals.length >= MOST_RENEWALS ||
-  faults.some(isOfWays);
+/** The cause is not the services. Nothing is restarted for it. Young faults count too: a storm does not reach all in one look. */
+function isStorm({ infrastructure }: Situation, renewals: readonly Renewal[]): boolean {
+  const faults = infrastructure.network?.faults ?? [];
+  const names = faults.filter(({ kind }) => kind === 'NameLost');
+  return names.length >= MOST_CONCERNED || renewals.length >= MOST_RENEWALS || faults.some(isOfWays);
+}
 
 const mends = ({ desired }: Pick<Situation, 'desired'>): boolean => desired.spec.spec.care?.network === 'Mend';
 
 const serviceOf = (id: string | undefined, { swarm }: LiveSituation): ServiceView | undefined =>
   swarm.services.find((service) => service.id === id);
 
-/** One step for each server that has lost ways. */
+/** One step for each server that has lost ways. safety.md 5: none for one with `skep.hold`. */
 function mendWays({ infrastructure, nodes, record, now }: LiveSituation): Omit<Mending, 'renewals'> {
   const entries = lastingFaults(infrastructure, now).flatMap((fault) => fault.entries ?? []);
   const mended = nodes.flatMap(({ machine, member }) => {
@@ -89,7 +91,9 @@ function mendWays({ infrastructure, nodes, record, now }: LiveSituation): Omit<M
     const isDue = !last || now >= dueAt(last, now) + (last.at <= now ? SOON_MS : 0);
     const why = 'it does not reach them, though Docker shows all green';
     const step: Step = { kind: 'mend-way', machine: machine.id, entries: its, why };
-    return its.length > 0 && isDue && machine.engine !== null ? [{ step, subject }] : [];
+    return its.length > 0 && isDue && machine.engine !== null && keptByLabel(member) === null
+      ? [{ step, subject }]
+      : [];
   });
   return {
     steps: mended.map(({ step }) => step),
@@ -101,14 +105,16 @@ function mendWays({ infrastructure, nodes, record, now }: LiveSituation): Omit<M
 /** Whether a service may be restarted now for its lost name, at most once an hour. */
 function isNext(fault: SeenFault, at: LiveSituation, renewals: readonly Renewal[]): boolean {
   const service = serviceOf(fault.service?.id, at);
+  // What nobody confirms any more would restart the service each hour.
+  if (fault.isUnheard) return false;
   if (!service || renewals.some((one) => one.service === service.id) || refusal(service, at.swarm) !== null)
     return false;
-  return isLostToAll(fault, at) || outsideWindow(at, '') === null;
+  return isItsTime(fault, at);
 }
 
-/** Where no node finds a service, its restart takes nothing from anybody. */
-const isLostToAll = ({ servers }: SeenFault, { swarm }: LiveSituation): boolean =>
-  swarm.members.every(({ id, state }) => state !== 'ready' || servers.includes(id));
+/** Where no node finds a service, its restart takes nothing from anybody. Others wait for a window. */
+const isItsTime = ({ isLostToAll }: SeenFault, at: Situation): boolean =>
+  isLostToAll === true || outsideWindow(at, '') === null;
 
 /** Why skep does not restart the tasks of this service. Null: it may. */
 function refusal(service: ServiceView, swarm: SwarmView): string | null {
@@ -125,15 +131,17 @@ export function mendingOf(
   at: Situation,
 ): { readonly answer: string; readonly waits: boolean } | null {
   if (!mends(at) || !isLive(at)) return null;
-  if (fault.kind === 'WayLost') return { answer: 'skep puts that right', waits: false };
+  if (fault.kind === 'WayLost') {
+    const isKept = at.swarm.members.some((one) => fault.servers.includes(one.id) && keptByLabel(one) !== null);
+    return isKept ? null : { answer: 'skep puts that right', waits: false };
+  }
   const service = fault.kind === 'NameLost' ? serviceOf(fault.service?.id, at) : undefined;
   const recent = recentIn(at);
   const own = recent.find((one) => one.service === service?.id);
   const isTried = own !== undefined && own.forceUpdate !== service?.forceUpdate;
-  if (!service || isTried || refusal(service, at.swarm) !== null) return null;
-  if (!own && isStorm(lastingFaults(at.infrastructure, at.now), recent)) return null;
-  if (own || isLostToAll(fault, at) || outsideWindow(at, '') === null)
-    return { answer: 'skep restarts its tasks, one after the other', waits: false };
+  if (!service || isTried || fault.isUnheard || refusal(service, at.swarm) !== null) return null;
+  if (!own && isStorm(at, recent)) return null;
+  if (own || isItsTime(fault, at)) return { answer: 'skep restarts its tasks, one after the other', waits: false };
   const answer = `skep restarts its tasks in the next maintenance window; at once: ${SKEP.rolloutNow(at.record.cluster)}`;
   return { answer, waits: true };
 }

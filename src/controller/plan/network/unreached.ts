@@ -1,4 +1,8 @@
+import { CURES } from '../../../model/commands.ts';
+import { listed } from '../../../model/network/judge.ts';
+import type { SeenFault } from '../../../model/network/watch.ts';
 import type { Unreached } from '../../../model/plan.ts';
+import { leftBehind } from '../drains/left-behind.ts';
 import type { Situation } from '../situation.ts';
 import { answerTo, isOutage, lastingFaults } from './faults.ts';
 import { mendingOf } from './mend.ts';
@@ -16,9 +20,24 @@ export function unreached(at: Situation): readonly Unreached[] {
         nodes: fault.servers.map(nameOf).sort(),
         service: fault.service?.name ?? null,
         what: fault.saw,
-        answer: mending?.answer ?? answerTo(fault),
+        answer: mending?.answer ?? `${beforeRestart(fault, at)}${answerTo(fault)}`,
         ...(mending?.waits !== false && { isByHand: true }),
         since: fault.since,
       };
     });
+}
+
+/** Tasks that a person restarts may start on another node, without their data. Empty: they have none, or stay. */
+function beforeRestart({ service }: SeenFault, { swarm, nodes }: Situation): string {
+  if (!service || swarm === null) return '';
+  const homes = nodes.flatMap(({ machine, member }) =>
+    member && leftBehind({ machine, member }, swarm).some((left) => left.service.id === service.id)
+      ? [member.hostname]
+      : [],
+  );
+  const [home, ...more] = homes;
+  if (home === undefined) return '';
+  return more.length > 0
+    ? `see to it that its tasks stay with their data on ${listed(homes)}; then `
+    : `bind it to its data: ${CURES.bindToNode(service.name, home)}; then `;
 }

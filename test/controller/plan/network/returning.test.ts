@@ -1,0 +1,66 @@
+import { describe, expect, it } from 'vitest';
+import type { NetworkView } from '../../../../src/model/network/watch.ts';
+import type { Intent } from '../../../../src/model/record.ts';
+import { aFault, lostName, M1, planWith, threeServers, W1, W2, YOUNG } from '../../../support/network/faults.ts';
+import { START } from '../../../support/planner/builders.ts';
+import { withRecord } from '../../../support/planner/guard-rows.ts';
+import { ADMITTED, type Situation, withMachine, withMember } from '../../../support/planner/worlds.ts';
+
+const LONG_AGO = START - 3_600_000;
+/** @param weak what was wrong when it began */
+const inRollout = (at: Situation, ...weak: readonly string[]): Situation =>
+  withRecord(at, { rollout: { startedAt: LONG_AGO, state: 'well', since: LONG_AGO, weak } });
+const withNow = (at: Situation): Situation =>
+  withRecord(at, { intents: [{ id: 'now', kind: 'rollout', at: START, by: 'me' } as Intent] });
+
+/** What becomes of the availability of nodes. */
+const changes = (at: Situation, network: Partial<NetworkView>): readonly string[] =>
+  planWith(at, network).batch.flatMap((step) =>
+    step.kind === 'set-node' ? `${step.hostname} ${step.availability}` : [],
+  );
+
+describe('a server that is up to date, and still drained', () => {
+  const labels = { ...ADMITTED('web'), 'skep.intent': 'replace:1' };
+  const back = inRollout(withMember(threeServers(), W1, { availability: 'drain', labels }));
+  const closed = aFault('PacketsLost', [W1]);
+
+  it.each<[string, Situation, Partial<NetworkView>]>([
+    ['its network carries', back, {}],
+    ['packets get lost between others', back, { faults: [aFault('PacketsLost', [M1, W2])] }],
+    ['its packets got lost before the rollout', inRollout(back, closed.key), { faults: [closed] }],
+    ['an operator says so', withNow(back), { faults: [closed] }],
+  ])('takes tasks when %s', (_, at, network) => {
+    expect(changes(at, network)).toEqual([`${W1} active`]);
+  });
+
+  it('takes none before it was asked, nor after a single look that its packets did not pass', () => {
+    expect(changes(back, { asked: [] })).toEqual([]);
+    expect(changes(back, { faults: [{ ...closed, ...YOUNG }] })).toEqual([]);
+    expect(planWith(back, { faults: [{ ...closed, ...YOUNG }] }).holds).toEqual([]);
+  });
+
+  it('is held after a minute', () => {
+    expect(changes(back, { faults: [closed] })).toEqual([]);
+    expect(planWith(back, { faults: [closed] }).holds).toMatchObject([
+      { reason: 'CanaryFailed', release: expect.stringContaining('skep rollout demo --now') },
+    ]);
+  });
+});
+
+describe('the next server of a rollout', () => {
+  const stale = inRollout(withMachine(threeServers(), W2, { stale: { what: 'its engine is 27', hindrance: null } }));
+  const api = lostName('api');
+  const begins = (at: Situation, network: Partial<NetworkView>): boolean =>
+    changes(at, network).includes(`${W2} drain`);
+
+  it('waits while a service is not reached, unless that was so before', () => {
+    expect(begins(stale, {})).toBe(true);
+    expect(begins(stale, { faults: [api] })).toBe(false);
+    expect(begins(inRollout(stale, api.key), { faults: [api] })).toBe(true);
+  });
+
+  it('waits for the one before, until that takes tasks', () => {
+    const labels = { ...ADMITTED('web'), 'skep.intent': 'replace:1' };
+    expect(changes(withMember(stale, W1, { availability: 'drain', labels }), { asked: [] })).toEqual([]);
+  });
+});
