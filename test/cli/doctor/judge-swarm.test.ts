@@ -34,6 +34,13 @@ describe('what skep doctor says of a swarm', () => {
     ]);
   });
 
+  it('calls no service found by name that is on no network', () => {
+    const { networks } = well;
+    const apart = networks.services.map((one) => ({ ...one, tasks: one.tasks.map((t) => ({ ...t, addresses: {} })) }));
+    const seen = { ...well, networks: { ...networks, services: [...networks.services, ...apart] } };
+    expect(judgeSwarm(seen, START).map(({ saw }) => saw)).toContain('1 service found by name');
+  });
+
   it('names a server that is away, and how it is forgotten', () => {
     const seen = withMembers(({ hostname }) => (hostname === 'w2' ? { state: 'down' } : {}));
     expect(wrongIn(seen)).toMatchObject([

@@ -23,7 +23,10 @@ export function judgeNetwork({ swarm, networks, faults, servers: checked }: Chec
   );
   const knowsNames = asked.some(({ unknown = [] }) => !unknown.includes('names'));
   const lacksNone = asked.every(({ names, entries }) => names.length + entries.length === 0);
-  const named = networks.services.filter(({ tasks }) => tasks.length > 0).length;
+  const withNames = networks.networks.filter(({ isIngress }) => !isIngress);
+  const named = networks.services.filter(({ tasks }) =>
+    tasks.some(({ addresses: its }) => withNames.some(({ id }) => id in its)),
+  ).length;
   const isFine = (kind: RegExp): boolean => !faults.some((fault) => kind.test(fault.kind));
   return [
     ...bad,
