@@ -4,6 +4,8 @@ import { runStory } from './search/run-schedule.ts';
 
 const HOSTS = ['m1', 'w1', 'w2'];
 const HOUR = 3_600_000;
+/** `npm run test:network:long` lives a whole day. */
+const HOURS = Number(process.env.SKEP_TEST_NETWORK_HOURS ?? 8);
 
 const DOCUMENT = JSON.stringify({
   apiVersion: 'skep/v1alpha1',
@@ -21,8 +23,8 @@ const DOCUMENT = JSON.stringify({
 });
 const SHOP = { at: 30_000, what: { kind: 'deploy', service: { name: 'shop', replicas: 3 } } } as const;
 
-it('eight hours of drains, updates and changes of scale go by without an alarm', async () => {
-  const rounds = Array.from({ length: 16 }, (_, i) => {
+it(`${HOURS} hours of drains, updates and changes of scale go by without an alarm`, async () => {
+  const rounds = Array.from({ length: 2 * HOURS }, (_, i) => {
     const at = 60_000 + (i * HOUR) / 2;
     const roll = (i % 10) / 10;
     return [
@@ -39,11 +41,11 @@ it('eight hours of drains, updates and changes of scale go by without an alarm',
       at,
       what: { cluster: 0, ...what },
     })),
-    quietAt: 8 * HOUR,
+    quietAt: HOURS * HOUR,
   });
   expect(broken).toEqual([]);
   const looks = looksOf(trace);
-  expect(looks.at(-1)?.at).toBeGreaterThan(7 * HOUR);
+  expect(looks.at(-1)?.at).toBeGreaterThan((HOURS - 1) * HOUR);
   expect(looks.filter(({ plan }) => plan.unreached !== undefined)).toEqual([]);
   expect(
     trace.entries.filter((entry) => entry.kind === 'change' && entry.cause === 'rebalance-service').length,
