@@ -45,13 +45,15 @@ async function lived(care: object, ...deeds: readonly (readonly [at: number, dee
     return [{ at: entry.at, phase: status.phase, because: status.because, restarts: restartsBefore(trace, entry.at) }];
   });
   const phases = said.filter(({ at, phase }, i) => at > 60_000 && phase !== said[i - 1]?.phase);
-  return { phases, end: said.at(-1) };
+  const index = trace.entries.findLast((entry) => entry.kind === 'status' && entry.text.includes('FleetIndex'));
+  return { phases, end: said.at(-1), index: index?.kind === 'status' ? JSON.parse(index.text) : null };
 }
 
 describe('a swarm whose networks fail while Docker shows all green', () => {
   it('is Degraded within 90 seconds, with a sentence that names service, node and minute', async () => {
     const {
       phases: [degraded, ...more],
+      index,
     } = await lived({}, [100_000, { kind: 'network', how: 'names', roll: 0.1, ms: 0 }]);
     expect(degraded).toMatchObject({
       phase: 'Degraded',
@@ -61,6 +63,10 @@ describe('a swarm whose networks fail while Docker shows all green', () => {
     });
     expect(degraded?.at).toBeLessThan(190_000);
     expect(more).toEqual([]);
+    // Metrics and messages are made of this.
+    expect(index.clusters).toMatchObject([
+      { troubles: [{ reason: 'Degraded' }], networkFaults: ['w1', 'w2'].map((node) => ({ node, kind: 'NameLost' })) },
+    ]);
   });
 
   it('is Ready again when a person has opened the port', async () => {
