@@ -138,7 +138,8 @@ export function mendingOf(
   const service = fault.kind === 'NameLost' ? serviceOf(fault.service?.id, at) : undefined;
   const recent = recentIn(at);
   const own = recent.find((one) => one.service === service?.id);
-  const isTried = own !== undefined && own.forceUpdate !== service?.forceUpdate;
+  const isTried =
+    own !== undefined && (own.forceUpdate !== service?.forceUpdate || at.now - own.at >= BEGINS_WITHIN_MS);
   if (!service || isTried || fault.isUnheard || refusal(service, at.swarm) !== null) return null;
   if (!own && isStorm(at, recent)) return null;
   if (own || isItsTime(fault, at)) return { answer: 'skep restarts its tasks, one after the other', waits: false };

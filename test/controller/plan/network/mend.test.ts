@@ -84,6 +84,12 @@ describe('a service whose name is lost', () => {
     expect(answerTo(restarted(aShop(), 5, 'api'), api)).toMatch(/^restart its tasks.* service update --force api$/);
   });
 
+  it('is left to a person too when its restart was noted, and skep was away before it began', () => {
+    const noted = withRecord(aShop(), { renewals: [{ service: 'service-api', forceUpdate: 0, at: START - MINUTE }] });
+    expect(done(noted, api).flat()).toEqual([]);
+    expect(answerTo(noted, api)).toMatch(/^restart its tasks/);
+  });
+
   it('is bound to its data before a person restarts it', () => {
     const data = { localData: ['data'] };
     expect(answerTo(aShop(MEND, { api: data }), api)).toMatch(
