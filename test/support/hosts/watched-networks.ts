@@ -119,7 +119,16 @@ export async function watchNetworks(engine: RealEngine, care: object): Promise<W
 
   /** As `skep adopt` does: first the labels, then the record. */
   async function adopt(): Promise<ClusterRecord> {
-    const seen = await observe(ref, ok(null), provider, clock, ended.signal);
+    const see = () => observe(ref, ok(null), provider, clock, ended.signal);
+    let seen = await see();
+    // On a busy machine the first logins take longer than a look waits.
+    await eventually('all servers answer', 120_000, async () => {
+      const { swarm: said, infrastructure: there } = seen;
+      const heard = there.ok ? there.value.machines.filter(({ engine: its }) => its !== null) : [];
+      if (said.ok && said.value !== null && heard.length === SERVERS.length) return true;
+      seen = await see();
+      return false;
+    });
     const view = seen.swarm.ok ? seen.swarm.value : null;
     if (view === null) throw new Error('the swarm does not answer');
     for (const { node: id, version, availability, labels } of labellingSteps(desired, seen))
