@@ -1,4 +1,10 @@
+import { execFile } from 'node:child_process';
+import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, it } from 'vitest';
+import { questionFor } from '../../src/model/network/questions.ts';
+import { networkScript } from '../../src/providers/swarm/network/network-script.ts';
+import { parseFindings } from '../../src/providers/swarm/network/parse-findings.ts';
+import { viewNetworks } from '../../src/providers/swarm/networks-view.ts';
 import { IMAGES, type RealEngine, startEngine } from '../support/engine/real-engine.ts';
 import { comeBackClosed } from '../support/hosts/come-back-closed.ts';
 import { ENTRY_FAULTS, type WatchedNetworks, watchNetworks } from '../support/hosts/watched-networks.ts';
@@ -74,4 +80,45 @@ it(`brings each of ${FAULTS} lost names back by one restart of the service`, { t
 
 it(`keeps each of ${FAULTS} servers drained that come back with a closed port`, { timeout: 1_800_000 }, async () => {
   for (let i = 0; i < FAULTS; i += 1) await comeBackClosed(engine, world);
+});
+
+const LOOKS = 50 * FAULTS;
+
+it(`harms no engine by ${LOOKS} looks while a service is updated again and again`, { timeout: 1_800_000 }, async () => {
+  const { hosts } = world;
+  const inspect = async (kind: string, ...list: string[]) =>
+    JSON.parse(await hosts.docker('m1', 'inspect', '--type', kind, ...(await hosts.docker('m1', ...list)).split('\n')));
+  const swarm = viewNetworks(
+    await inspect('node', 'node', 'ls', '-q'),
+    await inspect('service', 'service', 'ls', '-q'),
+    await inspect('task', 'service', 'ps', '-qf', 'desired-state=running', 'web', 'api'),
+    await inspect('network', 'network', 'ls', '-qf', 'driver=overlay'),
+  );
+  const lives = () => engine.docker('inspect', '-f', '{{.State.Running}} {{.State.StartedAt}}', ...hosts.names);
+  const before = await lives();
+  const asked = { findings: new Map(), doubts: new Set<never>(), now: Number.POSITIVE_INFINITY };
+  let looks = 0;
+  const looking = swarm.servers.map(async ({ id, name }) => {
+    while (looks < LOOKS) {
+      looks += 1;
+      const question = questionFor(id, swarm, asked);
+      const found = parseFindings(await hosts.on(name, 'sh', '-c', networkScript(question)), question);
+      expect([question.names.length, question.entries.length]).not.toContain(0);
+      expect(found.isEarly ?? found.unknown).toBeUndefined();
+      asked.findings.set(id, found);
+    }
+  });
+  const updating = async () => {
+    while (looks < LOOKS) await hosts.docker('m1', 'service', 'update', '-q', '--force', 'web');
+  };
+  await Promise.all([...looking, updating()]).finally(() => (looks = LOOKS));
+  // A server's container ends with its engine.
+  expect(await lives()).toBe(before);
+  for (const name of hosts.names) {
+    const { stderr } = await promisify(execFile)('docker', ['-H', engine.dockerHost, 'logs', name], {
+      maxBuffer: 64 << 20,
+    });
+    expect(stderr).toContain('API listen on');
+    expect(stderr).not.toMatch(/panic|fatal error/);
+  }
 });
