@@ -22,6 +22,8 @@ const serviceSchema = z.object({
   failed: z.exactOptional(z.object({ at: z.number(), why: z.string(), count: z.int() })),
   /** The last backup that was restored beside the service, and what was in it. */
   proof: z.exactOptional(z.object({ at: z.number(), of: z.enum(['rows', 'files']), count: z.int() })),
+  /** That backup. It stays until a newer one was restored, since all after it may be useless. */
+  provedId: z.exactOptional(z.string()),
   /** Why the last attempt to restore one failed. Left out: it did not. */
   unproved: z.exactOptional(z.object({ at: z.number(), why: z.string() })),
   /** Ids of backups that are no longer kept, and not removed yet. */
@@ -45,6 +47,8 @@ const serviceSchema = z.object({
       isUnderWay: z.exactOptional(z.literal(true)),
       /** True: the files are on the node, and are to get into their places. */
       isThere: z.exactOptional(z.literal(true)),
+      /** Since when. To bring them may have taken days. */
+      thereAt: z.exactOptional(z.number()),
       cut: z.exactOptional(z.object({ at: z.number(), why: z.string(), count: z.int() })),
       /** When it was over, in ms since the epoch. Left out: it goes on. */
       endedAt: z.exactOptional(z.number()),
@@ -77,6 +81,7 @@ const workSchema = z.object({
         mark: z.string(),
         bytes: z.number(),
         isAhead: z.exactOptional(z.literal(true)),
+        isOfMove: z.exactOptional(z.literal(true)),
       }),
     ]),
     z.object({ kind: z.literal('aside'), sources, mark: z.string() }),
@@ -92,12 +97,13 @@ const workSchema = z.object({
   isAsked: z.exactOptional(z.literal(true)),
   /**
    * Its service stands still meanwhile, `since` then. At the end it has so many `replicas` again, on the node with the host name `home`.
-   * `version`: of the service at rest. Another one: somebody may have started it.
+   * `to`: its home instead, once the work went well. `version`: of the service at rest. Another one: somebody may have started it.
    */
   still: z.exactOptional(
     z.object({
       replicas: z.int(),
       home: z.string(),
+      to: z.exactOptional(z.string()),
       since: z.exactOptional(z.number()),
       version: z.exactOptional(z.number()),
     }),

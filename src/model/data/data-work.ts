@@ -33,7 +33,10 @@ export type DataAct =
   | FilesRestore
   /** Brings back what a restore put aside under the mark `before`. What is there now is put aside with `mark`. */
   | { readonly kind: 'undo'; readonly way: DatabaseWay; readonly before: string; readonly mark: string }
-  | (Omit<FilesRestore, 'kind' | 'backup' | 'bytes' | 'isAhead'> & { readonly kind: 'undo'; readonly before: string })
+  | (Omit<FilesRestore, 'kind' | 'backup' | 'bytes' | 'isAhead' | 'isOfMove'> & {
+      readonly kind: 'undo';
+      readonly before: string;
+    })
   /** Puts what volumes and folders have into a folder of their own, whose name ends with `mark`. No container may use them. */
   | { readonly kind: 'aside'; readonly sources: readonly string[]; readonly mark: string }
   | Copy
@@ -54,6 +57,8 @@ export interface FilesRestore {
   readonly bytes: number;
   /** True: it is only brought to the node, and the next restore there needs to bring no more than what is new. */
   readonly isAhead?: true;
+  /** True: it is a copy of the living data, which may take the place of what an earlier move left on the node. */
+  readonly isOfMove?: true;
 }
 
 /** Copies volumes and folders of this node, to restore them on another one. It is no backup. */

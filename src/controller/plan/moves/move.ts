@@ -136,8 +136,12 @@ function again(move: Move, trouble: string, now: number): Move {
 }
 
 function phaseOf(move: Move, sight: MoveSight, service: NonNullable<MoveSight['service']>): OwnPlan {
-  const { now, result, tasks, obstacle } = sight;
+  const { now, tasks, obstacle } = sight;
   const { phase, version } = move;
+  // Else the copy before it would be taken for this one.
+  const isUntold =
+    (phase === 'copy' || phase === 'last-copy') && sight.result?.problem === null && !sight.result.copied;
+  const result = isUntold ? { problem: 'restic did not say which copy it made' } : sight.result;
   const stay: OwnPlan = { next: move, place: null };
   const isStarted = tasks.length > 0 || Object.keys(toStop(move, sight)).length > 0;
   const go = (to: Move['phase'], more: Partial<Move> = {}): OwnPlan => ({

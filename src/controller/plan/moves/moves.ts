@@ -132,7 +132,8 @@ function actOf(move: Move): { readonly on: string; readonly act: NotedWork['act'
   const { phase, from, to, sources, rounds, copied, asked } = move;
   const aside = { kind: 'aside', sources, mark: markOf('moved', asked) } as const;
   const { id: backup = '', bytes = 0 } = copied ?? {};
-  const restore = { kind: 'restore', way: 'files', backup, bytes, sources, mark: markOf('before', asked) } as const;
+  const mark = markOf('before', asked);
+  const restore = { kind: 'restore', way: 'files', backup, bytes, sources, mark, isOfMove: true } as const;
   switch (phase) {
     case 'copy':
       return { on: from, act: { kind: 'copy', sources, round: rounds === 0 ? 'first' : 'again' } };
@@ -145,7 +146,8 @@ function actOf(move: Move): { readonly on: string; readonly act: NotedWork['act'
     case 'aside':
       return { on: from, act: aside };
     case 'tidy':
-      return { on: to, act: aside };
+      // The next move builds on a folder of moves. What the node had of its own must not get into one.
+      return { on: to, act: move.isFresh ? aside : { ...aside, mark } };
     default:
       return null;
   }

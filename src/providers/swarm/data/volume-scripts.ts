@@ -6,33 +6,50 @@ import { pathOf } from './sources.ts';
  * Work on volumes by their names, for busybox's shell. Everything of skep's in a volume is in folders `.skep_…` at its top, and
  * renaming brings it there and back: so a script that was killed goes on when it begins again, and needs no room.
  *
- *   .skep_coming   what is brought here, before it is whole
- *   .skep_here     the same when it is whole: from here its entries get to their places
- *   .skep_copying  a file that is older than all that was written since the first copy
+ *   .skep_coming     what is brought here, before it is whole. Its file `.skep_of` says of which backup
+ *   .skep_hereMARK   the same when it is whole: from here its entries get to their places
+ *   .skepMARK        what was there before; with `.part` while it is filled. Its file `.skep_for_ID` says that this backup came instead
+ *   .skep_copying    a file that is older than all that was written since the first copy
  */
 
 /** On copies for a move, so that nobody takes them for backups. */
 export const MOVING = 'moving';
 
+/** No name is ever given a second time: `mv` would replace a file that has it. */
 const TOOLS = `
-entries() { find "$1" -mindepth 1 -maxdepth 1 ! -name '.skep_*' "$2"; }
-bring() { find "$1" -mindepth 1 -maxdepth 1 ! -name '.skep_*' -exec sh -c 'exec mv "$@" "$0/"' "$2" {} +; }
+has() { [ -n "$(find "$1" -mindepth 1 -maxdepth 1 ! -name '.skep_*' | head -n 1)" ]; }
+bring() { find "$1" -mindepth 1 -maxdepth 1 ! -name '.skep_*' -exec sh -c 'exec mv -n "$@" "$0/"' "$2" {} +; }
+like() { chown "$(stat -c %u:%g "$1")" "$2" && chmod "$(stat -c %a "$1")" "$2"; }
 fail() { echo "$1" >&2; exit 1; }
+unused() { n=1 free=$1; while [ -e "$free" ]; do n=$((n + 1)); free=$1_$n; done; echo "$free"; }
 aside() {
   rm -f "$1/.skep_copying"
-  [ -n "$(entries "$1" -print | head -n 1)" ] || return 0
-  mkdir -p -m 700 "$1/$2" && chown "$(stat -c %u:%g "$1")" "$1/$2" && chmod "$(stat -c %a "$1")" "$1/$2"
-  bring "$1" "$1/$2"
-  [ -z "$(entries "$1" -print | head -n 1)" ] || fail "what is in $1 could not be put aside"
+  part="$1/.skep$2.part"
+  # A second time when somebody wrote there after a first attempt was cut off.
+  for _ in 1 2; do
+    has "$1" || [ -d "$part" ] || return 0
+    mkdir -p -m 700 "$part" && like "$1" "$part"
+    bring "$1" "$part"
+    mv "$part" "$(unused "$1/.skep$2")" || break
+  done
+  ! has "$1" || fail "what is in $1 could not be put aside"
 }
 settle() {
-  [ -d "$1/.skep_here" ] || return 0
-  from="$1/.skep_here$1"
-  [ -d "$from" ] || { rm -rf "$1/.skep_here"; return 0; }
-  bring "$from" "$1"
-  rm -f "$from/.skep_copying"
-  chown "$(stat -c %u:%g "$from")" "$1" && chmod "$(stat -c %a "$from")" "$1" && rmdir "$from" || fail "not all could be put into $1"
-  rm -rf "$1/.skep_here"
+  here="$1/.skep_here$2"
+  [ -d "$here" ] || return 0
+  if [ -d "$here$1" ]; then
+    bring "$here$1" "$1"
+    if has "$here$1"; then
+      # The service ran on half of it, and has given some of the names.
+      between=$(unused "$1/.skep$2_between") && mkdir -m 700 "$between" && like "$1" "$between"
+      find "$here$1" -mindepth 1 -maxdepth 1 ! -name '.skep_*' -exec sh -c 'mv -n "$0/\${2##*/}" "$1/"' "$1" "$between" {} ';'
+      bring "$here$1" "$1"
+    fi
+    like "$here$1" "$1" && ! has "$here$1" || fail "not all could be put into $1"
+  fi
+  rm -rf "$here"
+  # A database takes for lasting what it finds.
+  sync -f "$1"
 }
 `;
 
@@ -40,9 +57,10 @@ const each = (sources: readonly string[], run: (path: string) => string): string
   sources.map((source) => run(quoted(pathOf(source)))).join('\n');
 
 const name = (mark: string): string => quoted(`.skep${mark}`);
+const here = (mark: string): string => quoted(`.skep_here${mark}`);
 
 export const asideScript = (sources: readonly string[], mark: string): string =>
-  `${TOOLS}${each(sources, (path) => `aside ${path} ${name(mark)}`)}`;
+  `${TOOLS}${each(sources, (path) => `aside ${path} ${quoted(mark)}`)}`;
 
 /**
  * restic takes a file for unchanged when its size and times are the same. A clock of files ticks every few milliseconds only, and a program
@@ -69,7 +87,7 @@ export const filesOf = (sources?: readonly string[]): CopiedFiles => ({
 export function copyScript({ sources, round }: Copy, service: string, tag: string): string {
   const mark = (path: string): string => `touch -d "@$(($(date +%s) - ${SPARE_S}))" ${path}/.skep_copying || exit`;
   const before = round === 'first' ? each(sources, mark) : round === 'last' ? each(sources, changeTimes) : '';
-  const without = ['coming', 'here', 'before_*', 'moved_*']
+  const without = ['coming', 'here*', 'before_*', 'moved_*']
     .map((one) => `--exclude ${quoted(`.skep_${one}`)}`)
     .join(' ');
   const how = `--host ${quoted(service)} --tag ${quoted(tag)} --tag ${MOVING} ${without}${round === 'first' ? ' --force' : ''}`;
@@ -90,48 +108,67 @@ const formerCopy = (path: string): string =>
 /** Beyond what is restored. Our choice. */
 const FREE_BYTES = 1_000_000_000;
 
-const place = (path: string, mark: string): string => `
-if [ -d ${path}/.skep_coming ]; then
-  aside ${path} ${name(mark)}
-  mv ${path}/.skep_coming ${path}/.skep_here || exit
-fi
-settle ${path}
-`;
-
 export function filesUndoScript({ sources, before, mark }: Extract<DataAct, { kind: 'undo'; way: 'files' }>): string {
-  const fetch = (path: string): string => `
-settle ${path}
+  // The last two: it was begun before.
+  const find = (path: string): string =>
+    `for one in ${name(before)} ${here(mark)} ${name(mark)}; do [ ! -d ${path}/"$one" ] || found=1; done`;
+  const back = (path: string): string => `
 if [ -d ${path}/${name(before)} ]; then
-  aside ${path} ${name(mark)}
-  mkdir -p ${path}/.skep_coming"$(dirname ${path})" && mv ${path}/${name(before)} ${path}/.skep_coming${path} || exit
+  aside ${path} ${quoted(mark)}
+  mkdir -p ${path}/${here(mark)}"$(dirname ${path})" && mv ${path}/${name(before)} ${path}/${here(mark)}${path} || exit
 fi
+settle ${path} ${quoted(mark)}
 `;
-  return `${TOOLS}${each(sources, (path) => `${fetch(path)}${place(path, mark)}`)}`;
+  const gone = quoted(`nothing was changed: no volume has a folder .skep${before}`);
+  return `${TOOLS}${each(sources, find)}\n[ -n "\${found-}" ] || fail ${gone}${each(sources, back)}`;
 }
 
-export function filesRestoreScript({ backup, sources, mark, bytes, isAhead }: FilesRestore): string {
+export function filesRestoreScript({ backup, sources, mark, bytes, isAhead, isOfMove }: FilesRestore): string {
+  const came = (path: string): string => `${path}/${name(mark)}/${quoted(`.skep_for_${backup}`)}`;
+  const [begun, whole] = [quoted(backup), quoted(`${backup} whole`)];
+  // Only a move builds on other copies: what it left is newer than a backup may be, and a backup may lack the volume.
+  const other = isOfMove ? '' : `case $of in ${begun} | ${whole}) ;; *) rm -rf "$coming" ;; esac`;
   const fetch = (path: string): string => `
 coming=${path}/.skep_coming
-settle ${path}
-whole="$coming"/.skep_${backup}
-if [ ! -d "$coming" ]; then
-  ${isAhead ? formerCopy(path) : 'old='}
-  if [ -n "$old" ]; then
-    mkdir -p "$coming$(dirname ${path})" && mv "$old" "$coming"${path} || exit
-  else
-    free=$(($(stat -f -c '%a * %S' ${path})))
-    [ "$free" -gt ${Math.ceil(bytes * 1.1) + FREE_BYTES} ] || fail "its disk has only $((free / 1000000)) MB free"
-    mkdir -p "$coming"
+${isAhead ? '' : `[ ! -d ${path}/${here(mark)} ] || { settle ${path} ${quoted(mark)}; found=1; }`}
+of=$(cat "$coming/.skep_of" 2>/dev/null)
+${other}
+if [ -e ${came(path)} ] && [ ! -d "$coming" ]; then
+  found=1
+elif [ "$of" != ${whole} ]; then
+  if [ ! -d "$coming" ]; then
+    ${isOfMove && isAhead ? formerCopy(path) : 'old='}
+    if [ -n "$old" ]; then
+      mkdir -p "$coming$(dirname ${path})" && mv "$old" "$coming"${path} || exit
+    else
+      free=$(($(stat -f -c '%a * %S' ${path})))
+      [ "$free" -gt ${Math.ceil(bytes * 1.1) + FREE_BYTES} ] || fail "its disk has only $((free / 1000000)) MB free"
+      mkdir -p "$coming"
+    fi
   fi
+  echo ${begun} >"$coming/.skep_of" || exit
+  since="$coming"${path}/.skep_copying
+  how=always
+  if [ -e "$since" ]; then
+    how=if-changed
+    find "$coming"${path} -type f -newer "$since" ! -name .skep_copying -exec touch -d @0 {} + || exit
+  fi
+  contact
+  store restore ${begun} --target "$coming" --include ${path} --delete --overwrite $how >/dev/null || exit
+  sync -f "$coming" && echo ${whole} >"$coming/.skep_of" || exit
 fi
-since="$coming"${path}/.skep_copying
-how=always
-if [ -e "$since" ]; then
-  how=if-changed
-  find "$coming" -type f -newer "$since" ! -name .skep_copying -exec touch -d @0 {} + || exit
-fi
-[ -e "$whole" ] || { contact; store restore ${quoted(backup)} --target "$coming" --include ${path} --delete --overwrite $how >/dev/null; } || exit
-: >"$whole"
+[ ! -d "$coming"${path} ] || found=1
 `;
-  return `${TOOLS}${each(sources, fetch)}${isAhead ? '' : each(sources, (path) => place(path, mark))}`;
+  // A volume that is younger than the backup stays as it is.
+  const place = (path: string): string => `
+if [ -d ${path}/.skep_coming${path} ]; then
+  aside ${path} ${quoted(mark)}
+  [ ! -d ${path}/${name(mark)} ] || : >${came(path)}
+  mv ${path}/.skep_coming ${path}/${here(mark)} || exit
+  settle ${path} ${quoted(mark)}
+fi
+rm -rf ${path}/.skep_coming
+`;
+  const none = quoted(`nothing was changed: the backup has no ${sources.join(', ')}`);
+  return `${TOOLS}${each(sources, fetch)}[ -n "\${found-}" ] || fail ${none}\n${isAhead ? '' : each(sources, place)}`;
 }

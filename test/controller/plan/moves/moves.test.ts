@@ -176,6 +176,23 @@ describe('a move', () => {
     ]);
   });
 
+  it('that is called off puts what the new node had of its own where no later move builds on it', async () => {
+    const { keeper, w1, w2, ask, until } = await aDatabase();
+    const constraints = [`node.hostname==${w2}`];
+    await keeper.acts.deployService(keeper.cluster, { name: 'old', replicas: 1, localData: ['pg'], constraints });
+    await keeper.clock.step(10_000);
+    await keeper.pass();
+    await keeper.acts.removeService(keeper.cluster, 'old');
+    await keeper.clock.step(60_000);
+    ask(w2);
+    await until('bring');
+    await keeper.clock.step(1_000);
+    ask(w1);
+    await until('tidy');
+    const { work } = (await recordOf(keeper)).backups ?? {};
+    expect(work).toMatchObject({ machine: w2, act: { kind: 'aside', mark: expect.stringMatching(/^_before_/) } });
+  });
+
   it('does not begin the standstill without its store', async () => {
     const { store, w2, ask, until, service } = await aDatabase();
     store.isSilent = true;
@@ -200,6 +217,26 @@ describe('a service that somebody sends to the new node by hand', () => {
     const anywhere = { ...sight, service: { ...service, home: null } };
     expect(planMove({ ...move, phase: 'aside', isWhole: true }, anywhere).place).toEqual({ home: 'w2' });
     expect(planMove({ ...move, phase: 'start', isWhole: true }, anywhere).place).toEqual({ home: 'w1' });
+  });
+});
+
+describe('a last copy that ends well and does not say which it is', () => {
+  it('is made again: the one before it lacks the last rows', () => {
+    const common = { service: 'db', from: 'w1', to: 'w2', sources: ['pg'], replicas: 1, asked: 0, limitMs: 60_000 };
+    const copied = { id: 'while-it-ran', bytes: 1 };
+    const move: Move = {
+      ...common,
+      phase: 'last-copy',
+      since: 0,
+      roundAt: 0,
+      rounds: 1,
+      failures: 0,
+      version: 2,
+      copied,
+    };
+    const service = { version: 2, home: 'w1', replicas: 0 };
+    const sight = { now: 1, service, others: {}, tasks: [], result: { problem: null }, obstacle: null };
+    expect(planMove(move, sight).next).toMatchObject({ phase: 'last-copy', since: 1 });
   });
 });
 
