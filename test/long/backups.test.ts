@@ -45,6 +45,20 @@ describe('the backup of a database', () => {
     );
   });
 
+  it('of PostgreSQL has databases whose names look like those of skep, and none goes for a restore that cannot be taken back', async () => {
+    const sql = (text: string) => bench.docker('exec', 'pg', 'psql', '-U', 'postgres', '-Atc', text);
+    for (const name of ['orders_before_2020', 'half_skep_new']) await sql(`create database ${name}`);
+    const { made } = await bench.work('pg', { kind: 'backup', way: 'postgres' });
+    const dump = await bench.restic('dump', made?.id ?? '', '/pg.sql');
+    expect(dump.match(/(?<=^CREATE DATABASE )\S+/gm)).toEqual(['app', 'orders_before_2020']);
+    const before = '_before_20250101_000001';
+    const undo = { kind: 'undo', way: 'postgres', before, mark: '_before_20250101_000002' } as const;
+    expect((await bench.work('pg', undo)).problem).toBe(`nothing was changed: no database ends with ${before}`);
+    await sql(`create database orders_before_2020${before}`);
+    expect((await bench.work('pg', undo)).problem).toBeNull();
+    expect(await sql("select datname from pg_database where datname = 'app'")).toBe('app');
+  });
+
   it('of PostgreSQL may be removed while it goes on, and the database notices nothing', async () => {
     await bench.begin('pg', { kind: 'backup', way: 'postgres' });
     await eventually('it dumps', 20_000, async () => (await bench.docker('top', 'skep-data')).includes('pg_dump'));
@@ -112,5 +126,21 @@ describe('the backup of a database', () => {
     const sure = (await bench.docker('exec', 'maria', 'cat', '/sure')).split('\n');
     const rows = (await sql(`select seq from app.t union select seq from app${marks[1]}.t`)).split('\n');
     expect(sure.filter((row) => !rows.includes(row))).toEqual([]);
+  });
+
+  it('of MariaDB has databases whose names look like those of skep, and none goes for a restore that cannot be taken back', async () => {
+    const sql = (text: string) => bench.docker('exec', 'maria', 'mariadb', '-uroot', '-pgeheim', '-Ne', text);
+    await sql('create database orders_before_2020');
+    await bench.docker('exec', 'maria', 'mkdir', '/var/lib/mysql/.skep_moved_20260101_000001');
+    const { made } = await bench.work('maria', { kind: 'backup', way: 'mysql' });
+    const dump = await bench.restic('dump', made?.id ?? '', '/maria.sql');
+    expect(dump).toMatch(/^USE `orders_before_2020`/m);
+    expect(dump).not.toMatch(/^USE .*(skep|_before_2026)/m);
+    const before = '_before_20260101_000002';
+    for (const name of (await sql(`show databases like '%${before}'`)).split('\n'))
+      if (!name.startsWith('skep')) await sql(`drop database ${name}`);
+    const undo = { kind: 'undo', way: 'mysql', before, mark: '_before_20260101_000003' } as const;
+    expect((await bench.work('maria', undo)).problem).toBe(`nothing was changed: no database ends with ${before}`);
+    expect(await sql('select count(*) from app.t where seq <= 100000')).toBe('7');
   });
 });

@@ -5,9 +5,9 @@ import { eventually } from '../support/engine/docker-oracle.ts';
 const DATABASE = 'skep-test-db:1';
 /** Each line is a row. */
 const PROGRAMS = {
-  postgres: 'while :; do sleep 1000; done',
-  pg_dumpall: 'eval "$(tr "\\0" "\\n" </proc/1/environ | sed -n "s/^DUMP=//p")"',
-  psql: 'cat >/tmp/in; case $(cat /tmp/in) in *datname*) echo shop ;; *gexec*) wc -l </rows ;; "select 1") ;; *) cp /tmp/in /rows ;; esac',
+  postgres: 'echo "$DUMP" >/dump; umask 77; echo hidden >/password; while :; do sleep 1000; done',
+  pg_dumpall: '. /dump',
+  psql: 'cat >/tmp/in; case $(cat /tmp/in) in *datname*) echo shop ;; *gexec*) wc -l </tmp/rows ;; "select 1") ;; *) cp /tmp/in /tmp/rows ;; esac',
 };
 
 /** Backups on one real engine. Scripts stand for PostgreSQL's programs: `test/long/backups.test.ts` has the real ones. */
@@ -15,8 +15,10 @@ describe('backups on an engine', () => {
   let bench: BackupBench;
   let docker: BackupBench['docker'];
   /** `dump`: the shell script that stands for `pg_dumpall`. */
-  const database = (service: string, dump: string): Promise<string> =>
-    bench.task(service, '-e', `DUMP=${dump}`, DATABASE);
+  async function database(service: string, dump: string, ...args: readonly string[]): Promise<void> {
+    await bench.task(service, '-e', `DUMP=${dump}`, ...args, DATABASE);
+    await docker('exec', service, 'sh', '-c', 'until [ -s /password ]; do sleep 0.1; done');
+  }
 
   beforeAll(async () => {
     bench = await backupBench('backups');
@@ -48,6 +50,12 @@ describe('backups on an engine', () => {
     expect(await docker('inspect', '-f', '{{.HostConfig.NetworkMode}}', 'skep-data-trial')).toBe('none');
     await bench.end();
     expect(await docker('ps', '-a', '--format', '{{.Names}}', '--filter', 'name=skep-data')).toBe('');
+  });
+
+  it("gives the task's programs its password, and neither root's rights nor the keys of the store", async () => {
+    const tells = 'echo "$(id -u) $PGPASSWORD [$RESTIC_PASSWORD]" >&2; exit 1';
+    await database('plain_db', tells, '-e', 'POSTGRES_PASSWORD_FILE=/password');
+    expect(await bench.work('plain_db', { kind: 'backup', way: 'postgres' })).toEqual({ problem: '65533 hidden []' });
   });
 
   it('keeps nothing of a dump that fails, or whose task is killed', async () => {

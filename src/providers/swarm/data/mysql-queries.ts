@@ -1,12 +1,10 @@
 import { isOwn } from './mysql.ts';
+import { STAGED } from './own-names.ts';
 
 /**
  * Queries that print statements, or parts of one. `@mark` is what databases have after their names that are put aside, `@new` what those
  * have whose tables come in their place.
  */
-
-/** The end of databases that a backup is being filled into. */
-export const STAGED = '_skep_new';
 
 const endsWith = (schema: string, end: string): string => `RIGHT(${schema}, CHAR_LENGTH(${end})) = ${end}`;
 const isNew = (schema: string): string =>
@@ -40,6 +38,8 @@ const ACCOUNTS = [
 export const MYSQL_QUERIES = {
   /** Names that become too long. */
   long: `SELECT schema_name FROM information_schema.schemata WHERE CHAR_LENGTH(CONCAT(schema_name, @mark)) > 64 AND ${isOwn('schema_name')};`,
+  /** Those whose tables would come. */
+  coming: `SELECT schema_name FROM information_schema.schemata WHERE ${isNew('schema_name')};`,
   places: `SELECT CONCAT('CREATE DATABASE IF NOT EXISTS ', ${quoted('schema_name', '@mark')}, ' CHARACTER SET ', default_character_set_name, ' COLLATE ', default_collation_name, ';')
   FROM information_schema.schemata WHERE ${isOwn('schema_name')};`,
   /** A program that waits within a transaction would hold up the change, and the change all others. */

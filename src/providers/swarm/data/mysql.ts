@@ -1,8 +1,9 @@
 import { amongTask } from './among-task.ts';
+import { PUT_ASIDE, STAGED } from './own-names.ts';
 
-/** Which databases are neither the server's own, nor what a restore put aside or was making. */
+/** Which databases are neither the server's own, nor what a restore put aside or was making, nor skep's folders in the volume. */
 export const isOwn = (schema: string): string =>
-  `${schema} NOT IN ('mysql', 'information_schema', 'performance_schema', 'sys') AND ${schema} NOT REGEXP '(_before_[0-9_]+|_skep_new)$'`;
+  `${schema} NOT IN ('mysql', 'information_schema', 'performance_schema', 'sys') AND ${schema} NOT REGEXP '^#mysql50#[.]skep_|(${PUT_ASIDE}|${STAGED})$'`;
 
 /**
  * Runs a script for the task's shell as its own root of MySQL or MariaDB, whose programs have other names.
@@ -10,7 +11,7 @@ export const isOwn = (schema: string): string =>
  */
 const asRoot = (script: string, words: string): string => `
 export MYSQL_PWD="$(of "$SKEP_PASSWORD" "$SKEP_PASSWORD_FILE")"
-exec 2>>/tmp/why "$chroot" . sh -c '
+exec 2>>/tmp/why $among sh -c '
 client() { "$(command -v mariadb || command -v mysql)" --user=root --default-character-set=utf8mb4 --batch --skip-column-names --raw "$@"; }
 ${script}' sh ${words}`;
 

@@ -7,9 +7,9 @@ import { quoted } from './quoted.ts';
  * there. The last line tells it to `result.ts`.
  */
 
-const PSQL = `exec "$chroot" . psql -U skep_trial -v ON_ERROR_STOP=1 -qAt -d "\${1-postgres}"`;
+const PSQL = `exec $among psql -U skep_trial -v ON_ERROR_STOP=1 -qAt -d "\${1-postgres}"`;
 const MYSQL = `export MYSQL_PWD=trial
-exec "$chroot" . sh -c 'exec "$(command -v mariadb || command -v mysql)" --user=root --batch --skip-column-names'`;
+exec $among sh -c 'exec "$(command -v mariadb || command -v mysql)" --user=root --batch --skip-column-names'`;
 
 /** The official images first start a database that only their own entry point is to use. */
 const await_ = (programs: string): string => `
@@ -37,8 +37,9 @@ COUNT
 ${await_('postgres')}
 ${dump(backup, service)} | sh /tmp/sql >/dev/null || exit
 [ ! -e /tmp/cut ] || exit 1
-echo 'select datname from pg_database where datallowconn and not datistemplate' | sh /tmp/sql |
-  while IFS= read -r name; do sh /tmp/sql "$name" </tmp/count; done | ${TOLD}
+echo 'select datname from pg_database where datallowconn and not datistemplate' | sh /tmp/sql >/tmp/names || exit
+while IFS= read -r name; do sh /tmp/sql "$name" </tmp/count || exit; done </tmp/names >/tmp/counted
+${TOLD} </tmp/counted
 `,
   mysql: (backup, service) => `
 ${amongTask('sql', MYSQL)}

@@ -1,5 +1,6 @@
 import { MYSQL_CLIENT, MYSQL_DUMP } from './mysql.ts';
-import { MYSQL_QUERIES, STAGED } from './mysql-queries.ts';
+import { MYSQL_QUERIES } from './mysql-queries.ts';
+import { STAGED } from './own-names.ts';
 import { inFile, quoted } from './quoted.ts';
 
 /**
@@ -72,6 +73,7 @@ came=$(ask "SELECT MIN(table_name) FROM information_schema.tables WHERE table_sc
 [ "$came" != was ] || exit 0
 if [ "$came" != changed ]; then
   long=$(told long) && [ -z "$long" ] || { echo "nothing was changed: $long is too long a name to have $mark after it" >&2; exit 1; }
+  [ "$new" = ${STAGED} ] || [ -n "$(told coming)" ] || { echo "nothing was changed: no database ends with $new" >&2; exit 1; }
   ask "CREATE DATABASE IF NOT EXISTS $kept; DROP TABLE IF EXISTS $kept.staged" || fail 'nothing was changed'
   ${stage} && definitions | keep staged && sh /tmp/dump --no-data >/tmp/old && keep was </tmp/old && obey places || leave
   tries=1
