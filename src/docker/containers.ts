@@ -34,7 +34,12 @@ export async function makeContainer(
 }
 
 /** Makes a container. Rejects when its name is taken. */
-export const createContainer = (engine: Engine, name: string, body: Body, signal: AbortSignal): Promise<void> =>
+export const createContainer = (
+  engine: Engine,
+  name: string,
+  body: Body,
+  signal: AbortSignal,
+): Promise<{ readonly Id: string }> =>
   engine.call({ method: 'POST', path: '/containers/create', query: { name }, body, limitMs: LIMIT_MS }, signal);
 
 export const startContainer = (engine: Engine, name: string, signal: AbortSignal): Promise<void> =>

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { resultOf } from '../../../src/providers/swarm/data/result.ts';
-import { troubleIn } from '../../../src/providers/swarm/data/store-answers.ts';
+import { SILENCE, troubleIn, whyGivenUp } from '../../../src/providers/swarm/data/store-answers.ts';
 
 /** What restic 0.18 printed. */
 const CANCELED = JSON.stringify({
@@ -49,6 +49,14 @@ describe('the end of work on data', () => {
   ])('tells the cause: %s', (_, code, said, problem) => {
     expect(resultOf(code, '', said)).toEqual({ problem, ...(code === 137 && { isCut: true }) });
   });
+
+  // Else a service would start on a restore that is half in its place.
+  it.each([
+    ['its machine lost its power', 255, '', 'its node stopped'],
+    ['its controller ended too soon', 75, 'skep ended', 'skep ended'],
+  ])('is a reason to begin again when %s', (_, code, said, problem) => {
+    expect(resultOf(code, '', said)).toEqual({ problem, isCut: true });
+  });
 });
 
 describe('work on data that goes on', () => {
@@ -59,8 +67,19 @@ describe('work on data that goes on', () => {
       'Save(<lock/1f>) returned error, retrying after 1m3.1s: dial tcp: i/o timeout',
       /^dial/,
     ],
+    [
+      'its store of S3 fails',
+      'Save(<data/66>) returned error, retrying after 12.3s: client.PutObject: Internal Error',
+      /disk full/,
+    ],
+    ['its store is silent, of which restic says nothing', `${SILENCE.lasts} 1\n`, /^the store does not answer$/],
   ])('tells that %s', (_, last, why) => {
     expect(troubleIn(last)).toMatch(why);
+  });
+
+  it('is given up after ten minutes of silence', () => {
+    const whys = [9, 10].map((minutes) => whyGivenUp(`${SILENCE.lasts} ${minutes}\n`));
+    expect(whys).toEqual([null, 'the store has not answered for 10 minutes']);
   });
 
   it.each([

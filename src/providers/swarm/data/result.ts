@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { oneLine } from '../../../docker/problems.ts';
 import { BACKUP_WAYS, type Backup, type DataResult, type Proof } from '../../../model/data/data-work.ts';
-import { inPlainWords } from './store-answers.ts';
+import { inPlainWords, SILENCE } from './store-answers.ts';
 
 /** What restic prints with `--json`, as far as skep reads it. */
 const snapshotSchema = z.object({
@@ -26,6 +26,10 @@ const errorSchema = z.union([
 
 /** SIGKILL: its task has ended, or somebody removed it. */
 const KILLED = 137;
+/** What Docker says of a container that ran when its machine or its engine was lost. */
+const LOST = 255;
+/** skep ended before the container had its input. EX_TEMPFAIL of sysexits.h. */
+export const UNTOLD = 75;
 
 /** Reads how the container ended. Pure. */
 export function resultOf(code: number, stdout: string, stderr: string): DataResult {
@@ -43,10 +47,10 @@ export function resultOf(code: number, stdout: string, stderr: string): DataResu
     if (counted.success) proof = { of: counted.data.of, count: counted.data.count };
     const error = errorSchema.safeParse(told);
     if (error.success) said.push(inPlainWords(error.data));
-    if (told === null && line.trim() !== '') said.push(inPlainWords(line.trim()));
+    if (told === null && !['', SILENCE.isOver].includes(line.trim())) said.push(inPlainWords(line.trim()));
   }
-  if (code !== 0)
-    return { problem: whyFailed(code, said), ...(code === KILLED && { isCut: true }), ...(backups && { backups }) };
+  const isCut = [KILLED, LOST, UNTOLD].includes(code);
+  if (code !== 0) return { problem: whyFailed(code, said), ...(isCut && { isCut }), ...(backups && { backups }) };
   const own = backups?.find(({ id }) => id === made?.id);
   return {
     problem: null,
@@ -59,6 +63,7 @@ export function resultOf(code: number, stdout: string, stderr: string): DataResu
 
 function whyFailed(code: number, said: readonly string[]): string {
   if (code === KILLED) return 'the task ended, or its container was removed, before all was copied';
+  if (code === LOST && said.length === 0) return 'its node stopped';
   // The database's own words come last, and tell more than what restic says about them.
   const last = said.findLast((line) => !/^Warning: |context canceled|signal terminated/.test(line)) ?? said.at(-1);
   return last ? oneLine(last.replace(/^Fatal: /, '')) : `restic ended with code ${code}`;

@@ -1,10 +1,13 @@
 import type { BackupWay, DataAct, DatabaseWay } from '../../../model/data/data-work.ts';
 import { amongTask, PG_USER } from './among-task.ts';
 import { MYSQL_DUMP } from './mysql.ts';
+import { PUT_ASIDE, STAGED } from './own-names.ts';
 import { proveScript } from './prove-script.ts';
 import { quoted } from './quoted.ts';
 import { restoreMysql, undoMysql } from './restore-mysql.ts';
 import { restorePostgres, undoPostgres } from './restore-postgres.ts';
+import { UNTOLD } from './result.ts';
+import { SILENCE } from './store-answers.ts';
 import {
   asideScript,
   type CopiedFiles,
@@ -27,7 +30,7 @@ const wayTag = (way: BackupWay): string => `way=${way}`;
 const BEGIN = `
 read -r _
 eval "$(cat)"
-[ -n "\${RESTIC_REPOSITORY-}" ] || { echo 'skep ended before it said where the backups are' >&2; exit 1; }
+[ -n "\${RESTIC_REPOSITORY-}" ] || { echo 'skep ended before it said where the backups are' >&2; exit ${UNTOLD}; }
 renice -n 10 $$ >/dev/null 2>&1
 store() { restic --json --quiet --no-cache --retry-lock 5m "$@"; }
 # restic itself tries a wrong key or a silent store for a quarter of an hour. It says 10 when there is no store yet.
@@ -36,6 +39,15 @@ contact() {
   case $? in 0) ;; 10) [ "$1" = make ] && store init >/dev/null || { cat /tmp/said >&2; exit 1; } ;; *) cat /tmp/said >&2; exit 1 ;; esac
   # A container that was killed has left its lock.
   store unlock >/dev/null 2>&1
+  [ -n "\${watched-}" ] || { watch_store >/dev/null & watched=1; }
+}
+is_silent() { timeout -s KILL 60 restic --quiet --no-cache --no-lock cat config; [ $? = 137 ]; } 2>/dev/null
+watch_store() {
+  while sleep 60; do
+    minutes=0
+    while is_silent; do minutes=$((minutes + 1)); echo "${SILENCE.lasts} $minutes" >&2; done
+    [ $minutes = 0 ] || echo '${SILENCE.isOver}' >&2
+  done
 }
 `;
 
@@ -63,7 +75,7 @@ const UNDOES = { postgres: undoPostgres, mysql: undoMysql } as const;
 const DUMPS: Readonly<Record<Exclude<BackupWay, 'files'>, string>> = {
   postgres: amongTask(
     'dump',
-    `${PG_USER}\nexec 2>/tmp/why "$chroot" . sh -c 'exec pg_dumpall --no-password $(pg_dumpall --help | grep -q exclude-database && echo "--exclude-database=*_before_[0-9]*[0-9]")'`,
+    `${PG_USER}\nexec 2>/tmp/why $among sh -c 'set -f; exec pg_dumpall --no-password $(pg_dumpall --help | grep -q exclude-database && echo "--exclude-database=*${PUT_ASIDE} --exclude-database=*${STAGED}")'`,
   ),
   mysql: MYSQL_DUMP,
 };

@@ -12,7 +12,7 @@ import { resultOf } from './result.ts';
 import { scriptOf } from './scripts.ts';
 import { inputOf } from './secrets.ts';
 import { expectUnused, freedFor, mountsFor } from './sources.ts';
-import { troubleIn } from './store-answers.ts';
+import { troubleIn, whyGivenUp } from './store-answers.ts';
 import { findTask, type TaskContainer } from './task-container.ts';
 import { removeTrial, startTrial } from './trial.ts';
 
@@ -31,10 +31,20 @@ interface Inspected {
   readonly Config: { readonly Labels: Readonly<Record<string, string>> | null };
 }
 
+/** Work that this process began. */
+interface Begun {
+  readonly id: string;
+  /** Why it could not be prepared. */
+  problem: string | null;
+  /** False: it is still being prepared. */
+  isOver: boolean;
+  readonly calledOff: AbortController;
+}
+
 /** Makes the container and hands it what it needs. An image may have to be pulled first, so no pass waits for it. */
 export function createServiceData({ engineOf, closed }: ServiceDataOptions): ServiceData {
-  /** What this process began, by machine. Null: it is still being prepared. */
-  const begun = new Map<string, { readonly id: string; problem: string | null; isOver: boolean }>();
+  /** By machine. */
+  const begun = new Map<string, Begun>();
   const keyOf = (cluster: ClusterName, machine: MachineId): string => `${cluster}/${machine}`;
 
   async function inspect(engine: Engine, signal: AbortSignal): Promise<Inspected | null> {
@@ -42,30 +52,38 @@ export function createServiceData({ engineOf, closed }: ServiceDataOptions): Ser
     return (await engine.call<Inspected>({ method: 'GET', path }, signal).catch(unless(404))) ?? null;
   }
 
-  async function prepare(engine: Engine, cluster: ClusterName, work: DataWork, store: BackupStore): Promise<void> {
-    await removeAll(engine, closed);
+  async function prepare(
+    engine: Engine,
+    cluster: ClusterName,
+    work: DataWork,
+    store: BackupStore,
+    signal: AbortSignal,
+  ): Promise<void> {
+    await removeAll(engine, signal);
     const { act, service } = work;
     const isOfTask = act.kind === 'prove' || ('way' in act && !('sources' in act));
-    const task = isOfTask ? await findTask(engine, service, closed) : null;
+    const task = isOfTask ? await findTask(engine, service, signal) : null;
     const isBeside = act.kind === 'prove' && act.way !== 'files' && task !== null;
-    const pid = isBeside ? await startTrial(engine, act.way, task, closed) : task?.pid;
+    const pid = isBeside ? await startTrial(engine, act.way, task, signal) : task?.pid;
     const body = containerOf(cluster, work, store, 'sources' in act ? mountsFor(act.sources) : (task?.mounts ?? []));
     const files = { [SCRIPT]: scriptOf(cluster, service, act) };
-    await createContainer(engine, HELPER, body, closed).catch(async (error) => {
+    // By its id: after a late answer, the name may be that of later work.
+    const { Id } = await createContainer(engine, HELPER, body, signal).catch(async (error) => {
       if (!isStatus(error, 404)) throw error;
-      await pullImage(engine, store.image, closed);
-      await createContainer(engine, HELPER, body, closed);
+      await pullImage(engine, store.image, signal);
+      return createContainer(engine, HELPER, body, signal);
     });
-    await putFiles(engine, HELPER, files, closed);
+    await putFiles(engine, Id, files, signal);
     // The request is sent only with a body, which Docker does not read. What is left of it ends up in the first line.
     const attach = { query: { stream: true, stdin: true }, body: { stdin: true } };
-    const input = await engine.hijack({ method: 'POST', path: `/containers/${HELPER}/attach`, ...attach }, closed);
-    await startContainer(engine, HELPER, closed);
+    const input = await engine.hijack({ method: 'POST', path: `/containers/${Id}/attach`, ...attach }, signal);
+    await startContainer(engine, Id, signal);
     // It waits for its input, so it has touched nothing yet.
-    await expectUnused(engine, freedFor(act), 'isAhead' in act ? service : null, closed).catch((error) => {
+    await expectUnused(engine, freedFor(act), 'isAhead' in act ? service : null, signal).catch((error) => {
       input.destroy();
       throw error;
     });
+    if (signal.aborted) return void input.destroy();
     const way = 'way' in act ? act.way : null;
     await new Promise<void>((resolve, reject) => {
       input.on('error', reject);
@@ -88,7 +106,10 @@ export function createServiceData({ engineOf, closed }: ServiceDataOptions): Ser
           const { out, err } = await readLog(engine, {}, signal);
           return { id, result: resultOf(seen.State.ExitCode, out, err) };
         }
-        const trouble = troubleIn((await readLog(engine, { tail: 1 }, signal)).err);
+        const { err: last } = await readLog(engine, { tail: 1 }, signal);
+        const problem = whyGivenUp(last);
+        if (problem !== null) return { id, result: { problem, isCut: true } };
+        const trouble = troubleIn(last);
         return { id, result: null, ...(trouble !== null && { trouble }) };
       }),
     begin: ({ cluster }, machine, work, store, signal) =>
@@ -99,13 +120,11 @@ export function createServiceData({ engineOf, closed }: ServiceDataOptions): Ser
         const engine = engineOf(cluster, machine);
         const seen = await inspect(engine, signal);
         if (seen?.Config.Labels?.[LABEL.work] === work.id && seen.State.Status !== 'created') return;
-        const own: { id: string; problem: string | null; isOver: boolean } = {
-          id: work.id,
-          problem: null,
-          isOver: false,
-        };
+        // Else it would begin when its image has come, in the place of this one, or beside a service that runs again.
+        before?.calledOff.abort();
+        const own: Begun = { id: work.id, problem: null, isOver: false, calledOff: new AbortController() };
         begun.set(key, own);
-        prepare(engine, cluster, work, store)
+        prepare(engine, cluster, work, store, AbortSignal.any([closed, own.calledOff.signal]))
           .catch((error: Error) => {
             own.problem = oneLine(error.message);
           })
@@ -114,6 +133,7 @@ export function createServiceData({ engineOf, closed }: ServiceDataOptions): Ser
           });
       }),
     async end({ cluster }, machine, signal) {
+      begun.get(keyOf(cluster, machine))?.calledOff.abort();
       const ended = await answer(`${HELPER} on ${machine}`, signal, () =>
         removeAll(engineOf(cluster, machine), signal),
       );
@@ -152,7 +172,7 @@ function containerOf(
       NetworkMode: 'host',
       LogConfig: { Type: 'json-file', Config: { 'max-size': '4m', 'max-file': '1' } },
       // SELinux keeps containers apart by their labels.
-      SecurityOpt: ['label=disable'],
+      SecurityOpt: ['label=disable', ...(isOfDatabase ? ['no-new-privileges'] : [])],
       // The database's own programs are found by its first process: see `among-task.ts`.
       ...(isOfDatabase
         ? { PidMode: 'host', UsernsMode: 'host', CapAdd: ['SYS_PTRACE'] }
