@@ -24,7 +24,7 @@ export const addRestore: AddCommand = ({ program, context, action }) => {
     .description('Restore the databases or files of a service from a backup. What is there is put aside.')
     .argument('<name>', 'the cluster')
     .argument('<service>', 'the service, such as shop_db')
-    .option('--at <time>', 'the last backup before this time, e.g. 2026-12-20T18:00Z (default: the newest)')
+    .option('--at <time>', 'the last backup before this time, e.g. 2026-12-20T18:00Z (default: the last good one)')
     .option('--to <node>', 'where the service is to run from then on, such as when its node is lost')
     .option('--undo', 'take the last restore back')
     .option('--yes-i-know <name>', 'for scripts: the name again, to agree in advance');
@@ -57,7 +57,9 @@ export const addRestore: AddCommand = ({ program, context, action }) => {
         const back = `bring back the ${what} of ${service} that the restore of ${timeInWords(Date.parse(restored))} has put aside`;
         return ask([...(isFiles ? [STOP] : []), back, kept], {});
       }
-      const before = flags.at === undefined ? Number.POSITIVE_INFINITY : Date.parse(flags.at);
+      // Newer ones are much smaller: they were made after the mishap.
+      const until = flags.at ?? one?.lastGoodAt ?? null;
+      const before = until === null ? Number.POSITIVE_INFINITY : Date.parse(until);
       if (Number.isNaN(before)) throw badInput(`--at ${flags.at} is no time (allowed: such as 2026-12-20T18:00Z)`);
       const from = times.map((time) => Date.parse(time)).find((time) => time <= before);
       if (from === undefined)

@@ -40,6 +40,12 @@ describe('skep restore', () => {
     expect(await intents()).toMatchObject([{ kind: 'restore', service: 'shop_db', from: Date.UTC(2026, 0, 3, 2) }]);
   });
 
+  it('takes the last good one when newer ones are much smaller', async () => {
+    const { run, intents } = await aPlace({ state: 'Shrank', lastGoodAt: '2026-01-02T02:00:00.000Z' });
+    expect(await run('restore', 'prod', 'shop_db')).toBe(0);
+    expect(await intents()).toMatchObject([{ from: Date.UTC(2026, 0, 2, 2) }]);
+  });
+
   it('takes the last one before a time', async () => {
     const { run, intents } = await aPlace();
     expect(await run('restore', 'prod', 'shop_db', '--at', '2026-01-02T18:00Z')).toBe(0);

@@ -4,7 +4,7 @@ import { isUnderWay, planMoves } from '../moves/moves.ts';
 import { isLive, type Situation } from '../situation.ts';
 import { nextDue, startsAt } from './due.ts';
 import { noteAfter } from './ended.ts';
-import { newRestore, refused, sendOf } from './restores.ts';
+import { newRestore, refused, sendOf, withoutStale } from './restores.ts';
 import { stateOf } from './state.ts';
 import { standStill, startOf } from './still.ts';
 import { wayOf, whyNotStill } from './way.ts';
@@ -62,8 +62,11 @@ export function planBackups(at: Situation): BackupsPlan | null {
     if (result === null) return told({ work, services }, RECHECK_MS, beginOf(work, at));
     const note = services[work.service];
     if (note) services[work.service] = noteAfter(note, work, result, declared.keep, now);
-    return told({ work: { ...work, isOver: true }, services }, SOON_MS);
+    const { still } = work;
+    const landed = still?.to !== undefined && result.problem === null && { still: { ...still, home: still.to } };
+    return told({ work: { ...work, ...landed, isOver: true }, services }, SOON_MS);
   }
+  for (const [name, note] of Object.entries(services)) services[name] = withoutStale(note, now);
   const asked = at.swarm.services.flatMap((service) => {
     const note = services[service.name];
     const restored = note && newRestore(record.intents, service.name, note);

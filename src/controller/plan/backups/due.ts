@@ -35,15 +35,15 @@ export function nextDue(
     const way = wayOf(service);
     if (!note || !way || way === 'none') return [];
     const common = { id: `${record.revision}-${service.name}`, service: service.name, at: now };
+    const node = nodeOf(service, at);
     const restored = restoreDue(note, now);
     if (restored) {
       const act = restoreAct(restored, service, note, way);
       const on = restoreNode(restored, service, way, at);
       return act && on
-        ? [{ ...common, machine: on.machine.id, act, restored, ...stillFor(act, service, on), order: -1 }]
+        ? [{ ...common, machine: on.machine.id, act, restored, ...stillFor(act, service, on, node), order: -1 }]
         : [];
     }
-    const node = nodeOf(service, at);
     if (node === null || (stopsFor(service) && whyNotStill(service, swarm) !== null)) return [];
     const machine = node.machine.id;
     const backup = backupOf(service, way, note, now);
@@ -112,10 +112,21 @@ function backupOf(service: ServiceView, way: BackupWay, { copiedAt = 0 }: Servic
 /** Our choice. */
 const COPY_COUNTS_MS = 30 * 60_000;
 
-/** Nobody may use the files during some work, and the service starts again on the node that has them. */
-function stillFor(act: NotedWork['act'], { replicas }: ServiceView, { member }: Node): Pick<NotedWork, 'still'> {
+/**
+ * Nobody may use the files during some work, and the service starts again on the node that has them.
+ * @param runsOn where it runs now
+ */
+function stillFor(
+  act: NotedWork['act'],
+  service: ServiceView,
+  { member }: Node,
+  runsOn: Node | null = null,
+): Pick<NotedWork, 'still'> {
   const isStill = 'sources' in act && act.kind !== 'copy' && !('isAhead' in act);
-  return isStill && member ? { still: { replicas: replicas ?? 1, home: member.hostname } } : {};
+  if (!isStill || !member) return {};
+  const to = member.hostname;
+  const home = runsOn?.member?.hostname ?? (act.kind === 'restore' ? homeIn(service) : null) ?? to;
+  return { still: { replicas: service.replicas ?? 1, home, ...(home !== to && { to }) } };
 }
 
 /** Where a task of the service runs. Null: none does, or its engine does not answer. */

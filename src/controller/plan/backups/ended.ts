@@ -25,7 +25,7 @@ export function noteAfter(
     return { ...rest, kept: (rest.kept ?? []).filter(({ id }) => !gone.includes(id)) };
   }
   if (work.act.kind === 'restore' || work.act.kind === 'undo') return restoredNote(note, work.act, result, now);
-  if (work.act.kind === 'prove') return proved(note, result, now);
+  if (work.act.kind === 'prove') return proved(note, work.act.backup, result, now);
   // Without `copiedAt` the next attempt first asks the store, while the service runs.
   const { copiedAt: __, ...known } = note;
   const { failed, shrunk: ___, ...rest } = known;
@@ -34,27 +34,36 @@ export function noteAfter(
   if (work.act.kind === 'copy') return { ...note, copiedAt: now };
   const { made } = result;
   if (!made) return fail('the store does not list the new backup');
-  if (made.bytes === 0) return fail('there was nothing to copy');
   // Copies with marks are no backups: a move makes them of files that change meanwhile.
   const backups = (result.backups ?? []).filter(({ marks }) => marks.length === 0);
   const kept = backups
+    .filter(({ bytes }) => bytes > 0)
     .slice(-MOST_KEPT)
     .reverse()
     .map(({ id, at }) => ({ id, at }));
+  // After a loss the volume is empty and the record new, and the store has what a person wants back.
+  if (made.bytes === 0) return { ...fail('there was nothing to copy'), kept };
   const own = { id: made.id, at: made.at, bytes: made.bytes };
   // The record may be new, and the store older.
   const last = backups.findLast(({ id, bytes }) => id !== made.id && bytes > 0);
   const before = note.good ?? (last && { id: last.id, at: last.at, bytes: last.bytes });
-  if (before && made.bytes < before.bytes * SHRUNK && !work.isAsked)
-    return { ...rest, kept, good: before, shrunk: own };
-  const old = expired(backups, keep, own.id);
+  // `skep backup` has shown the sizes and asked only while the state was Shrank.
+  const isAgreed = work.isAsked && note.shrunk && !failed;
+  if (before && made.bytes < before.bytes * SHRUNK && !isAgreed) return { ...rest, kept, good: before, shrunk: own };
+  // Who asks for one after a mishap wants the one of last night next, which is of the same day.
+  const old = work.isAsked ? [] : expired(backups, keep, own.id).filter((id) => id !== note.provedId);
   return { ...rest, kept, good: own, ...(old.length > 0 && { expired: old }) };
 }
 
-function proved({ unproved: _, ...note }: ServiceNote, { problem, proof }: DataResult, now: number): ServiceNote {
+function proved(
+  { unproved: _, ...note }: ServiceNote,
+  provedId: string,
+  { problem, proof }: DataResult,
+  now: number,
+): ServiceNote {
   const fail = (why: string): ServiceNote => ({ ...note, unproved: { at: now, why } });
   if (problem !== null || !proof) return fail(problem ?? 'nobody counted what was restored');
   if (proof.count === 0 && note.proof?.count)
     return fail(`it has no ${proof.of}, and the last one had ${note.proof.count}`);
-  return { ...note, proof: { at: now, ...proof } };
+  return { ...note, proof: { at: now, ...proof }, provedId };
 }

@@ -37,6 +37,15 @@ export const refused = ({ isUnderWay: _, ...restored }: Restored, why: string, n
   why: `skep cannot stop the service for it: ${why}`,
 });
 
+/** One that cannot begin is given up. Else it would replace the data of another day, and no backup would be made until then. */
+export function withoutStale(note: ServiceNote, now: number): ServiceNote {
+  if (!note.restored || note.restored.endedAt !== undefined) return note;
+  const { cut, isUnderWay, ...rest } = note.restored;
+  const since = rest.thereAt ?? rest.asked;
+  if (!(cut || isUnderWay) || now - since < LONGEST_MS) return note;
+  return { ...note, restored: { ...rest, endedAt: now, why: cut?.why ?? 'it could not begin for a day' } };
+}
+
 /** A database that is to be restored on another node begins there empty. Empty: it has its home where it should. */
 export function sendOf(service: ServiceView, note: ServiceNote | undefined): readonly Step[] {
   const { to, isUnderWay } = note?.restored ?? {};
@@ -86,7 +95,7 @@ export function restoredNote(
   if (!note.restored) return note;
   const { cut, isUnderWay: _, ...rest } = note.restored;
   if (problem === null) {
-    if ('isAhead' in act) return { ...note, restored: { ...rest, isUnderWay: true, isThere: true } };
+    if ('isAhead' in act) return { ...note, restored: { ...rest, isUnderWay: true, isThere: true, thereAt: now } };
     return { ...note, restored: { ...rest, endedAt: now }, aside: { mark: rest.mark, from: rest.from } };
   }
   if (isCut && now - rest.asked < LONGEST_MS)

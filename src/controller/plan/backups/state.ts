@@ -22,7 +22,7 @@ const RUNS: Partial<Readonly<Record<DataAct['kind'], string>>> = {
 /** How the backups of a service fare, for people. The texts hold no time that changes with each look. */
 export function stateOf(
   service: ServiceView,
-  { work, services, move }: BackupsNote,
+  { work, services, move, outdated }: BackupsNote,
   at: LiveSituation,
   declared: BackupsSpec,
 ): BackupState {
@@ -55,21 +55,40 @@ export function stateOf(
     restored: note.aside?.from ?? null,
   };
   const what = work?.service === name && !work.isOver && !isUnderWay(move) ? RUNS[work.act.kind] : undefined;
+  // An attempt that hangs must not hide that, and each new one must not end the notice.
+  const isLate = isOld(note, at, declared);
   if (work && what !== undefined) {
     const trouble = troubleOf(work, at);
-    const because = `${what}on ${work.machine}${trouble === null ? '' : `; ${trouble} (restic tries again for 15 minutes)`}`;
-    return { ...common, state: 'Running', because };
+    const because = `${what}on ${work.machine}${trouble === null ? '' : `; ${trouble} (restic tries again)`}`;
+    if (what !== '' || !isLate || shrunk) return { ...common, state: 'Running', because };
+    return { ...common, state: 'Old', because: failed?.why ?? `one is being made ${because}` };
   }
   if (shrunk && good && !failed) {
     const sizes = `it has ${bytesInWords(shrunk.bytes)}, and the last good one ${bytesInWords(good.bytes)}`;
     return { ...common, state: 'Shrank', because: `${sizes}: skep keeps both, and removes no old one` };
   }
-  if (isOld(note, at, declared)) return { ...common, state: 'Old', because: failed?.why ?? 'no task of it runs' };
-  if (failed) return { ...common, state: 'Failed', because: `${failed.why}; skep tries again` };
+  const restore = restoreText(note, way) + waitsBeside(service, note, outdated);
+  /** Who restores has often lost the node, and the backups since. */
+  const withRestore = (text: string): string => (restore === '' ? text : `${text}; ${restore}`);
+  if (isLate) return { ...common, state: 'Old', because: withRestore(failed?.why ?? 'no task of it runs') };
+  if (failed) return { ...common, state: 'Failed', because: withRestore(`${failed.why}; skep tries again`) };
   if (!good) return { ...common, state: 'Waiting', because: 'the first one is still to come' };
   if (unproved && isProofOld(note, at.now, declared)) return { ...common, state: 'Unproved', because: unproved.why };
-  const remarks = [restoreText(note, way), unremoved ? `old ones cannot be removed: ${unremoved}` : ''];
+  const remarks = [
+    restore,
+    unproved ? `the last trial to restore one failed: ${unproved.why}` : '',
+    unremoved ? `old ones cannot be removed: ${unremoved}` : '',
+  ];
   return { ...common, state: 'Good', because: remarks.filter((remark) => remark !== '').join('; ') };
+}
+
+/** Why a database may never start on the node where it is to be restored. Empty: nothing is known of that. */
+function waitsBeside(service: ServiceView, { restored }: ServiceNote, outdated: BackupsNote['outdated']): string {
+  const to = restored?.isUnderWay && wayOf(service) !== 'files' ? restored.to : undefined;
+  const volume = service.localData.find((one) => to !== undefined && outdated?.[to]?.includes(one));
+  return volume === undefined
+    ? ''
+    : `. ${volume} on ${to} has a folder .skep_moved_… with the data of before a move: PostgreSQL starts only when that is taken out`;
 }
 
 const unknownWay = (service: ServiceView): string =>

@@ -11,13 +11,22 @@ const GONE_MS = 10 * 60_000;
 /** The swarm misses its node, too. Somebody may want a restore on another one, and one work at a time is done. */
 const LOST_MS = 60_000;
 
+/** A dump may wait for a lock for ever, and one work at a time is done. Of files restic keeps what it has copied. Our choice. */
+const LONGEST_MS = 86_400_000;
+/** What nobody waits for, and what changes no service's data. */
+const ROUTINE: readonly string[] = ['backup', 'prove', 'forget'];
+
 /** Null: it goes on, or is still to begin. */
 export function resultOf(work: NotedWork, at: LiveSituation): DataResult | null {
   const { helper, trouble } = at.data ?? { helper: { ok: true, value: null }, trouble: null };
   if (trouble !== null) return { problem: trouble };
   const node = at.nodes.find(({ machine }) => machine.id === work.machine);
   if (!node) return { problem: `${work.machine} is gone`, isCut: true };
-  if (helper.ok && helper.value?.id === work.id) return helper.value.result;
+  const own = helper.ok && helper.value?.id === work.id ? helper.value : null;
+  if (own?.result) return own.result;
+  if (ROUTINE.includes(work.act.kind) && at.now - work.at > LONGEST_MS)
+    return { problem: 'it did not end within a day' };
+  if (own) return null;
   const state = node.member?.state;
   const isLost = !helper.ok && state === 'down';
   if (!helper.ok && state === 'ready') return null;

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { fail, ok } from '../../../../src/base/result.ts';
 import { planCluster } from '../../../../src/controller/plan/plan-cluster.ts';
+import type { BackupsNote } from '../../../../src/model/data/backups.ts';
 import type { Backup, DataAct, DataHelper } from '../../../../src/model/data/data-work.ts';
 import type { Plan } from '../../../../src/model/plan.ts';
 import { keptAt, type Placement, withHome } from '../../../../src/model/policy/home.ts';
@@ -14,6 +15,7 @@ const MINUTE = 60_000;
 const DAY = 86_400_000;
 const BACKUPS = { to: 'rest:http://store.example.com/', env: 'backup.env' };
 const HOME = 'demo-web-0001';
+const OTHER = 'demo-web-0002';
 const DB = aService('shop_db', { image: 'postgres:17', localData: ['shop_pg'] });
 
 interface End {
@@ -28,7 +30,7 @@ const tasksOf = (services: readonly ServiceView[]) =>
 
 /** A cluster whose planner keeps the backups of services, with a store that has what the work brought there. */
 function aLife(services: readonly ServiceView[] = [DB], backups: object | null = BACKUPS) {
-  const first = aSituation({ managers: 1, web: 1 }, { workers: { web: 1 }, spec: backups ? { backups } : {} });
+  const first = aSituation({ managers: 1, web: 2 }, { workers: { web: 2 }, spec: backups ? { backups } : {} });
   let at = {
     ...first,
     swarm: { ...first.swarm, services, tasks: tasksOf(services) },
@@ -119,14 +121,21 @@ function aLife(services: readonly ServiceView[] = [DB], backups: object | null =
       );
       at = { ...at, swarm: { ...at.swarm, members } };
     },
+    /** Its tasks fail, or run again. */
+    runs(does: boolean): void {
+      at = { ...at, swarm: { ...at.swarm, tasks: does ? tasksOf(at.swarm.services) : [] } };
+    },
+    note(backups: BackupsNote): void {
+      at = { ...at, record: { ...at.record, backups } };
+    },
     meet(trouble: string): void {
       if (helper) helper = { ...helper, trouble };
     },
-    endWith(problem: string): void {
+    endWith(problem: string | null): void {
       if (helper) helper = { ...helper, result: { problem } };
     },
     wantNone(): void {
-      at = { ...at, declared: aSituation({ managers: 1, web: 1 }, { workers: { web: 1 } }).declared };
+      at = { ...at, declared: aSituation({ managers: 1, web: 2 }, { workers: { web: 2 } }).declared };
     },
     wait(ms: number): void {
       now += ms;
@@ -218,6 +227,8 @@ describe('backups of services', () => {
     life.ask('shop_db');
     life.settle({ bytes: 2_000 });
     expect(life.state()).toMatchObject({ state: 'Good', bytes: 2_000 });
+    life.wait(DAY);
+    life.settle({ bytes: 2_000 });
     expect(life.stored().length).toBeLessThan(before.length + 10);
   });
 
@@ -235,15 +246,82 @@ describe('backups of services', () => {
     expect(life.state()).toMatchObject({ state: 'Failed', because: expect.stringContaining('no answer') });
   });
 
-  it('are made once when a person asks', () => {
+  it('are made once when a person asks, and that removes none: the one of last night may be wanted next', () => {
     const life = aLife();
     life.settle();
     life.wait(MINUTE);
     life.ask('shop_db');
     life.settle();
-    // The one of the same day goes.
-    expect(life.begun.map(({ work }) => work.act.kind)).toEqual(['backup', 'backup', 'forget']);
+    expect(life.begun.map(({ work }) => work.act.kind)).toEqual(['backup', 'backup']);
     expect(life.record().intents).toEqual([]);
+  });
+
+  it('are not good when they are much smaller, though a person asked who knew nothing of that', () => {
+    const life = aLife();
+    life.settle();
+    life.wait(MINUTE);
+    life.ask('shop_db');
+    life.settle({ bytes: 2_000 });
+    expect(life.state()).toMatchObject({ state: 'Shrank', bytes: 1e6 });
+  });
+
+  it('can be restored when the record is new and the volume empty', () => {
+    const life = aLife();
+    life.settle();
+    const { restorable } = life.state() ?? {};
+    life.note({ services: {} });
+    life.pass();
+    life.wait(3 * MINUTE);
+    life.settle({ bytes: 0 });
+    expect(life.state()).toMatchObject({ state: 'Failed', restorable });
+  });
+
+  it('are given up when one does not end, and are old while skep tries again', () => {
+    const life = aLife();
+    life.settle();
+    life.wait(DAY);
+    life.settleUntil(() => life.begun.length > 1);
+    life.wait(DAY + MINUTE);
+    life.settleUntil(() => life.record().backups?.work === undefined);
+    life.wait(10 * MINUTE);
+    life.settleUntil(() => life.begun.length > 2);
+    expect(life.state()).toMatchObject({ state: 'Old', because: 'it did not end within a day' });
+  });
+
+  it('keep the last one that was restored, and say at once that newer ones could not be', () => {
+    const life = aLife([DB], { ...BACKUPS, keep: { daily: 2, weekly: 0, monthly: 0 } });
+    life.settle();
+    const [proved] = life.stored();
+    for (let night = 0; night < 9; night += 1) {
+      life.wait(DAY);
+      life.settle({ rows: 0 });
+    }
+    expect(life.stored()).toEqual([proved, expect.any(String), expect.any(String)]);
+    expect(life.state()?.because).toMatch('the last trial to restore one failed: it has no rows');
+  });
+
+  it('are not restored days after a person asked, when the service runs again at last', () => {
+    const life = aLife();
+    life.settle();
+    life.wait(MINUTE);
+    life.runs(false);
+    life.ask('shop_db', { kind: 'restore', from: life.state()?.restorable[0] });
+    life.settle();
+    life.wait(3 * DAY);
+    life.runs(true);
+    life.settle();
+    expect(life.begun.map(({ work }) => work.act.kind)).toEqual(['backup', 'backup']);
+    expect(life.state()?.because).toMatch('failed: it could not begin for a day');
+  });
+
+  it('say what keeps a database from starting on a node that it has moved away from', () => {
+    const life = aLife();
+    life.settle();
+    life.note({ services: {}, ...life.record().backups, outdated: { [OTHER]: ['shop_pg'] } });
+    life.wait(MINUTE);
+    life.ask('shop_db', { kind: 'restore', from: life.state()?.restorable[0], to: OTHER });
+    life.settle();
+    expect(life.state()?.because).toMatch(`goes on. shop_pg on ${OTHER} has a folder .skep_moved_`);
   });
 
   it('are restored beside their service each week, after the new one of the night', () => {
@@ -387,6 +465,20 @@ describe('backups of services', () => {
     expect(acts.map((act) => 'isAhead' in act)).toEqual([true, false]);
     expect(life.placed).toEqual([{ replicas: 0, home: HOME }, { replicas: 1 }]);
     expect(life.state()?.because).toMatch('restored as of');
+  });
+
+  it.each([
+    ['there when the files are', null, { replicas: 1, home: OTHER }],
+    ['where it was when they are not', 'no room', { replicas: 1 }],
+  ])('start a service whose files are restored on another node %s', (_, problem, place) => {
+    const life = aLife([{ ...FILES, labels: { 'skep.backup': 'files' } }]);
+    life.settle();
+    life.wait(MINUTE);
+    life.ask('shop_db', { kind: 'restore', from: life.state()?.restorable[0], to: OTHER });
+    life.settleUntil(() => life.begun.length > 1);
+    life.endWith(null);
+    life.settle({ problem });
+    expect(life.placed).toEqual([{ replicas: 0, home: HOME }, place]);
   });
 
   it('send a database to another node first, where it begins empty', () => {
