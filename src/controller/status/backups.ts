@@ -1,6 +1,10 @@
 import { SKEP } from '../../model/commands.ts';
+import type { Desired } from '../../model/desired.ts';
 import { isoTime } from '../../model/iso-time.ts';
+import type { Observed } from '../../model/observed.ts';
 import type { ClusterStatus } from '../../model/status/status.ts';
+import { wayOf } from '../plan/backups/way.ts';
+import { isKeeper } from '../plan/drains/local-data.ts';
 import type { Notice } from './notices.ts';
 import type { StatusInput } from './status-input.ts';
 
@@ -18,6 +22,27 @@ export function backupsOf({ plan, before, desired }: StatusInput): Backups {
     ...(restored !== null && { restored: isoTime(restored) }),
     ...(proof && { restore: { ...proof, at: isoTime(proof.at) } }),
   }));
+}
+
+/** How many services a sentence names at most. */
+const MOST_SAID = 5;
+
+/** Where the document names no store. Otherwise each service has a state, and a notice of its own. */
+export function withoutStore({ swarm }: Pick<Observed, 'swarm'>, desired: Desired | null): Notice[] {
+  if (!desired || desired.spec.spec.backups || desired.spec.spec.provider === 'aws' || !swarm.ok) return [];
+  const names = (swarm.value?.services ?? [])
+    .filter((one) => isKeeper(one) && wayOf(one) !== 'none' && one.localData.some((data) => !data.startsWith('/')))
+    .map(({ name }) => name)
+    .sort();
+  if (names.length === 0) return [];
+  const more = names.length > MOST_SAID ? ` and ${names.length - MOST_SAID} more` : '';
+  return [
+    {
+      kind: 'NotBackedUp',
+      what: `skep makes no backup of the volumes of ${names.slice(0, MOST_SAID).join(', ')}${more}`,
+      cure: 'name a store in spec.backups: docs/guides/backups.md; or label a service skep.backup: none, when it needs none of skep',
+    },
+  ];
 }
 
 export function backupNotices(cluster: string, backups: Backups): Notice[] {

@@ -10,7 +10,7 @@ import { diskWordsIn } from '../../model/status/disk-words.ts';
 import { keepInfrastructure } from '../../model/status/kept-infrastructure.ts';
 import type { ClusterStatus, StatusFile } from '../../model/status/status.ts';
 import { describeDoing, describeStep, type Step } from '../../model/step.ts';
-import { backupNotices, backupsOf } from './backups.ts';
+import { backupNotices, backupsOf, withoutStore } from './backups.ts';
 import { changeOf } from './change.ts';
 import { becauseOf, conditionsOf } from './conditions.ts';
 import { doneOf } from './done.ts';
@@ -40,6 +40,7 @@ export function makeStatus(ask: StatusInput): StatusFile {
   const jobs = jobsOf(ask);
   const notices = [
     ...noticesOf(observed, desired, record),
+    ...withoutStore(observed, desired),
     ...backupNotices(observed.cluster, backups),
     ...jobNotices(observed.cluster, jobs),
   ];

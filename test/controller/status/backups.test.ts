@@ -1,0 +1,36 @@
+import { describe, expect, it } from 'vitest';
+import { ok } from '../../../src/base/result.ts';
+import { createKeeper } from '../../support/planner/keeper.ts';
+
+const BACKUPS = { to: 'rest:http://store/', env: 'backup.env' };
+
+async function noticed(service: object, spec: Readonly<Record<string, unknown>> = {}) {
+  const keeper = createKeeper(1);
+  Object.assign(keeper.ports, { stores: { read: async () => ok({ to: BACKUPS.to, env: {}, image: 'restic' }) } });
+  keeper.declare({ managers: 1, workers: { web: 1 }, spec });
+  await keeper.keep();
+  await keeper.acts.deployService(keeper.cluster, { name: 'db', replicas: 1, localData: ['pg'], ...service });
+  await keeper.clock.step(10_000);
+  await keeper.pass();
+  return (keeper.status().status.notices ?? []).filter(({ kind }) => kind === 'NotBackedUp');
+}
+
+describe('the notice NotBackedUp', () => {
+  it('names services with volumes when the document has no store', async () => {
+    expect(await noticed({})).toMatchObject([
+      { what: 'skep makes no backup of the volumes of db', cure: expect.stringContaining('spec.backups') },
+    ]);
+  });
+
+  it('asks for a label when it has one', async () => {
+    expect(await noticed({}, { backups: BACKUPS })).toMatchObject([
+      { cure: expect.stringContaining('label the service skep.backup: files') },
+    ]);
+  });
+
+  it.each<[string, object]>([
+    ['needs none', { labels: { 'skep.backup': 'none' } }],
+    ['gave its data up', { labels: { 'skep.data': 'discard' } }],
+    ['has no volume', { localData: [] }],
+  ])('is not about a service that %s', async (_, service) => expect(await noticed(service)).toEqual([]));
+});
