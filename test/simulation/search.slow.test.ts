@@ -23,6 +23,9 @@ const CLOUD_SCHEDULES = Number(process.env.SKEP_TEST_CLOUD_SCHEDULES ?? 40);
 /** Of clusters with stacks: 0.5 s each. */
 const STACK_SCHEDULES = Number(process.env.SKEP_TEST_STACK_SCHEDULES ?? 30);
 
+/** Of services with data. */
+const DATA_SCHEDULES = Number(process.env.SKEP_TEST_DATA_SCHEDULES ?? 12);
+
 /** In which somebody does what skep says: 0.65 s each. */
 const OPERATOR_SCHEDULES = Number(process.env.SKEP_TEST_OPERATOR_SCHEDULES ?? 50);
 
@@ -38,6 +41,13 @@ describe('a search for a broken invariant', () => {
 
   it(`finds none in ${STACK_SCHEDULES} schedules of clusters with stacks`, { timeout: LIMIT_MS }, () => {
     const args = [LONG, '--stacks', '--seeds', String(STACK_SCHEDULES)];
+    const ran = spawnSync(NEWEST_NODE, args, { encoding: 'utf8', timeout: LIMIT_MS });
+    expect(ran.stdout.match(/^✗.*$/gm) ?? []).toEqual([]);
+    expect(ran.status, ran.stderr.slice(-2_000)).toBe(0);
+  });
+
+  it(`finds none in ${DATA_SCHEDULES} schedules of services with data`, { timeout: LIMIT_MS }, () => {
+    const args = [LONG, '--data', '--seeds', String(DATA_SCHEDULES)];
     const ran = spawnSync(NEWEST_NODE, args, { encoding: 'utf8', timeout: LIMIT_MS });
     expect(ran.stdout.match(/^✗.*$/gm) ?? []).toEqual([]);
     expect(ran.status, ran.stderr.slice(-2_000)).toBe(0);
