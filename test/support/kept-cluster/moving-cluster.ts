@@ -14,6 +14,8 @@ const script = fileURLToPath(new URL('../../env/data-image', import.meta.url));
 export interface MovingCluster extends KeptCluster {
   /** Beside the backups it has what is posted to port 9000, below `/told`. */
   readonly storeAddress: string;
+  /** Names another store in the document. */
+  storeAt(to: string): Promise<unknown>;
   /** `skep move`, with the agreement that scripts give. */
   move(service: string, node: string, ...args: readonly string[]): ReturnType<typeof startSkep>;
   /** Where the task of a service runs. */
@@ -51,9 +53,10 @@ export async function movingCluster(
   const env = join(place.specs, 'backup.env');
   await mkdir(dirname(env), { recursive: true });
   await writeFile(env, 'RESTIC_PASSWORD=secret\n');
-  const backups = { to: `rest:http://${address}:8000/`, env: 'backup.env', image: RESTIC_IMAGE };
   const preloadImages = [SERVICE_IMAGE, RESTIC_IMAGE, ...Object.values(databases)];
-  await c.commit({ ...wish, spec: { backups }, local: { preloadImages } });
+  const storeAt = (to: string) =>
+    c.commit({ ...wish, spec: { backups: { to, env: 'backup.env', image: RESTIC_IMAGE } }, local: { preloadImages } });
+  await storeAt(`rest:http://${address}:8000/`);
   for (const id of await c.nodes('web'))
     await eventually(`${id} has the images`, 120_000, async () => {
       const images = await engine.inNode(id, 'images', '--format', '{{.Repository}}:{{.Tag}}');
@@ -62,6 +65,7 @@ export async function movingCluster(
   const said = ['--yes-i-know', name];
   return Object.assign(c, {
     storeAddress: address,
+    storeAt,
     move: (service: string, to: string, ...args: readonly string[]) =>
       startSkep(place, ['move', name, service, to, ...said, ...args], { DOCKER_HOST: engine.dockerHost }),
     nodeOf: (service: string) =>
