@@ -80,7 +80,11 @@ describe('data that only one node has', () => {
   it('stays on the host when somebody removes its node, and the status names it', async () => {
     await c.swarm('service', 'rm', 'db');
     await c.engine.docker('rm', '-f', home);
-    const { status } = await c.until('the disk is named', (file) => file.status.notices !== undefined, 180_000);
+    const { status } = await c.until(
+      'the disk is named',
+      (file) => file.status.notices?.[0]?.kind === 'LeftDisk',
+      180_000,
+    );
     const [notice] = status.notices ?? [];
     expect(notice).toMatchObject({ kind: 'LeftDisk', what: expect.stringContaining(`${home} was removed by hand`) });
     expect(notice?.what).toContain('volume rows');
