@@ -41,7 +41,7 @@ describe('a database that moves', () => {
 
   beforeAll(async () => {
     const images = Object.entries(DATABASES).map(([kind, { image }]) => [kind, image]);
-    c = await movingCluster('mov-long', 11, Object.fromEntries(images));
+    c = await movingCluster('to-fro', 11, Object.fromEntries(images));
   }, 600_000);
   afterAll(() => c?.down());
 

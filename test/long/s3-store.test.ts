@@ -14,7 +14,7 @@ import { type MovingCluster, movingCluster } from '../support/kept-cluster/movin
 type Backup = NonNullable<StatusFile['status']['backups']>[number];
 
 const SILENT_MINUTES = Number(process.env.SKEP_TEST_SILENT_MINUTES ?? 1);
-const NAME = 's3-store';
+const NAME = 's3';
 const IMAGE = 'postgres:17';
 const SECRETS = { password: 'of-the-backups', key: 'of-the-store', wrongKey: 'of-another-store' };
 
