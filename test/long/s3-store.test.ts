@@ -120,22 +120,6 @@ describe('a store of S3', () => {
     expect(restore).toMatchObject({ of: 'rows', count: rows });
   });
 
-  it('whose disk is full is told of, and gets the backup when there is room again', async () => {
-    const before = await now();
-    await addRows();
-    // There is room for the lock.
-    const fill = 'head -c 1000000 /dev/zero >/disk/room; cat /dev/zero >/disk/full; rm /disk/room';
-    await c.engine.docker('exec', 's3', 'sh', '-c', fill);
-    await backUp();
-    const full = await until(
-      'the full disk is told',
-      ({ state, because }) => state !== 'Good' && because.includes(';'),
-    );
-    expect(full).toMatchObject({ lastGoodAt: before?.lastGoodAt, because: expect.stringMatching(/full/) });
-    await c.engine.docker('exec', 's3', 'rm', '/disk/full');
-    await expectGoodAfter(before);
-  });
-
   it('that falls silent in the middle of a backup stops no database, and gets a whole backup afterwards', async () => {
     const before = await now();
     await addRows();
@@ -165,6 +149,22 @@ describe('a store of S3', () => {
     await expectGoodAfter(before);
     expect(await c.engine.inNode(node, 'ps', '-q', '-f', 'name=db')).toBe(task);
   }, 1_800_000);
+
+  it('whose disk is full is told of, and gets the backup when there is room again', async () => {
+    const before = await now();
+    await addRows();
+    // There is room for the lock.
+    const fill = 'head -c 1000000 /dev/zero >/disk/room; cat /dev/zero >/disk/full; rm /disk/room';
+    await c.engine.docker('exec', 's3', 'sh', '-c', fill);
+    await backUp();
+    const full = await until(
+      'the full disk is told',
+      ({ state, because }) => state !== 'Good' && because.includes(';'),
+    );
+    expect(full).toMatchObject({ lastGoodAt: before?.lastGoodAt, because: expect.stringMatching(/full/) });
+    await c.engine.docker('exec', 's3', 'rm', '/disk/full');
+    await expectGoodAfter(before);
+  });
 
   it('has keys that nothing of skep shows', async () => {
     const shown = JSON.stringify(await c.place.statusOf(NAME)) + c.controller.log();

@@ -4,7 +4,7 @@ import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { RESTIC_IMAGE } from '../engine/backup-bench.ts';
 import { eventually } from '../engine/docker-oracle.ts';
-import { SERVICE_IMAGE } from '../engine/real-engine.ts';
+import { NODE_FLAGS, SERVICE_IMAGE } from '../engine/real-engine.ts';
 import { startSkep } from './controller-process.ts';
 import { type KeptCluster, keptCluster } from './kept-cluster.ts';
 
@@ -28,7 +28,9 @@ export async function movingCluster(
   subnet: number,
   databases: Readonly<Record<string, string>> = {},
 ): Promise<MovingCluster> {
-  const wish = { managers: 1, workers: { web: 2 } } as const;
+  // Without it nobody gets into a task whose first process is not root: neither `docker exec` nor a dump.
+  const local = Object.keys(databases).length > 0 ? { capAdd: [...NODE_FLAGS.capAdd, 'SYS_PTRACE'] } : {};
+  const wish = { managers: 1, workers: { web: 2 }, local } as const;
   const c = await keptCluster(name, subnet, wish);
   const { engine, place } = c;
   for (const [kind, image] of Object.entries({ restic: RESTIC_IMAGE, ...databases })) {
@@ -55,7 +57,11 @@ export async function movingCluster(
   await writeFile(env, 'RESTIC_PASSWORD=secret\n');
   const preloadImages = [SERVICE_IMAGE, RESTIC_IMAGE, ...Object.values(databases)];
   const storeAt = (to: string) =>
-    c.commit({ ...wish, spec: { backups: { to, env: 'backup.env', image: RESTIC_IMAGE } }, local: { preloadImages } });
+    c.commit({
+      ...wish,
+      spec: { backups: { to, env: 'backup.env', image: RESTIC_IMAGE } },
+      local: { ...local, preloadImages },
+    });
   await storeAt(`rest:http://${address}:8000/`);
   for (const id of await c.nodes('web'))
     await eventually(`${id} has the images`, 120_000, async () => {
