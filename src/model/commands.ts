@@ -159,9 +159,7 @@ const macOf = (address: string): string =>
 /** Commands that people type on a server of their own, beside its engine. */
 export const ON_SERVER = {
   beginSwarm: () => 'docker swarm init',
-  /** For workers. */
-  leaveSwarm: () => 'docker swarm leave',
-  /** For the last manager of a swarm, and for a node that cannot say in which swarm it is. */
+  /** For a node whose swarm is gone: without force Docker lets no manager go. */
   forceLeaveSwarm: () => 'docker swarm leave --force',
   /** Gives up the swarm on the disk of an engine that is locked or broken. */
   setSwarmAside: () =>

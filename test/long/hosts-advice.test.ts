@@ -143,15 +143,17 @@ it('the doctor tells what is wrong with an engine, and is content when that is d
 it('a server that cannot serve yet comes to serve', async () => {
   // Another swarm, and everything else that may be in the way.
   await hosts.docker('echo', 'swarm', 'init');
-  await joinSwarm('delta', 'manager', 'echo');
+  await joinSwarm('delta', 'worker', 'echo');
   await on('delta')('docker volume create --label skep.owner=0ther --label skep.cluster=old skep-host');
   await place.commit('prod.yaml', await withWorkers('delta', 'echo'));
   controller = startController(place, engine.dockerHost, { SKEP_RESYNC: '2s' });
 
-  await obeyStatus(ON_SERVER.demote('delta'), on('delta'));
-  await obeyStatus(ON_SERVER.leaveSwarm(), on('delta'));
-  await on('delta')('hostname spare');
-  await obeyStatus(ON_SERVER.forceLeaveSwarm(), on('echo'));
+  const isTold = ({ status }: StatusFile) => status.because.includes('delta, echo: it is in another swarm');
+  const { status } = await place.until('prod', 'both are in a swarm that lives', isTold, LIMIT_MS);
+  expect(JSON.stringify(status)).not.toContain('swarm leave');
+  await hosts.docker('echo', 'swarm', 'leave', '--force');
+  await on('delta')('hostname spare && systemctl restart docker');
+  await obeyStatus(ON_SERVER.forceLeaveSwarm(), on('delta'));
   await obeyStatus(ON_SERVER.removeVolume('skep-host'), on('delta'));
   await hosts.docker('delta', 'run', '-d', '--network=none', '--name=mine', SERVICE_IMAGE, 'sleep', '99999');
   const joining = await obeyStatus(

@@ -101,7 +101,7 @@ export function judge({ host, swarm, members, claim, owner, cluster }: Case): st
     ? `it is in another swarm: ${whoseItIs(host.keeper)}`
     : engine.swarm === 'active'
       ? 'it is in another swarm, and skep takes only servers that are in none'
-      : `it is in another swarm, which it does not reach: if that swarm is gone for good, run ${leaving(host)}`;
+      : `it is in another swarm, which it does not reach: if that swarm is gone for good, run ${ON_SERVER.forceLeaveSwarm()} on ${id}`;
   if (host.swarm !== null && host.swarm !== swarm) return elsewhere;
   if (members === null) {
     // A worker cannot say which swarm it is in: skep saw it in this one, or took it a moment ago.
@@ -114,14 +114,6 @@ export function judge({ host, swarm, members, claim, owner, cluster }: Case): st
   const isListed = members.some((m) => m.id === engine.nodeId);
   const wasOurs = host.managers.some((manager) => members.some((m) => m.id === manager));
   return isListed || wasOurs ? 'ours' : elsewhere;
-}
-
-/** Docker lets no manager leave before it is demoted, and the last one only by force. */
-function leaving({ id, hostname, engine, managers }: SeenHost): string {
-  if (!engine?.isManager) return `${ON_SERVER.leaveSwarm()} on ${id}`;
-  return managers.length > 1
-    ? `${ON_SERVER.demote(hostname ?? id)} on ${id}, and then ${ON_SERVER.leaveSwarm()}`
-    : `${ON_SERVER.forceLeaveSwarm()} on ${id}`;
 }
 
 /** Why a host stays as it is whose swarm this skep does not keep. Nobody is told to leave that swarm: it may live. */
