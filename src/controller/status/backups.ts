@@ -3,8 +3,7 @@ import type { Desired } from '../../model/desired.ts';
 import { isoTime } from '../../model/iso-time.ts';
 import type { Observed } from '../../model/observed.ts';
 import type { ClusterStatus } from '../../model/status/status.ts';
-import { wayOf } from '../plan/backups/way.ts';
-import { isKeeper } from '../plan/drains/local-data.ts';
+import { worthABackup } from '../plan/backups/way.ts';
 import type { Notice } from './notices.ts';
 import type { StatusInput } from './status-input.ts';
 
@@ -30,10 +29,7 @@ const MOST_SAID = 5;
 /** Where the document names no store. Otherwise each service has a state, and a notice of its own. */
 export function withoutStore({ swarm }: Pick<Observed, 'swarm'>, desired: Desired | null): Notice[] {
   if (!desired || desired.spec.spec.backups || desired.spec.spec.provider === 'aws' || !swarm.ok) return [];
-  const names = (swarm.value?.services ?? [])
-    .filter((one) => isKeeper(one) && wayOf(one) !== 'none' && one.localData.some((data) => !data.startsWith('/')))
-    .map(({ name }) => name)
-    .sort();
+  const names = worthABackup(swarm.value?.services ?? []);
   if (names.length === 0) return [];
   const more = names.length > MOST_SAID ? ` and ${names.length - MOST_SAID} more` : '';
   return [

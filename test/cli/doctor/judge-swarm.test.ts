@@ -6,9 +6,10 @@ import type { Sign } from '../../../src/model/hosts/signs.ts';
 import type { Member, TaskView } from '../../../src/model/swarm/swarm-view.ts';
 import { aCheckUp } from '../../support/network/check-ups.ts';
 import { idOf } from '../../support/network/networks.ts';
-import { aService, aTask, START } from '../../support/planner/builders.ts';
+import { aService, aSpec, aTask, START } from '../../support/planner/builders.ts';
 
 const well = aCheckUp();
+const NO_BACKUP = { 'skep.backup': 'none' };
 const wrongIn = (seen: CheckUp): readonly SwarmFinding[] =>
   judgeSwarm(seen, START).filter(({ level }) => level !== 'ok');
 const withMembers = (change: (member: Member) => Partial<Member> | null): CheckUp => {
@@ -81,7 +82,7 @@ describe('what skep doctor says of a swarm', () => {
   });
 
   it('finds a database that may start elsewhere without its data, and binds it before it is restarted', () => {
-    const services = [aService('db', { id: 'db0', localData: ['data'] })];
+    const services = [aService('db', { id: 'db0', localData: ['data'], labels: NO_BACKUP })];
     const swarm = { ...well.swarm, services, tasks: [aTask('db', idOf('w1'), { serviceId: 'db0' })] };
     const bind = { type: 'skep docker NAME -- service update --constraint-add node.hostname==w1 db' };
     expect(wrongIn(aCheckUp({ swarm }))).toMatchObject([{ check: 'data', cures: [bind] }]);
@@ -98,8 +99,20 @@ describe('what skep doctor says of a swarm', () => {
   });
 
   it('binds no service whose tasks have data on several servers', () => {
-    const services = [aService('cache', { id: 'api0', replicas: 2, localData: ['data'] })];
+    const services = [aService('cache', { id: 'api0', replicas: 2, localData: ['data'], labels: NO_BACKUP })];
     expect(wrongIn(aCheckUp({ swarm: { ...well.swarm, services } }))).toEqual([]);
+  });
+
+  it('names volumes without a backup, unless a document that it cannot read may have a store for them', () => {
+    const services = [aService('db', { id: 'api0', replicas: 2, localData: ['data'] })];
+    const seen = aCheckUp({ swarm: { ...well.swarm, services } });
+    const said = (...given: Parameters<typeof judgeSwarm>) =>
+      judgeSwarm(...given).flatMap(({ check, level, saw }) => (check === 'data' ? `${level} ${saw}` : []));
+    const none = ['warning skep makes no backup of the volumes of db'];
+    expect([said(seen, START), said(seen, START, aSpec())]).toEqual([none, none]);
+    const backups = { to: 'rest:https://backup.example.com/', env: 'backup.env' };
+    expect(said(seen, START, aSpec({ spec: { backups } }))).toEqual([]);
+    expect(said({ ...seen, keptBy: { owner: 'you', cluster: 'prod' } }, START)).toEqual([]);
   });
 
   it('counts the addresses of a network before it is full', () => {

@@ -34,7 +34,7 @@ export async function examineSwarm(
     const seen = await lookAt(of, provider, context);
     if (!seen.ok) throw new Refusal(describeProblem(seen.problem));
     const cluster = 'spec' in of ? (of.spec.metadata.name as ClusterName) : null;
-    const findings = judgeSwarm(seen.value, clock.now(), cluster !== null).map((finding) =>
+    const findings = judgeSwarm(seen.value, clock.now(), 'spec' in of ? of.spec : null).map((finding) =>
       withPlaces(finding, seen.value.swarm, (machine, command) =>
         cluster === null ? null : (provider.typedFor?.(cluster, machine, command) ?? null),
       ),

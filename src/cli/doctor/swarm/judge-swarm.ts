@@ -1,5 +1,7 @@
+import type { ClusterSpec } from '../../../model/cluster-spec/schema.ts';
 import type { CheckUp } from '../../../model/hosts/check-up.ts';
 import type { SwarmFinding } from './finding.ts';
+import { judgeBackups } from './judge-backups.ts';
 import { judgeMembers } from './judge-members.ts';
 import { judgeNetwork } from './judge-network.ts';
 import { judgeServers } from './judge-servers.ts';
@@ -8,13 +10,14 @@ import { judgeServices } from './judge-services.ts';
 /**
  * Judges a swarm, the worst first. Pure.
  *
- * @param isKept by this skep, which looks after its members itself
+ * @param document of a swarm that this skep keeps: it looks after its members itself
  */
-export function judgeSwarm(seen: CheckUp, now: number, isKept = false): readonly SwarmFinding[] {
+export function judgeSwarm(seen: CheckUp, now: number, document: ClusterSpec | null = null): readonly SwarmFinding[] {
   const findings = [
     ...judgeNetwork(seen),
-    ...judgeMembers(seen.swarm).map((finding) => (isKept ? { ...finding, cures: [] } : finding)),
+    ...judgeMembers(seen.swarm).map((finding) => (document ? { ...finding, cures: [] } : finding)),
     ...judgeServices(seen.swarm),
+    ...judgeBackups(seen, document),
     ...judgeServers(seen, now),
   ];
   const levels = ['trouble', 'warning', 'ok'] as const;

@@ -33,3 +33,10 @@ export function wayOf(service: ServiceView): BackupWay | 'none' | null | undefin
   if (OFFICIAL[image] && label === undefined) return OFFICIAL[image];
   return label !== undefined || (service.localData.length > 0 && isKeeper(service)) ? null : undefined;
 }
+
+/** The names of services with volumes, but for those whose label says that they need no backup. */
+export const worthABackup = (services: readonly ServiceView[]): readonly string[] =>
+  services
+    .filter((one) => isKeeper(one) && wayOf(one) !== 'none' && one.localData.some((data) => !data.startsWith('/')))
+    .map(({ name }) => name)
+    .sort();

@@ -1,0 +1,28 @@
+import { worthABackup } from '../../../controller/plan/backups/way.ts';
+import type { ClusterSpec } from '../../../model/cluster-spec/schema.ts';
+import type { CheckUp } from '../../../model/hosts/check-up.ts';
+import { listed } from '../../../model/network/judge.ts';
+import type { SwarmFinding } from './finding.ts';
+
+/**
+ * Volumes of which skep makes no backup. Of a store, and of a swarm that a skep elsewhere keeps, only the status knows. Pure.
+ *
+ * @param document null: this skep does not keep the swarm
+ */
+export function judgeBackups({ swarm, keptBy }: CheckUp, document: ClusterSpec | null): readonly SwarmFinding[] {
+  const hasNone = document ? !document.spec.backups && document.spec.provider !== 'aws' : keptBy === null;
+  const names = worthABackup(swarm.services);
+  if (!hasNone || names.length === 0) return [];
+  return [
+    {
+      check: 'data',
+      level: 'warning',
+      saw: `skep makes no backup of the volumes of ${listed(names)}`,
+      effect: 'Unless something else copies them, they are lost with their server.',
+      cures: [
+        { to: `name a store in spec.backups${document ? '' : ', once skep keeps the swarm'}: docs/guides/backups.md` },
+        { to: 'or give a service the label skep.backup=none, when it needs none of skep' },
+      ],
+    },
+  ];
+}
