@@ -79,9 +79,8 @@ describe('a manager', () => {
     const frozen = (await c.nodes('managers')).slice(0, 2);
     for (const node of frozen) await c.engine.docker('pause', node);
     try {
-      // The third is silent too, for up to 20 s after it lost its leader.
-      const held = await c.until('held', ({ status }) => status.because.includes('2 of 3 managers run and are silent'));
-      expect(held.status.holds[0]?.reason).toBe('SwarmUnreachable');
+      const held = await c.until('held', (f) => f.status.holds.some((h) => h.reason === 'SwarmUnreachable'));
+      expect(held.status.because).toContain('2 of 3 managers run and are silent');
       await new Promise((resolve) => setTimeout(resolve, 8_000));
       expect(await c.nodes()).toEqual(nodes);
     } finally {

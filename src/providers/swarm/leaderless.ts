@@ -1,3 +1,4 @@
+import { json } from 'node:stream/consumers';
 import { type Clock, NO_LONGER } from '../../base/clock.ts';
 import type { Engine } from '../../docker/engine.ts';
 import type { EngineView } from '../../model/observed.ts';
@@ -40,7 +41,9 @@ async function askOrPing(
   const inner = AbortSignal.any([signal, over.signal]);
   const answered = ask(inner);
   const alive = clock.sleep(PATIENCE_MS, inner).then(async (): Promise<EngineView> => {
-    const { Version: version } = await engine.call<{ Version: string }>({ method: 'GET', path: '/version' }, inner);
+    // On a connection of its own: a call would wait for the kept one, on which `ask` hangs.
+    const answer = await engine.stream({ method: 'GET', path: '/version' }, inner);
+    const { Version: version } = (await json(answer)) as { Version: string };
     return { ...last, version, seemsLeaderless: true };
   });
   try {

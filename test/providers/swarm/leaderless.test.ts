@@ -1,6 +1,10 @@
-import { describe, expect, it } from 'vitest';
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import { type AddressInfo, connect } from 'node:net';
+import { Readable } from 'node:stream';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import { noFailpoint } from '../../../src/base/failpoint.ts';
-import type { Engine } from '../../../src/docker/engine.ts';
+import { createEngine, type Engine } from '../../../src/docker/engine.ts';
 import type { ClusterName, NodeId } from '../../../src/model/ids.ts';
 import type { EngineView } from '../../../src/model/observed.ts';
 import { orLeaderless } from '../../../src/providers/swarm/leaderless.ts';
@@ -16,16 +20,37 @@ const never = (stop: AbortSignal) =>
 describe('a manager that keeps us waiting for what it knows of its swarm', () => {
   const asked = async (last: EngineView | null, version: () => Promise<unknown>) => {
     const clock = createFakeClock();
-    const engine = { call: version } as unknown as Engine;
+    const engine = { stream: version } as unknown as Engine;
     if (last) await orLeaderless(async () => last, engine, clock, signal);
     return { clock, answer: orLeaderless(never, engine, clock, signal) };
   };
-  const upgraded = async () => ({ Version: '28.5.2' });
+  const upgraded = async () => Readable.from(['{"Version": "28.5.2"}']);
 
   it('and answers all else is told by what it said last, with the version that runs now', async () => {
     const { clock, answer } = await asked(manager, upgraded);
     await clock.step(1_500);
     expect(await answer).toEqual({ ...manager, version: '28.5.2', seemsLeaderless: true });
+  });
+
+  it('is asked for its version beside the only kept connection, on which the question hangs', async () => {
+    const server = createServer(({ url = '' }, answer) => {
+      if (url.endsWith('/info')) server.emit('hangs');
+      else answer.end('{"Version": "28.5.2"}');
+    }).listen(0, '127.0.0.1');
+    await once(server, 'listening');
+    const { port } = server.address() as AddressInfo;
+    const clock = createFakeClock();
+    const engine = createEngine({ clock, keep: 1, connect: async () => connect(port, '127.0.0.1') });
+    onTestFinished(() => {
+      engine.close();
+      server.close();
+    });
+    await orLeaderless(async () => manager, engine, clock, signal);
+    const info = (stop: AbortSignal) => engine.call<EngineView>({ method: 'GET', path: '/info' }, stop);
+    const answer = orLeaderless(info, engine, clock, signal);
+    await once(server, 'hangs');
+    await clock.step(1_500);
+    expect(await answer).toMatchObject({ version: '28.5.2', seemsLeaderless: true });
   });
 
   it.each([
