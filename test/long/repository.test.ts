@@ -19,5 +19,5 @@ it('skep is installed from a repository, which holds no built program', async ()
   await run('npm', ['install', '--no-audit', '--no-fund', `git+file://${root}`], { cwd: place, env });
   const skep = (...args: string[]) => run(join(place, 'node_modules/.bin/skep'), args, { cwd: place });
   await skep('create', 'one', '--provider', 'simulated');
-  expect((await skep('validate', 'clusters')).stdout).toContain('one');
+  expect((await skep('validate', 'clusters')).stdout).toContain('1 document in 1 file: good.');
 });

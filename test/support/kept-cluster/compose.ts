@@ -44,6 +44,7 @@ const FLAGS: Readonly<Record<string, Flag>> = {
   environment: (values: Readonly<Record<string, string>>) =>
     Object.entries(values).map(([key, value]) => `--env=${key}=${value ?? ''}`),
   network_mode: one('--network'),
+  pid: one('--pid'),
   user: one('--user'),
   read_only: one('--read-only'),
   tmpfs: each('--tmpfs'),
