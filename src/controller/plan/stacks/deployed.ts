@@ -24,9 +24,12 @@ export function renewLogin({ look, declared, seen, at }: StackSituation, note: S
   const services = seen.flatMap(({ name, deployment: { error, stopped } = {} }) =>
     error && !stopped && mayLackLogin(error.why) ? name : [],
   );
-  // A person who asks also means what stopped, and only a deployment ends that.
+  // A person who asks also means what stopped, and only a deployment ends that. A task without its image waits for its
+  // restart half of the time, which is no reason to restart those that run.
   const isAsked = isAskedAgain(note, at);
-  if (isAsked && seen.some((one) => one.deployment?.stopped || mustBeginAnew(one, at.swarm))) return null;
+  const isStuck = (one: ServiceView) =>
+    services.includes(one.name) ? Boolean(one.deployment?.givenUp) : mustBeginAnew(one, at.swarm);
+  if (isAsked && seen.some((one) => one.deployment?.stopped || isStuck(one))) return null;
   const isDue = isAsked || at.now - (note.loginAt ?? 0) >= LOGIN_MS;
   const isWanted = declared.registryAuth || seen.some(({ labels }) => labels['swarm.cronjob.registry-auth'] === 'true');
   if (!isWanted || services.length === 0 || !isDue || look.doing !== null) return null;

@@ -261,6 +261,15 @@ describe('a compose stack', () => {
       expect(kinds(plan({ ...short, note: { ...NOTE, loginAt: START - 3_600_000 } }))).toEqual(['renew-login']);
     });
 
+    it('restarts no task when a person asks while Docker waits to try again, unless it has given up', () => {
+      const [web] = short.services;
+      const tasks = [aTask('shop_web', 'n1', { serviceId: web?.id ?? '', desired: 'ready', state: 'preparing' })];
+      const asked = { ...short, tasks, note: { ...NOTE, loginAt: START }, record: { intents: [retry] } };
+      expect(kinds(plan(asked))).toEqual(['renew-login']);
+      const services = [aStackService('shop_web', {}, { error, givenUp: 1 })];
+      expect(plan({ ...asked, services }).steps).toMatchObject([{ kind: 'deploy', anew: ['shop_web'] }]);
+    });
+
     it.each([
       "pull access denied for registry/web, repository does not exist or may require 'docker login'",
       'failed to resolve reference "registry/web:1": unexpected status: 401 Unauthorized',
