@@ -81,8 +81,8 @@ describe('the controller in a container', () => {
     // Each of these anybody may write to, but for how they are mounted.
     for (const file of ['/var/tmp/x', '/etc/skep/clusters/x']) expect(await said('first', 'touch', file)).toBeNull();
     expect(await said('first', 'touch', '/var/lib/skep/x')).toBe('');
-    expect(await said('first', 'grep', 'NoNewPrivs', '/proc/1/status')).toMatch(/1$/);
-    expect(await said('first', 'grep', 'CapBnd', '/proc/1/status')).toMatch(/\t0+$/);
+    expect(await said('first', 'grep', 'NoNewPrivs', '/proc/self/status')).toMatch(/1$/);
+    expect(await said('first', 'grep', 'CapBnd', '/proc/self/status')).toMatch(/\t0+$/);
     const health = () => engine.docker('inspect', '--format', '{{.State.Health.Status}}', 'first');
     await expect.poll(health, { timeout: READY_MS }).toBe('healthy');
   });
