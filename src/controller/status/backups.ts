@@ -3,7 +3,7 @@ import type { Desired } from '../../model/desired.ts';
 import { isoTime } from '../../model/iso-time.ts';
 import type { Observed } from '../../model/observed.ts';
 import type { ClusterStatus } from '../../model/status/status.ts';
-import { worthABackup } from '../plan/backups/way.ts';
+import { lacksStore, worthABackup } from '../plan/backups/way.ts';
 import type { Notice } from './notices.ts';
 import type { StatusInput } from './status-input.ts';
 
@@ -28,7 +28,7 @@ const MOST_SAID = 5;
 
 /** Where the document names no store. Otherwise each service has a state, and a notice of its own. */
 export function withoutStore({ swarm }: Pick<Observed, 'swarm'>, desired: Desired | null): Notice[] {
-  if (!desired || desired.spec.spec.backups || desired.spec.spec.provider === 'aws' || !swarm.ok) return [];
+  if (!desired || !lacksStore(desired.spec) || !swarm.ok) return [];
   const names = worthABackup(swarm.value?.services ?? []);
   if (names.length === 0) return [];
   const more = names.length > MOST_SAID ? ` and ${names.length - MOST_SAID} more` : '';

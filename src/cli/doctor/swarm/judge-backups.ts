@@ -1,4 +1,4 @@
-import { worthABackup } from '../../../controller/plan/backups/way.ts';
+import { lacksStore, worthABackup } from '../../../controller/plan/backups/way.ts';
 import type { ClusterSpec } from '../../../model/cluster-spec/schema.ts';
 import type { CheckUp } from '../../../model/hosts/check-up.ts';
 import { listed } from '../../../model/network/judge.ts';
@@ -10,7 +10,7 @@ import type { SwarmFinding } from './finding.ts';
  * @param document null: this skep does not keep the swarm
  */
 export function judgeBackups({ swarm, keptBy }: CheckUp, document: ClusterSpec | null): readonly SwarmFinding[] {
-  const hasNone = document ? !document.spec.backups && document.spec.provider !== 'aws' : keptBy === null;
+  const hasNone = document ? lacksStore(document) : keptBy === null;
   const names = worthABackup(swarm.services);
   if (!hasNone || names.length === 0) return [];
   return [

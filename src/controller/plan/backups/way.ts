@@ -1,4 +1,6 @@
+import type { ClusterSpec } from '../../../model/cluster-spec/schema.ts';
 import { BACKUP_WAYS, type BackupWay } from '../../../model/data/data-work.ts';
+import { traitsOf } from '../../../model/provider-traits.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import type { ServiceView, SwarmView } from '../../../model/swarm/swarm-view.ts';
 import { isKeeper } from '../drains/local-data.ts';
@@ -40,3 +42,6 @@ export const worthABackup = (services: readonly ServiceView[]): readonly string[
     .filter((one) => isKeeper(one) && wayOf(one) !== 'none' && one.localData.some((data) => !data.startsWith('/')))
     .map(({ name }) => name)
     .sort();
+
+/** The document could name a store for backups, and names none. */
+export const lacksStore = (document: ClusterSpec): boolean => traitsOf(document).backsUp && !document.spec.backups;
