@@ -1,5 +1,5 @@
 import { execFile } from 'node:child_process';
-import { mkdtemp, readFile, rm } from 'node:fs/promises';
+import { mkdtemp, readFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -14,6 +14,7 @@ import {
   startEngine,
 } from '../support/engine/real-engine.ts';
 import { type Hosts, startHosts } from '../support/hosts/hosts.ts';
+import { removeFolder } from '../support/remove-folder.ts';
 
 /**
  * The first lines of the README, typed one after the other by somebody who has a swarm of five servers and a laptop without Node. How long each takes
@@ -74,7 +75,7 @@ beforeAll(async () => {
 afterAll(async () => {
   await hosts?.remove();
   await engine?.down();
-  await rm(place, { recursive: true, force: true });
+  await removeFolder(place);
 });
 
 it('leads from nothing to a swarm that is kept, and out again, without a task restarted', async () => {

@@ -1,5 +1,5 @@
 import { execFile } from 'node:child_process';
-import { mkdtemp, readFile, rm } from 'node:fs/promises';
+import { mkdtemp, readFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
@@ -18,6 +18,7 @@ import { createHostEngine } from '../../src/providers/local/host.ts';
 import { engineNeeds } from '../../src/providers/local/machine-options.ts';
 import { made } from '../support/engine/made.ts';
 import { NODE_FLAGS, type RealEngine, startEngine } from '../support/engine/real-engine.ts';
+import { removeFolder } from '../support/remove-folder.ts';
 
 const run = promisify(execFile);
 const context = { account: '123456789012', region: 'eu-west-1' };
@@ -59,7 +60,7 @@ beforeAll(async () => {
 });
 afterAll(async () => {
   await engine?.down();
-  await rm(directory, { recursive: true, force: true });
+  await removeFolder(directory);
 });
 
 async function answer(request: Request): Promise<Response> {

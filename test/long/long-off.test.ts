@@ -1,4 +1,4 @@
-import { mkdtemp, rm } from 'node:fs/promises';
+import { mkdtemp } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
@@ -7,6 +7,7 @@ import { SERVICE_IMAGE } from '../support/engine/real-engine.ts';
 import { startSkep } from '../support/kept-cluster/controller-process.ts';
 import { expire, knownAuthority } from '../support/kept-cluster/expired.ts';
 import { type KeptCluster, keptCluster, now } from '../support/kept-cluster/kept-cluster.ts';
+import { removeFolder } from '../support/remove-folder.ts';
 
 describe('a cluster that was off for longer than its certificates live', { timeout: 1_200_000 }, () => {
   let c: KeptCluster;
@@ -21,7 +22,7 @@ describe('a cluster that was off for longer than its certificates live', { timeo
   });
   afterAll(async () => {
     await c?.down();
-    if (dir) await rm(dir, { recursive: true, force: true });
+    if (dir) await removeFolder(dir);
   });
 
   it('goes on with the nodes, services and volumes that it had', async () => {

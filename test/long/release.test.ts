@@ -1,5 +1,5 @@
 import { execFile } from 'node:child_process';
-import { chmod, mkdir, mkdtemp, open, readFile, rm, symlink, writeFile } from 'node:fs/promises';
+import { chmod, mkdir, mkdtemp, open, readFile, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -8,6 +8,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { typedIn } from '../support/docs/typed-in.ts';
 import { IMAGES, NODE_IMAGES, type RealEngine, startEngine } from '../support/engine/real-engine.ts';
 import { type Hosts, startHosts } from '../support/hosts/hosts.ts';
+import { removeFolder } from '../support/remove-folder.ts';
 
 /** Everything that `npm run release` makes of the newest commit, in use. Nothing here can run the archive for Macs. */
 const run = promisify(execFile);
@@ -27,7 +28,7 @@ beforeAll(async () => {
   commit = (await run('git', ['rev-parse', 'HEAD'], { cwd: path('.') })).stdout.trim();
   await run(process.execPath, [path('build/release.mjs'), release]);
 }, LIMIT_MS);
-afterAll(() => rm(place, { recursive: true, force: true }));
+afterAll(() => removeFolder(place));
 
 it('is installed on a server with arm64, keeps a cluster there, and goes again', async () => {
   const arm64 = async (...args: readonly string[]) => (await run(path('test/env/arm64'), args)).stdout;

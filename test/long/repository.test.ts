@@ -1,17 +1,18 @@
 import { execFile } from 'node:child_process';
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { mkdtemp, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { expect, it, onTestFinished } from 'vitest';
+import { removeFolder } from '../support/remove-folder.ts';
 
 const run = promisify(execFile);
 const root = fileURLToPath(new URL('../..', import.meta.url));
 
 it('skep is installed from a repository, which holds no built program', async () => {
   const place = await mkdtemp(join(tmpdir(), 'skep-repository-'));
-  onTestFinished(() => rm(place, { recursive: true, force: true }));
+  onTestFinished(() => removeFolder(place));
   // People get better-sqlite3 prebuilt from its releases; here it comes from what was compiled for the project.
   await run('node', ['test/env/prebuilt.mjs', place], { cwd: root });
   await writeFile(join(place, 'package.json'), '{"private": true, "allowScripts": {"better-sqlite3": true}}\n');

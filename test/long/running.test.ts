@@ -1,5 +1,5 @@
 import { execFile } from 'node:child_process';
-import { chmod, mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
+import { chmod, mkdir, mkdtemp, readFile, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -11,6 +11,7 @@ import { startOwnTables } from '../support/aws/own-tables.ts';
 import type { StandIn } from '../support/aws/stand-ins.ts';
 import { type RealEngine, startEngine } from '../support/engine/real-engine.ts';
 import { composeFlags } from '../support/kept-cluster/compose.ts';
+import { removeFolder } from '../support/remove-folder.ts';
 
 /** The controller as docs/guides/aws.md has it run, its state in a table; its clusters are simulated. */
 const run = promisify(execFile);
@@ -54,7 +55,7 @@ beforeAll(async () => {
 afterAll(async () => {
   table?.close();
   await Promise.all([engine?.down(), store?.end()]);
-  await rm(place, { recursive: true, force: true });
+  await removeFolder(place);
 });
 
 describe('the controller in a container', () => {

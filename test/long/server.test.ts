@@ -1,5 +1,5 @@
 import { execFile } from 'node:child_process';
-import { mkdtemp, readFile, rm } from 'node:fs/promises';
+import { mkdtemp, readFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -8,6 +8,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import { typedIn } from '../support/docs/typed-in.ts';
 import { IMAGES, NODE_FLAGS, NODE_IMAGES, type RealEngine, startEngine } from '../support/engine/real-engine.ts';
 import { type Hosts, startHosts } from '../support/hosts/hosts.ts';
+import { removeFolder } from '../support/remove-folder.ts';
 
 /**
  * docs/guides/server.md, typed line by line: from a swarm that was adopted on a laptop to a controller that follows a repository.
@@ -88,7 +89,7 @@ beforeAll(async () => {
 afterAll(async () => {
   await hosts?.remove();
   await engine?.down();
-  await rm(place, { recursive: true, force: true });
+  await removeFolder(place);
 });
 
 it('a controller on a server goes on with the clusters of a laptop, and changes nothing in them', async () => {

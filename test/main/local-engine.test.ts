@@ -1,4 +1,4 @@
-import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
+import { mkdir, mkdtemp, readFile, writeFile } from 'node:fs/promises';
 import { createServer, type Server } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -13,6 +13,7 @@ import type { ClusterName } from '../../src/model/ids.ts';
 import { LABEL } from '../../src/model/swarm/labels.ts';
 import { labelsOf, recordName } from '../../src/providers/local/names.ts';
 import { aRecord } from '../support/planner/builders.ts';
+import { removeFolder } from '../support/remove-folder.ts';
 
 const { signal } = new AbortController();
 const demo = 'demo' as ClusterName;
@@ -43,7 +44,7 @@ describe('the engine of local clusters', () => {
   });
   afterEach(async () => {
     for (const server of servers.splice(0)) server.closeAllConnections();
-    await rm(dir, { recursive: true, force: true });
+    await removeFolder(dir);
   });
 
   /** An engine that has nothing but these volumes. */

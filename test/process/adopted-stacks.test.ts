@@ -1,4 +1,4 @@
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
@@ -17,6 +17,7 @@ import { parseService } from '../../src/providers/swarm/service-view.ts';
 import { createBench } from '../cli/support/cli-context.ts';
 import { aStatus, put } from '../cli/support/status-builder.ts';
 import { aRef } from '../support/planner/builders.ts';
+import { removeFolder } from '../support/remove-folder.ts';
 
 /** Nearly all that a compose file can say of a service. */
 const SHOP = `services:
@@ -140,7 +141,7 @@ describe('the compose file of a stack that runs', () => {
     writeFileSync(join(folder, 'shop.yaml'), SHOP);
     living = await deployed(folder, 'shop');
   });
-  afterAll(() => rmSync(folder, { recursive: true }));
+  afterAll(() => removeFolder(folder));
 
   it('says all that runs, as a person would, and no secret', async () => {
     const { stacks, left } = await find(living);
@@ -257,7 +258,7 @@ describe('skep adopt --stacks', () => {
   /** A cluster that skep keeps, in which `shop` runs and so does a service that no stack has. */
   async function kept() {
     const folder = mkdtempSync(join(tmpdir(), 'skep-'));
-    onTestFinished(() => rmSync(folder, { recursive: true }));
+    onTestFinished(() => removeFolder(folder));
     writeFileSync(join(folder, 'shop.yaml'), 'services: {web: {image: web, environment: {PASSWORD: word}}}');
     const swarm = await deployed(folder, 'shop');
     const [web] = swarm.services;

@@ -1,13 +1,14 @@
 import { execFile, spawn } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { existsSync } from 'node:fs';
-import { mkdtemp, readdir, readFile, rm } from 'node:fs/promises';
+import { mkdtemp, readdir, readFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { startInstanceMetadata } from '../support/aws/instance-metadata.ts';
+import { removeFolder } from '../support/remove-folder.ts';
 
 const run = promisify(execFile);
 const script = fileURLToPath(new URL('../../build/archive.mjs', import.meta.url));
@@ -25,7 +26,7 @@ beforeAll(async () => {
   await run('tar', ['-xzf', archive, '-C', place]);
   skep = join(place, 'skep-agent', 'skep');
 }, LIMIT_MS);
-afterAll(() => rm(place, { recursive: true, force: true }));
+afterAll(() => removeFolder(place));
 
 it(
   'names the archive with its sha256, which is the same for the same program',

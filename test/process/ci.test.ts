@@ -1,12 +1,13 @@
 import { execFile } from 'node:child_process';
 import { readFileSync } from 'node:fs';
-import { chmod, mkdir, mkdtemp, readFile, rename, rm, symlink, writeFile } from 'node:fs/promises';
+import { chmod, mkdir, mkdtemp, readFile, rename, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
 import type { StatusFile } from '../../src/model/status/status.ts';
+import { removeFolder } from '../support/remove-folder.ts';
 
 /**
  * The pipelines as a runner runs them: their own lines, in a repository with an example, with the built program.
@@ -31,7 +32,7 @@ beforeAll(async () => {
   await stub('skep', `exec "${process.execPath}" "${join(ROOT, 'bin/skep.js')}" "$@"`);
   await stub('npm', `[ "$*" = "root --global" ] && echo "${join(place, 'modules')}"`);
 });
-afterAll(() => rm(place, { recursive: true, force: true }));
+afterAll(() => removeFolder(place));
 beforeEach(async () => {
   repository = await mkdtemp(join(place, 'repository-'));
   await mkdir(join(repository, 'clusters'));

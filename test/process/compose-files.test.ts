@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -8,6 +8,7 @@ import { createRenderer } from '../../src/controller/stacks/render.ts';
 import { stackServices } from '../../src/controller/stacks/stack-services.ts';
 import { withoutClient } from '../../src/controller/stacks/without-client.ts';
 import { aRef } from '../support/planner/builders.ts';
+import { removeFolder } from '../support/remove-folder.ts';
 
 const examples = fileURLToPath(new URL('../../manifests/examples/stacks', import.meta.url));
 const NEVER = new AbortController().signal;
@@ -36,7 +37,7 @@ describe('compose files, read without a docker client', () => {
   beforeAll(() => {
     folder = mkdtempSync(join(tmpdir(), 'skep-'));
   });
-  afterAll(() => rmSync(folder, { recursive: true }));
+  afterAll(() => removeFolder(folder));
 
   const both = (...what: [string, readonly string[], string?]) =>
     Promise.all([servicesBy(runProgram, ...what), servicesBy(withoutClient(noClient), ...what)]);

@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -10,6 +10,7 @@ import { readEnvFile } from '../../src/controller/stacks/env-file.ts';
 import { createRenderer } from '../../src/controller/stacks/render.ts';
 import { ENV_VALUES } from '../support/env-values.ts';
 import { aRef } from '../support/planner/builders.ts';
+import { removeFolder } from '../support/remove-folder.ts';
 
 const compose = fileURLToPath(new URL('../env/compose', import.meta.url));
 const NEVER = new AbortController().signal;
@@ -22,7 +23,7 @@ describe('a stack with a file of variables', () => {
     program = execFileSync(compose, { encoding: 'utf8' }).trim();
     folder = mkdtempSync(join(tmpdir(), 'skep-'));
   }, 90_000);
-  afterAll(() => rmSync(folder, { recursive: true }));
+  afterAll(() => removeFolder(folder));
 
   function write(environment: object, env: string): void {
     writeFileSync(join(folder, 'shop.yaml'), JSON.stringify({ services: { web: { image: 'web', environment } } }));

@@ -1,6 +1,6 @@
 import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { cpSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { cpSync, mkdtempSync, readFileSync } from 'node:fs';
 import * as http from 'node:http';
 import * as https from 'node:https';
 import { type AddressInfo, createServer } from 'node:net';
@@ -14,6 +14,7 @@ import { createFollowedImages } from '../../src/controller/stacks/registry/follo
 import { askTag } from '../../src/controller/stacks/registry/registry-api.ts';
 import { createLogins } from '../../src/controller/stacks/registry/registry-logins.ts';
 import { type Registry, startRegistry } from '../support/engine/registry.ts';
+import { removeFolder } from '../support/remove-folder.ts';
 
 /** A real registry whose logins run out, as those of clouds do within hours. */
 describe('images in a private registry', () => {
@@ -101,7 +102,7 @@ describe('a registry that speaks TLS', () => {
     vi.unstubAllEnvs();
     for (const server of servers.splice(0)) server.close();
   });
-  afterAll(() => rmSync(folder, { recursive: true }));
+  afterAll(() => removeFolder(folder));
 
   async function portOf(server: http.Server): Promise<number> {
     servers.push(server);

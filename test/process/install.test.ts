@@ -1,11 +1,12 @@
 import { execFile } from 'node:child_process';
-import { chmod, copyFile, mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
+import { chmod, copyFile, mkdir, mkdtemp, readdir, readFile, writeFile } from 'node:fs/promises';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { removeFolder } from '../support/remove-folder.ts';
 
 /** The installer with a release of a few bytes, as somebody without rights: `id` says so. */
 const installer = fileURLToPath(new URL('../../manifests/install.sh', import.meta.url));
@@ -17,7 +18,7 @@ beforeAll(async () => {
   place = await mkdtemp(join(tmpdir(), 'skep-install-'));
   await program('bin/id', 'echo 1000');
 });
-afterAll(() => rm(place, { recursive: true, force: true }));
+afterAll(() => removeFolder(place));
 beforeEach(async () => {
   home = await mkdtemp(join(place, 'home-'));
 });

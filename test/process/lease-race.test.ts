@@ -1,9 +1,10 @@
 import { spawn } from 'node:child_process';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { createSqliteLease } from '../../src/controller/store/sqlite-lease.ts';
+import { removeFolder } from '../support/remove-folder.ts';
 
 const BUILT = join(import.meta.dirname, '../../dist/controller/store/sqlite-lease.js');
 
@@ -42,7 +43,7 @@ async function racer(path: string, holder: string) {
 
 it('the lease in a SQLite file gives each term to exactly one of four processes that race', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'skep-lease-'));
-  onTestFinished(() => rmSync(directory, { recursive: true }));
+  onTestFinished(() => removeFolder(directory));
   const path = join(directory, '_lease.sqlite');
   const racers = await Promise.all(['a', 'b', 'c', 'd'].map((holder) => racer(path, holder)));
   await Promise.all(racers.map(({ ready }) => ready));

@@ -1,6 +1,6 @@
 import { execFile } from 'node:child_process';
 import { existsSync } from 'node:fs';
-import { mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
+import { mkdtemp, readdir, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { delimiter, dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -8,6 +8,7 @@ import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { NEWEST_NODE } from '../support/newest-node.ts';
 import { obey } from '../support/obey.ts';
+import { removeFolder } from '../support/remove-folder.ts';
 
 const run = promisify(execFile);
 const root = fileURLToPath(new URL('../..', import.meta.url));
@@ -28,7 +29,7 @@ describe('skep, installed from its package outside the checkout', { timeout: 1_8
       env: { ...process.env, npm_config_better_sqlite3_local_prebuilds: place },
     });
   }, 1_800_000);
-  afterAll(() => rm(place, { recursive: true, force: true }));
+  afterAll(() => removeFolder(place));
 
   /** Types a line where this folder comes first in the path, if one is named. */
   const typing = (...first: readonly string[]) => {

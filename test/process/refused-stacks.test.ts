@@ -1,10 +1,11 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { runProgram } from '../../src/base/run-program.ts';
 import { createRenderer } from '../../src/controller/stacks/render.ts';
 import { aRef } from '../support/planner/builders.ts';
+import { removeFolder } from '../support/remove-folder.ts';
 
 /**
  * Each line with a remark is one that Docker 28.5 refuses, and the remark is part of what skep says of it. `docker stack config` finds none of
@@ -168,7 +169,7 @@ describe('a compose file that Docker would refuse half way', () => {
     for (const [name, size] of Object.entries({ one: 1, empty: 0, large: 500 * 1024 }))
       writeFileSync(join(folder, name), 'x'.repeat(size));
   });
-  afterAll(() => rmSync(folder, { recursive: true }));
+  afterAll(() => removeFolder(folder));
 
   async function problemOf(text: string): Promise<string> {
     writeFileSync(join(folder, 'shop.yaml'), text);

@@ -1,10 +1,11 @@
 import { execFile } from 'node:child_process';
-import { mkdir, mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
+import { mkdir, mkdtemp, readdir, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, it } from 'vitest';
+import { removeFolder } from '../support/remove-folder.ts';
 
 /**
  * The newest commit, released for this machine and installed by somebody without rights. `npm run test:release:long` has
@@ -18,7 +19,7 @@ let place: string;
 beforeAll(async () => {
   place = await mkdtemp(join(tmpdir(), 'skep-release-test-'));
 });
-afterAll(() => rm(place, { recursive: true, force: true }));
+afterAll(() => removeFolder(place));
 
 it.runIf(`${process.platform}-${process.arch}` === TARGET)('a release, installed, keeps a cluster', async () => {
   // Packed quickly: the bytes differ from those of a release, and nothing else.

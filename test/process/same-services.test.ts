@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { array, constantFrom, sample } from 'fast-check';
@@ -9,6 +9,7 @@ import { readEnvFile } from '../../src/controller/stacks/env-file.ts';
 import { createStacks } from '../../src/controller/stacks/stacks.ts';
 import { recordingEngine } from '../support/engine/recording-engine.ts';
 import { aRef } from '../support/planner/builders.ts';
+import { removeFolder } from '../support/remove-folder.ts';
 
 const NEVER = new AbortController().signal;
 
@@ -16,7 +17,7 @@ let folder = '';
 beforeAll(() => {
   folder = mkdtempSync(join(tmpdir(), 'skep-'));
 });
-afterAll(() => rmSync(folder, { recursive: true }));
+afterAll(() => removeFolder(folder));
 
 /** Everything of a service that goes another way through `docker stack config`, or that skep adds to. */
 const COMPOSE = `

@@ -5,6 +5,7 @@ import { dirname, join, relative } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import type { DataAct, FilesRestore } from '../../src/model/data/data-work.ts';
 import { asideScript, filesRestoreScript, filesUndoScript } from '../../src/providers/swarm/data/volume-scripts.ts';
+import { removeFolder } from '../support/remove-folder.ts';
 
 /** The scripts in a shell of this machine, on a folder. `test/real/backups.test.ts` has them with busybox and restic. */
 
@@ -38,7 +39,7 @@ store() { [ ! -d "$ROOT/store/$2" ] || { rm -rf "$4$6"; mkdir -p "$4$6"; cp -a "
 
 function aVolume(has: Files = OLD) {
   const root = mkdtempSync(join(tmpdir(), 'skep-volume-'));
-  onTestFinished(() => rmSync(root, { recursive: true }));
+  onTestFinished(() => removeFolder(root));
   const volume = join(root, 'data/v');
   const put = (files: Files): void => {
     for (const [path, text] of Object.entries(files)) {

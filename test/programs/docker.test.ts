@@ -1,15 +1,16 @@
 import { execFileSync } from 'node:child_process';
-import { mkdirSync, mkdtempSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect, it, onTestFinished } from 'vitest';
+import { removeFolder } from '../support/remove-folder.ts';
 
 const PROGRAM = fileURLToPath(new URL('../../programs/docker.js', import.meta.url));
 
 function aFolder(): string {
   const folder = mkdtempSync(join(tmpdir(), 'skep-program-'));
-  onTestFinished(() => rmSync(folder, { recursive: true }));
+  onTestFinished(() => removeFolder(folder));
   return folder;
 }
 /** @param path where the program finds `docker` */

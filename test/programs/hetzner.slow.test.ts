@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -7,6 +7,7 @@ import { systemClock } from '../../src/base/clock.ts';
 import type { Request } from '../../src/providers/cloud/program/protocol.ts';
 import { runProgram } from '../../src/providers/cloud/program/run-program.ts';
 import { type Fault, type StandIn, startHetzner, TOKEN } from '../support/hetzner/stand-in.ts';
+import { removeFolder } from '../support/remove-folder.ts';
 
 const PROGRAM = {
   command: process.execPath,
@@ -235,7 +236,7 @@ describe('the program hetzner', () => {
 
   it('reads its token from a file too, and tells it to nobody else', async () => {
     const folder = mkdtempSync(join(tmpdir(), 'skep-token-'));
-    onTestFinished(() => rmSync(folder, { recursive: true }));
+    onTestFinished(() => removeFolder(folder));
     const file = join(folder, 'token');
     writeFileSync(file, `${TOKEN}\n`);
     expect(await ask(LIST, { env: { HCLOUD_TOKEN_FILE: file } })).toHaveProperty('listing');

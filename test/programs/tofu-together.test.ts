@@ -1,7 +1,8 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
+import { removeFolder } from '../support/remove-folder.ts';
 
 type Request = { readonly name: string };
 type Work = (take: () => readonly Request[]) => Promise<ReadonlyMap<Request, string>>;
@@ -12,7 +13,7 @@ const { together } = (await import(url)) as {
 
 function aSocket(): string {
   const folder = mkdtempSync(join(tmpdir(), 'skep-together-'));
-  onTestFinished(() => rmSync(folder, { recursive: true }));
+  onTestFinished(() => removeFolder(folder));
   return join(folder, 'socket');
 }
 const answersTo = (requests: readonly Request[], by: string) =>

@@ -1,4 +1,4 @@
-import { mkdtemp, rm, stat, writeFile } from 'node:fs/promises';
+import { mkdtemp, stat, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
@@ -13,6 +13,7 @@ import {
   startController,
   startSkep,
 } from '../support/kept-cluster/controller-process.ts';
+import { removeFolder } from '../support/remove-folder.ts';
 
 /** Backup and recovery on servers with systemd. The tests follow each other on one swarm of three managers. */
 
@@ -69,7 +70,7 @@ afterAll(async () => {
   await hosts?.remove();
   await engine?.down();
   await place?.remove();
-  if (dir) await rm(dir, { recursive: true, force: true });
+  if (dir) await removeFolder(dir);
 });
 
 it('a manager that does not lead is read while its engine is stopped, and nothing of that stays', async () => {

@@ -1,4 +1,4 @@
-import { mkdtemp, readFile, rm, stat, writeFile } from 'node:fs/promises';
+import { mkdtemp, readFile, stat, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
@@ -7,6 +7,7 @@ import { eventually } from '../support/engine/docker-oracle.ts';
 import { SERVICE_IMAGE } from '../support/engine/real-engine.ts';
 import { startSkep } from '../support/kept-cluster/controller-process.ts';
 import { type KeptCluster, keptCluster, now, SHORT_HEALTH } from '../support/kept-cluster/kept-cluster.ts';
+import { removeFolder } from '../support/remove-folder.ts';
 
 /** `npm run test:long`. CI has the rest on servers: hosts-recover.test.ts. */
 const LONG = process.env.SKEP_TEST_LONG === '1';
@@ -79,7 +80,7 @@ describe('a swarm whose managers are lost', { timeout: 1_200_000 }, () => {
   });
   afterAll(async () => {
     await c?.down();
-    if (dir) await rm(dir, { recursive: true, force: true });
+    if (dir) await removeFolder(dir);
   });
 
   it.runIf(LONG)('is left alone while it answers', async () => {

@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync, symlinkSync } from 'node:fs';
+import { mkdtempSync, symlinkSync } from 'node:fs';
 import { type AddressInfo, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -10,6 +10,7 @@ import type { NotReached } from '../../src/docker/not-reached.ts';
 import type { HostsBlock } from '../../src/model/cluster-spec/hosts-schema.ts';
 import { createTunnels } from '../../src/providers/remote/ssh/tunnels.ts';
 import { type SshHostWish, startSshHost } from '../support/hosts/ssh-host.ts';
+import { removeFolder } from '../support/remove-folder.ts';
 
 /** ssh and its server as people configure them. */
 const { signal } = new AbortController();
@@ -63,7 +64,7 @@ it.each([{ sshd: ['DisableForwarding yes'] }, { sshd: ['AllowStreamLocalForwardi
 
 it('where there is no docker client either, skep names what forbids it', async () => {
   const bin = mkdtempSync(join(tmpdir(), 'skep-bin-'));
-  onTestFinished(() => rmSync(bin, { recursive: true }));
+  onTestFinished(() => removeFolder(bin));
   for (const tool of ['sh', 'grep']) symlinkSync(`/bin/${tool}`, join(bin, tool));
   const host = await aHost({ address: '127.0.0.79', sshd: ['DisableForwarding yes', `SetEnv PATH=${bin}`] });
   await expect(ask('127.0.0.79', host.client())).rejects.toThrow(/AllowStreamLocalForwarding.*docker.*not found/);

@@ -1,5 +1,5 @@
 import { execFile } from 'node:child_process';
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { mkdtemp, writeFile } from 'node:fs/promises';
 import { createServer } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -10,6 +10,7 @@ import type { ClusterName, MachineId } from '../../src/model/ids.ts';
 import { describeBootFailure, readBootFailures } from '../../src/providers/aws/table/boot.ts';
 import { templateText } from '../support/aws/cloudformation-template.ts';
 import { type InstanceMetadata, startInstanceMetadata } from '../support/aws/instance-metadata.ts';
+import { removeFolder } from '../support/remove-folder.ts';
 import { makeTable, STORES } from './tables.ts';
 
 const run = promisify(execFile);
@@ -40,7 +41,7 @@ describe('a failed boot', () => {
   });
   afterAll(async () => {
     await metadata?.close();
-    await rm(directory, { recursive: true, force: true });
+    await removeFolder(directory);
   });
 
   describe.each(STORES)('told to %s', (store) => {

@@ -1,4 +1,4 @@
-import { mkdtemp, readdir, readFile, rm } from 'node:fs/promises';
+import { mkdtemp, readdir, readFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
@@ -12,6 +12,7 @@ import { createTableFiles, type TableFiles } from '../../src/providers/aws/table
 import { latestTold, tell } from '../../src/providers/aws/table/history.ts';
 import { aStatus } from '../controller/store/a-status.ts';
 import { createFakeClock } from '../support/fake-clock.ts';
+import { removeFolder } from '../support/remove-folder.ts';
 import { makeTable, STORES, type TestTable } from './tables.ts';
 
 const NOW = 1_700_000_000_000;
@@ -29,7 +30,7 @@ describe.each(STORES)('what a controller keeps on %s', (store) => {
   });
   afterEach(async () => {
     made.close();
-    await rm(root, { recursive: true, force: true });
+    await removeFolder(root);
   });
 
   describe('statuses', () => {

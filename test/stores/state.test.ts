@@ -1,11 +1,12 @@
 import { type ChildProcess, spawn } from 'node:child_process';
-import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
+import { mkdir, mkdtemp, readdir, readFile, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterEach, beforeEach, describe, expect, inject, it } from 'vitest';
 import { stringify } from 'yaml';
 import type { StatusFile } from '../../src/model/status/status.ts';
+import { removeFolder } from '../support/remove-folder.ts';
 import { makeTable, STORES_OF_LIVES, type TestTable } from './tables.ts';
 
 const launcher = fileURLToPath(new URL('../support/kept-cluster/launch.mjs', import.meta.url));
@@ -46,7 +47,7 @@ describe.each(STORES_OF_LIVES)('state in a table on %s', { timeout: 600_000 }, (
   afterEach(async () => {
     await Promise.all(running.map((one) => one.child.kill('SIGKILL') && one.ended));
     made.close();
-    await rm(root, { recursive: true, force: true });
+    await removeFolder(root);
   });
 
   function skep(host: string, args: readonly string[], env: Readonly<Record<string, string>> = {}): Running {

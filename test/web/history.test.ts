@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
@@ -6,12 +6,13 @@ import { createHistory } from '../../src/controller/store/history.ts';
 import { readEvents } from '../../src/controller/store/read-history.ts';
 import { NOW } from '../cli/support/cli-context.ts';
 import { createFakeClock } from '../support/fake-clock.ts';
+import { removeFolder } from '../support/remove-folder.ts';
 import { createWebBench } from './support/web-bench.ts';
 
 /** The page over a history as a controller writes it. */
 async function aPast() {
   const dir = mkdtempSync(join(tmpdir(), 'skep-history-'));
-  onTestFinished(() => rmSync(dir, { recursive: true }));
+  onTestFinished(() => removeFolder(dir));
   const path = join(dir, 'history.sqlite');
   const history = createHistory(path, createFakeClock(NOW), { emit: () => {} });
   onTestFinished(() => history.close());

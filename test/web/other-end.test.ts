@@ -1,11 +1,12 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdir, mkdtemp, rm, symlink, writeFile } from 'node:fs/promises';
+import { mkdir, mkdtemp, symlink, writeFile } from 'node:fs/promises';
 import { endianness, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { openWeb } from '../../src/web/open-web.ts';
 import { createFindOtherEnd } from '../../src/web/other-end.ts';
+import { removeFolder } from '../support/remove-folder.ts';
 import { createWebBench } from './support/web-bench.ts';
 
 interface Program {
@@ -27,7 +28,7 @@ const MAPPED = { here: `${'0'.repeat(20)}ffff7f000001`, any: V6.any, away: `${'0
 /** A host on which the connection of inode `ASKS` leads to skep. */
 async function aHost(programs: readonly Program[], uid = 0, { here, any, away } = V4): Promise<string> {
   const proc = await mkdtemp(join(tmpdir(), 'skep-proc-'));
-  onTestFinished(() => rm(proc, { recursive: true, force: true }));
+  onTestFinished(() => removeFolder(proc));
   const end = (address: string, port: number) => {
     const bytes = Buffer.from(address, 'hex');
     if (endianness() === 'LE') bytes.swap32();

@@ -7,6 +7,7 @@ import { buffer } from 'node:stream/consumers';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { readKey } from '../../../src/cli/backup/key.ts';
 import { type About, openSealed, writeSealed } from '../../../src/cli/backup/sealed.ts';
+import { removeFolder } from '../../support/remove-folder.ts';
 import { aSwarmArchive } from '../support/swarm-archive.ts';
 
 const SECRET = 'planted-secret-of-the-swarm';
@@ -30,7 +31,7 @@ beforeEach(async () => {
   dir = await mkdtemp(join(tmpdir(), 'skep-seal-'));
   path = join(dir, 'a.skepbackup');
 });
-afterEach(() => rm(dir, { recursive: true, force: true }));
+afterEach(() => removeFolder(dir));
 
 describe('a backup file', () => {
   it('gives back what was put in, as often as it is asked for', async () => {

@@ -1,18 +1,19 @@
 import { execFileSync } from 'node:child_process';
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { Readable } from 'node:stream';
 import { expect, it, onTestFinished } from 'vitest';
 import { flawOf } from '../../../src/cli/backup/swarm-archive.ts';
 import { tarOf } from '../../../src/docker/tar.ts';
+import { removeFolder } from '../../support/remove-folder.ts';
 import { aSwarmArchive, SWARM_FILES } from '../support/swarm-archive.ts';
 
 const flaw = (...chunks: Buffer[]): Promise<string | null> => flawOf(Readable.from(chunks));
 
 it('a swarm can be restored from what tar makes of its directory, in pieces of any size', async () => {
   const dir = mkdtempSync(join(tmpdir(), 'skep-archive-'));
-  onTestFinished(() => rmSync(dir, { recursive: true }));
+  onTestFinished(() => removeFolder(dir));
   for (const [path, text] of Object.entries(SWARM_FILES)) {
     mkdirSync(dirname(join(dir, path)), { recursive: true });
     writeFileSync(join(dir, path), text);

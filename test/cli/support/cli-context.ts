@@ -1,5 +1,5 @@
 import { spawn } from 'node:child_process';
-import { mkdtemp, rm } from 'node:fs/promises';
+import { mkdtemp } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
@@ -8,6 +8,7 @@ import type { CliContext } from '../../../src/cli/context.ts';
 import { runCli } from '../../../src/cli/run-cli.ts';
 import type { Output } from '../../../src/report/output.ts';
 import { createFakeClock, type FakeClock } from '../../support/fake-clock.ts';
+import { removeFolder } from '../../support/remove-folder.ts';
 import { anExam } from './host-exam.ts';
 
 /** 2026-11-21T14:02:11Z */
@@ -45,7 +46,7 @@ export interface Bench {
 /** A directory of its own and a context whose outer world is what a test gives. */
 export async function createBench(given: Partial<CliContext> = {}): Promise<Bench> {
   const dir = await mkdtemp(join(tmpdir(), 'skep-cli-'));
-  onTestFinished(() => rm(dir, { recursive: true, force: true }));
+  onTestFinished(() => removeFolder(dir));
   const clock = createFakeClock(NOW);
   const stop = new AbortController();
   const [stdout, stderr] = [createOutput(), createOutput()];

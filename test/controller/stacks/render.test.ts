@@ -7,6 +7,7 @@ import { createRenderer, describeTrouble } from '../../../src/controller/stacks/
 import { fileToDeploy } from '../../../src/controller/stacks/stack-file.ts';
 import type { StackDeclaration } from '../../../src/model/cluster-spec/stacks-schema.ts';
 import { NO_VALUES } from '../../../src/model/stack.ts';
+import { removeFolder } from '../../support/remove-folder.ts';
 import { agreeing } from './support/agreeing.ts';
 
 const STACK: StackDeclaration = {
@@ -51,7 +52,7 @@ describe('the files of a stack', () => {
     }))
       await writeFile(join(specs, name), text);
   });
-  afterEach(() => rm(specs, { recursive: true }));
+  afterEach(() => removeFolder(specs));
 
   it('are rendered once, and again only when one of them changes', async () => {
     const renderer = open();

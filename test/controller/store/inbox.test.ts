@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync } from 'node:fs';
 import { readdir, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -6,6 +6,7 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { createInbox, leaveIntent } from '../../../src/controller/store/inbox.ts';
 import type { ClusterName } from '../../../src/model/ids.ts';
 import type { Intent } from '../../../src/model/record.ts';
+import { removeFolder } from '../../support/remove-folder.ts';
 import { collectEvents } from '../loop/support/collect-events.ts';
 
 const DEMO = 'demo' as ClusterName;
@@ -13,7 +14,7 @@ const intent = (id: string, at = 1): Intent => ({ id, kind: 'pause', by: 'ops', 
 
 function setUp() {
   const state = mkdtempSync(join(tmpdir(), 'skep-inbox-'));
-  onTestFinished(() => rmSync(state, { recursive: true, force: true }));
+  onTestFinished(() => removeFolder(state));
   const sink = collectEvents();
   return { state, sink, inbox: createInbox(state, sink) };
 }

@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync } from 'node:fs';
 import { readdir, readFile, rm, stat, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
@@ -8,6 +8,7 @@ import { createStatusFiles, TOMBSTONE_MS } from '../../../src/controller/store/s
 import { writeAtomic } from '../../../src/controller/store/write-atomic.ts';
 import type { ClusterName } from '../../../src/model/ids.ts';
 import type { StatusFile } from '../../../src/model/status/status.ts';
+import { removeFolder } from '../../support/remove-folder.ts';
 import { aStatus } from './a-status.ts';
 
 const DEMO = 'demo' as ClusterName;
@@ -16,7 +17,7 @@ const NOW = Date.parse('2026-01-02T00:00:00Z');
 
 function setUp() {
   const directory = mkdtempSync(join(tmpdir(), 'skep-status-'));
-  onTestFinished(() => rmSync(directory, { recursive: true, force: true }));
+  onTestFinished(() => removeFolder(directory));
   return { directory, store: createStatusFiles(directory) };
 }
 

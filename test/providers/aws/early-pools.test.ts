@@ -1,5 +1,5 @@
 import { spawnSync } from 'node:child_process';
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
@@ -9,6 +9,7 @@ import type { Stack } from '../../../src/providers/aws/cloudformation/stacks.ts'
 import { planStacks } from '../../../src/providers/aws/shipped/plan-stacks.ts';
 import { anAwsSpec } from '../../support/aws/an-aws-spec.ts';
 import { parseTemplate } from '../../support/aws/cloudformation-template.ts';
+import { removeFolder } from '../../support/remove-folder.ts';
 
 const FIXTURES = new URL('../../fixtures/v0.3/', import.meta.url);
 const read = (file: string): string => readFileSync(new URL(file, FIXTURES), 'utf8');
@@ -49,7 +50,7 @@ const boot = Object(data.UserData)['Fn::Base64']['Fn::Sub'] as string;
 
 describe('a pool that the first release made', () => {
   const folder = mkdtempSync(join(tmpdir(), 'skep-early-'));
-  afterAll(() => rmSync(folder, { recursive: true }));
+  afterAll(() => removeFolder(folder));
 
   /** Boots by that script as far as the user's own: what it said, and what systemd then starts Docker with. */
   function bootWith(script: string) {

@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { mkdtempSync, readFileSync } from 'node:fs';
 import { createServer, type Server } from 'node:http';
 import * as https from 'node:https';
 import { type AddressInfo, connect } from 'node:net';
@@ -8,6 +8,7 @@ import { join } from 'node:path';
 import { ListTablesCommand } from '@aws-sdk/client-dynamodb';
 import { afterEach, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { createDynamoDb } from '../../../src/providers/aws/dynamodb.ts';
+import { removeFolder } from '../../support/remove-folder.ts';
 
 describe('a client of the AWS SDK', () => {
   const folder = mkdtempSync(join(tmpdir(), 'skep-'));
@@ -16,7 +17,7 @@ describe('a client of the AWS SDK', () => {
     const made = ['-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:P-256', '-nodes', '-keyout', key, '-out', cert];
     const names = ['-subj', '/CN=aws', '-addext', 'subjectAltName=DNS:table.invalid,IP:127.0.0.1'];
     execFileSync('openssl', ['req', '-x509', ...made, ...names, '-days', '1'], { stdio: 'ignore' });
-    return () => rmSync(folder, { recursive: true });
+    return () => removeFolder(folder);
   });
   afterEach(() => void vi.unstubAllEnvs());
 

@@ -1,19 +1,20 @@
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, relative } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { findProgram } from '../../../src/providers/cloud/program/find-program.ts';
+import { removeFolder } from '../../support/remove-folder.ts';
 
 it('a program is found from a relative directory too, though it runs elsewhere', () => {
   const folder = mkdtempSync(join(tmpdir(), 'skep-programs-'));
-  onTestFinished(() => rmSync(folder, { recursive: true }));
+  onTestFinished(() => removeFolder(folder));
   writeFileSync(join(folder, 'mine'), '#!/bin/sh\n', { mode: 0o755 });
   expect(findProgram('mine', relative(process.cwd(), folder))).toEqual({ command: join(folder, 'mine'), args: [] });
 });
 
 it('a directory is a program when it has an OpenTofu module', () => {
   const folder = mkdtempSync(join(tmpdir(), 'skep-programs-'));
-  onTestFinished(() => rmSync(folder, { recursive: true }));
+  onTestFinished(() => removeFolder(folder));
   mkdirSync(join(folder, 'mine'));
   expect(findProgram('mine', folder)).toBeNull();
   writeFileSync(join(folder, 'mine', 'main.tf'), '');

@@ -1,13 +1,14 @@
 import { execFileSync } from 'node:child_process';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { hostKeyIn, newHostKey } from '../../../src/providers/cloud/host-key.ts';
+import { removeFolder } from '../../support/remove-folder.ts';
 
 it('the tag of a machine holds the key that its sshd shows, and every cloud can keep that tag', () => {
   const folder = mkdtempSync(join(tmpdir(), 'skep-key-'));
-  onTestFinished(() => rmSync(folder, { recursive: true }));
+  onTestFinished(() => removeFolder(folder));
   for (let i = 0; i < 20; i += 1) {
     const { privateKey, publicKey, tag } = newHostKey();
     const file = join(folder, `key${i}`);

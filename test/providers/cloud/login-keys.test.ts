@@ -1,5 +1,5 @@
 import { execFile } from 'node:child_process';
-import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
+import { mkdirSync, mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
@@ -9,12 +9,13 @@ import { HERE } from '../../../src/model/commands.ts';
 import { describeProblem } from '../../../src/model/problem.ts';
 import { createLoginKeys } from '../../../src/providers/cloud/login-keys.ts';
 import { obey } from '../../support/obey.ts';
+import { removeFolder } from '../../support/remove-folder.ts';
 
 const SSH = { user: null, identityFile: null, config: null, jump: null };
 
 it('whoever has no key for ssh is told how to make one, and new machines then let skep in', async () => {
   const home = mkdtempSync(join(tmpdir(), 'skep-home-'));
-  onTestFinished(() => rmSync(home, { recursive: true }));
+  onTestFinished(() => removeFolder(home));
   mkdirSync(join(home, '.ssh'));
   const env = { HOME: home, PATH: process.env.PATH ?? '' };
   const keys = () => createLoginKeys(runProgram, env)(SSH, new AbortController().signal);

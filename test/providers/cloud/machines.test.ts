@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
@@ -13,6 +13,7 @@ import { tagsFor } from '../../../src/providers/cloud/tags.ts';
 import { createTracker } from '../../../src/providers/cloud/tracker.ts';
 import { textsIn } from '../../../src/providers/remote/host-store.ts';
 import { createFakeClock } from '../../support/fake-clock.ts';
+import { removeFolder } from '../../support/remove-folder.ts';
 import { aCloudRef } from './a-cloud-ref.ts';
 
 const { signal } = new AbortController();
@@ -21,7 +22,7 @@ const ref = aCloudRef();
 /** Machines of a cloud that lists these, by their pools, and does what it is asked by `act`. */
 function listing(pools: readonly string[], act: Cloud['act'], clock = createFakeClock()) {
   const folder = mkdtempSync(join(tmpdir(), 'skep-machines-'));
-  onTestFinished(() => rmSync(folder, { recursive: true }));
+  onTestFinished(() => removeFolder(folder));
   const facts = { zone: null, address: null, private: null, createdAt: null, ends: null };
   const machines = pools.map((pool, i) => {
     const tags = tagsFor('me', ref.cluster, { pool, zone: '', hash: 'v1:a' }, 'key');

@@ -15,6 +15,7 @@ import { kindOf, must, requestFor } from '../../conformance/subject.ts';
 import { createFakeClock, type FakeClock } from '../../support/fake-clock.ts';
 import { makeKey } from '../../support/hosts/sshd.ts';
 import { aRecord } from '../../support/planner/builders.ts';
+import { removeFolder } from '../../support/remove-folder.ts';
 import { aCloudRef } from './a-cloud-ref.ts';
 
 const { signal } = new AbortController();
@@ -41,7 +42,7 @@ const open = (owner = 'me', failpoint: Failpoint = noFailpoint): Provider =>
 
 beforeAll(() => {
   makeKey(join(keys, 'key'));
-  return () => rmSync(keys, { recursive: true });
+  return () => removeFolder(keys);
 });
 beforeEach(() => {
   folder = mkdtempSync(join(tmpdir(), 'skep-paper-'));

@@ -1,17 +1,18 @@
-import { chmodSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { chmodSync, existsSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { systemClock } from '../../../src/base/clock.ts';
 import type { Request } from '../../../src/providers/cloud/program/protocol.ts';
 import { runProgram } from '../../../src/providers/cloud/program/run-program.ts';
+import { removeFolder } from '../../support/remove-folder.ts';
 
 const never = new AbortController().signal;
 const DELETE: Request = { do: 'delete', machine: { id: '1', name: 'one' } };
 
 function aProgram(script: string): { readonly command: string; readonly folder: string } {
   const folder = mkdtempSync(join(tmpdir(), 'skep-program-'));
-  onTestFinished(() => rmSync(folder, { recursive: true }));
+  onTestFinished(() => removeFolder(folder));
   const command = join(folder, 'program');
   writeFileSync(command, `#!/bin/sh\ncd ${folder}\n${script}\n`);
   chmodSync(command, 0o755);

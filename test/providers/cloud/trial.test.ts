@@ -1,4 +1,4 @@
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
@@ -7,6 +7,7 @@ import type { TrialFinding } from '../../../src/model/program-trial.ts';
 import type { ListedMachine, ProgramAnswer } from '../../../src/providers/cloud/program/protocol.ts';
 import type { runProgram } from '../../../src/providers/cloud/program/run-program.ts';
 import { createTrial } from '../../../src/providers/cloud/trial/trial.ts';
+import { removeFolder } from '../../support/remove-folder.ts';
 
 const ABOUT = {
   ...{ sizeIn: 'size', zones: null, zone: null, networks: null, imageIn: null, images: null, every: null },
@@ -162,7 +163,7 @@ describe('the trial of a program', () => {
     ['has another name', 'localhost', [expect.stringContaining('it calls itself localhost')]],
   ])('logs in with the keys that it gave to a machine, which %s', async (_, says, wrong) => {
     const folder = mkdtempSync(join(tmpdir(), 'skep-ssh-'));
-    onTestFinished(() => rmSync(folder, { recursive: true }));
+    onTestFinished(() => removeFolder(folder));
     const script = `#!/bin/sh
 cd ${folder}
 [ -e tried ] || { touch tried; echo refused >&2; exit 255; }

@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
@@ -12,11 +12,12 @@ import { createTracker } from '../../../src/providers/cloud/tracker.ts';
 import { createUpkeep } from '../../../src/providers/cloud/upkeep.ts';
 import { textsIn } from '../../../src/providers/remote/host-store.ts';
 import { createFakeClock } from '../../support/fake-clock.ts';
+import { removeFolder } from '../../support/remove-folder.ts';
 import { aCloudRef } from './a-cloud-ref.ts';
 
 it('the end of a cluster takes the second machine of a name too, though its node is in no list any more', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'skep-upkeep-'));
-  onTestFinished(() => rmSync(folder, { recursive: true }));
+  onTestFinished(() => removeFolder(folder));
   const ref = aCloudRef();
   const clock = createFakeClock();
   const facts = { zone: null, address: null, private: null, createdAt: null, ends: null };

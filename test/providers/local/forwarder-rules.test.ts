@@ -1,10 +1,11 @@
 import { type ChildProcess, spawn } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, describe, expect, it } from 'vitest';
 import { tarOf } from '../../../src/docker/tar.ts';
 import { FORWARDER_SCRIPT, parseTargets, published } from '../../../src/providers/local/forwarder-rules.ts';
+import { removeFolder } from '../../support/remove-folder.ts';
 
 /** The forwarder's own script in a shell, with stand-ins for the tools of its image: `nc` reaches whom a file names, and then runs what it is given. */
 describe('the forwarder', () => {
@@ -14,7 +15,7 @@ describe('the forwarder', () => {
   };
   let running: ChildProcess | undefined;
   afterEach(() => running?.kill('SIGKILL'));
-  afterAll(() => rmSync(dir, { recursive: true }));
+  afterAll(() => removeFolder(dir));
 
   function start(publish: readonly string[], targets: string, answering: string, kernelShares = true) {
     write('targets', targets);

@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
@@ -10,12 +10,13 @@ import { createHostStore, textsIn } from '../../../src/providers/remote/host-sto
 import { IN_NONE } from '../../support/hosts/hosts-told.ts';
 import { aHostsSpec } from '../../support/hosts/hosts-world.ts';
 import { aMachine } from '../../support/planner/builders.ts';
+import { removeFolder } from '../../support/remove-folder.ts';
 
 const DEMO = 'demo' as ClusterName;
 
 it('the next skep knows which member a host was, though it read the document first and no manager answers', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'skep-store-'));
-  onTestFinished(() => rmSync(directory, { recursive: true }));
+  onTestFinished(() => removeFolder(directory));
   const open = () => {
     const places = createPlaces(IN_DOCUMENT);
     places.declare(DEMO, aHostsSpec().spec.hosts as HostsBlock);

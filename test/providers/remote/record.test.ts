@@ -21,6 +21,7 @@ import { NoEngine } from '../../../src/providers/remote/ssh/open-tunnel.ts';
 import { createFakeClock } from '../../support/fake-clock.ts';
 import { aHostsSpec } from '../../support/hosts/hosts-world.ts';
 import { aRecord, aSpec } from '../../support/planner/builders.ts';
+import { removeFolder } from '../../support/remove-folder.ts';
 
 /** Where the record of a swarm on people's servers is, while some of them are silent or it was begun anew. */
 
@@ -59,7 +60,7 @@ beforeEach(() => {
   const host = (): FakeHost => ({ isUp: true, swarm, volumes: new Map() });
   hosts = { m1: host(), m2: host(), m3: host() };
 });
-afterEach(() => rmSync(directory, { recursive: true, force: true }));
+afterEach(() => removeFolder(directory));
 
 /** As much of Docker's API as records take. */
 function answerOf(host: FakeHost, { method, path, query, body }: EngineCall): unknown {

@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process';
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
@@ -13,11 +13,12 @@ import { createSwarmStates } from '../../../src/providers/remote/engine/swarm-st
 import type { Tunnels } from '../../../src/providers/remote/ssh/tunnels.ts';
 import { aHostsSpec } from '../../support/hosts/hosts-world.ts';
 import { shellHost } from '../../support/hosts/shell-host.ts';
+import { removeFolder } from '../../support/remove-folder.ts';
 
 /** A tar of the directory `swarm`, as a backup has it. */
 function aBackup(): Readable {
   const dir = mkdtempSync(join(tmpdir(), 'skep-backup-'));
-  onTestFinished(() => rmSync(dir, { recursive: true }));
+  onTestFinished(() => removeFolder(dir));
   mkdirSync(join(dir, 'swarm'));
   writeFileSync(join(dir, 'swarm/docker-state.json'), 'of the backup');
   return Readable.from([execFileSync('tar', ['-cf', '-', '-C', dir, 'swarm'])]);

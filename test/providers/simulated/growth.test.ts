@@ -1,4 +1,4 @@
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { mkdtempSync, readFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
@@ -9,6 +9,7 @@ import type { World } from '../../../src/providers/simulated/world.ts';
 import { must } from '../../conformance/subject.ts';
 import { createFakeClock } from '../../support/fake-clock.ts';
 import { aMachineRequest, aRef } from '../../support/planner/builders.ts';
+import { removeFolder } from '../../support/remove-folder.ts';
 import { aWorld, found, signal } from './a-world.ts';
 
 /** Counted, not timed: what a large world costs. */
@@ -16,7 +17,7 @@ describe('a simulated cluster', () => {
   /** How often its world was written while so many machines were made. */
   async function writesFor(count: number): Promise<number> {
     const dir = mkdtempSync(join(tmpdir(), 'skep-worlds-'));
-    onTestFinished(() => rmSync(dir, { recursive: true }));
+    onTestFinished(() => removeFolder(dir));
     const { infrastructure } = createSimulatedProvider({ owner: 'me', clock: createFakeClock(), worlds: dir });
     const ref = aRef();
     must(await infrastructure.ensure(ref, { forwardTo: [] }, signal));

@@ -8,6 +8,7 @@ import { createWorldStore } from '../../../src/providers/simulated/world-store.t
 import { kindOf, must } from '../../conformance/subject.ts';
 import { createFakeClock } from '../../support/fake-clock.ts';
 import { aRecord, aRef } from '../../support/planner/builders.ts';
+import { removeFolder } from '../../support/remove-folder.ts';
 
 const signal = new AbortController().signal;
 const ref = aRef();
@@ -21,7 +22,7 @@ describe('worlds in files', () => {
     file = join(dir, 'demo.json');
     lock = join(dir, '.demo.lock');
   });
-  afterEach(() => rmSync(dir, { recursive: true }));
+  afterEach(() => removeFolder(dir));
 
   const clock = createFakeClock();
   const aProvider = (failpoint?: Failpoint) => {

@@ -1,6 +1,6 @@
 import { execFile } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { mkdir, mkdtemp, readFile, rename, rm } from 'node:fs/promises';
+import { mkdir, mkdtemp, readFile, rename } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -11,6 +11,7 @@ import { systemClock } from '../../../src/base/clock.ts';
 import { createHostEngine } from '../../../src/providers/local/host.ts';
 import { engineNeeds } from '../../../src/providers/local/machine-options.ts';
 import { NODE_FLAGS, type RealEngine, SERVICE_IMAGE, startEngine } from '../engine/real-engine.ts';
+import { removeFolder } from '../remove-folder.ts';
 import { createReach } from './reach.ts';
 import { startRegion } from './region.ts';
 import type { StandIn } from './stand-ins.ts';
@@ -46,7 +47,7 @@ export interface Account {
 
 export async function openAccount(name: string): Promise<Account> {
   const directory = await mkdtemp(join(tmpdir(), 'skep-aws-'));
-  const closing: (() => unknown)[] = [() => rm(directory, { recursive: true, force: true })];
+  const closing: (() => unknown)[] = [() => removeFolder(directory)];
   const close = async (): Promise<void> => {
     for (const each of closing.splice(0).reverse()) await each();
   };

@@ -1,6 +1,6 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { createReadStream } from 'node:fs';
-import { mkdtemp, rm } from 'node:fs/promises';
+import { mkdtemp } from 'node:fs/promises';
 import { createServer, type Server } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -13,6 +13,7 @@ import { createDial } from '../../../src/providers/local/dial.ts';
 import { createHostEngine } from '../../../src/providers/local/host.ts';
 import { listContainers, nameOf } from '../../../src/providers/local/world.ts';
 import { type RealEngine, SERVICE_IMAGE } from '../engine/real-engine.ts';
+import { removeFolder } from '../remove-folder.ts';
 import { type InstanceMetadata, startInstanceMetadata } from './instance-metadata.ts';
 
 const launcher = fileURLToPath(new URL('../kept-cluster/launch.mjs', import.meta.url));
@@ -186,7 +187,7 @@ export async function followInstances(engine: RealEngine, cluster: string, at: I
       await following;
       await Promise.all([...running.values()].map((each) => end(each).catch(() => {})));
       host.close();
-      await rm(directory, { recursive: true, force: true });
+      await removeFolder(directory);
     },
   };
 }

@@ -14,6 +14,7 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { fileURLToPath } from 'node:url';
 import { onTestFinished } from 'vitest';
+import { removeFolder } from '../remove-folder.ts';
 
 const at = (path: string): string => fileURLToPath(new URL(path, import.meta.url));
 const PROGRAM = at('../../../programs/tofu.js');
@@ -47,7 +48,7 @@ export interface RealTofu {
  */
 export function layModule(tape: string | null, real?: RealTofu, module = 'main.tf'): TofuModule {
   const folder = mkdtempSync(join(tmpdir(), 'skep-module-'));
-  onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
+  onTestFinished(() => removeFolder(folder));
   const bin = join(folder, '.bin');
   mkdirSync(bin);
   copyFileSync(at(`../../programs/tofu/${module}`), join(folder, 'main.tf'));

@@ -3,6 +3,7 @@ import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { onTestFinished } from 'vitest';
+import { removeFolder } from '../remove-folder.ts';
 
 /**
  * A directory that the shell scripts of the hosts provider take for a server. Their paths lead into it, and only the
@@ -10,7 +11,7 @@ import { onTestFinished } from 'vitest';
  */
 export function shellHost(commands: Readonly<Record<string, string>>) {
   const root = mkdtempSync(join(tmpdir(), 'skep-shell-'));
-  onTestFinished(() => rmSync(root, { recursive: true, force: true }));
+  onTestFinished(() => removeFolder(root));
   const inside = (text: string): string =>
     text.replace(
       /(?<![\w/$}.])\/(run|etc|var|proc|boot|usr\/sbin|usr\/lib\/apt|usr\/share\/dnf5)(?=[/;\s])/g,

@@ -1,4 +1,5 @@
 import { type ChildProcess, spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { mkdtempSync } from 'node:fs';
 import { mkdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -6,6 +7,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import type { StatusFile } from '../../../src/model/status/status.ts';
+import { removeFolder } from '../remove-folder.ts';
 import { BUSY } from './busy.ts';
 
 export const launcher = fileURLToPath(new URL('./launch.mjs', import.meta.url));
@@ -22,6 +24,9 @@ export interface Place {
   /** Polls the status file until `check` holds. The error has the cluster's last status. */
   until(cluster: string, what: string, check: (file: StatusFile) => boolean, limitMs?: number): Promise<StatusFile>;
   untilPhase(cluster: string, phase: StatusFile['status']['phase'], limitMs?: number): Promise<StatusFile>;
+  /** Tells of a process that works here. */
+  host(child: ChildProcess): void;
+  /** Ends what still runs here first: a controller would write its files again while they are removed. */
   remove(): Promise<void>;
 }
 
@@ -29,6 +34,7 @@ export async function createPlace(): Promise<Place> {
   const root = mkdtempSync(join(tmpdir(), 'skep-'));
   const [specs, status, state] = [join(root, 'clusters'), join(root, 'status'), join(root, 'state')];
   await mkdir(specs);
+  const running = new Set<ChildProcess>();
   const statusOf = async (cluster: string): Promise<StatusFile | null> => {
     try {
       return JSON.parse(await readFile(join(status, `${cluster}.json`), 'utf8')) as StatusFile;
@@ -60,7 +66,14 @@ export async function createPlace(): Promise<Place> {
     statusOf,
     until,
     untilPhase: (cluster, phase, limitMs) => until(cluster, phase, (file) => file.status.phase === phase, limitMs),
-    remove: () => rm(root, { recursive: true, force: true }),
+    host(child) {
+      running.add(child);
+      child.once('exit', () => running.delete(child));
+    },
+    async remove() {
+      await Promise.all([...running].map((child) => child.kill('SIGKILL') && once(child, 'exit')));
+      await removeFolder(root);
+    },
   };
 }
 
@@ -97,6 +110,7 @@ export function startProgram(
     env: { ...process.env, NO_COLOR: '1', ...env },
     stdio: ['ignore', 'pipe', 'pipe'],
   });
+  place.host(child);
   let text = '';
   child.stdout.setEncoding('utf8').on('data', (chunk) => {
     text += chunk;

@@ -1,6 +1,6 @@
 import { execFile } from 'node:child_process';
 import { readFileSync } from 'node:fs';
-import { mkdir, mkdtemp, readFile, rm, symlink, writeFile } from 'node:fs/promises';
+import { mkdir, mkdtemp, readFile, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -8,6 +8,7 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { expect } from 'vitest';
 import { parse, stringify } from 'yaml';
+import { removeFolder } from '../remove-folder.ts';
 import { startProgram } from './controller-process.ts';
 
 const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
@@ -108,7 +109,7 @@ export async function createPromotion({ dockerHost, document, service }: Wish): 
       isOver = true;
       await follows;
       await controller.stop();
-      await rm(place, { recursive: true, force: true });
+      await removeFolder(place);
     },
   };
 }

@@ -31,7 +31,8 @@ export interface RunningCommand {
 }
 
 /** `skep` is on its path and knows the place's directories, and `docker` speaks to that engine. */
-export async function openTerminal({ specs, status, state }: Place, dockerHost: string): Promise<Terminal> {
+export async function openTerminal(place: Place, dockerHost: string): Promise<Terminal> {
+  const { specs, status, state } = place;
   const skep = join(state, 'skep');
   await mkdir(state, { recursive: true });
   await writeFile(skep, `#!/bin/sh\nexec ${process.execPath} ${program} "$@"\n`);
@@ -47,6 +48,7 @@ export async function openTerminal({ specs, status, state }: Place, dockerHost: 
     type(line).catch(({ stdout }: { readonly stdout: string }) => stdout.replaceAll('\r', ''));
   async function keep(line: string, more: Readonly<Record<string, string>> = {}): Promise<RunningCommand> {
     const child = spawn('sh', ['-c', `exec ${line}`], { env: { ...env, ...more } });
+    place.host(child);
     let text = '';
     for (const stream of [child.stdout, child.stderr])
       stream.on('data', (chunk) => {

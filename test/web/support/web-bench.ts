@@ -1,4 +1,4 @@
-import { mkdtemp, rm } from 'node:fs/promises';
+import { mkdtemp } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
@@ -13,6 +13,7 @@ import type { OtherEnd } from '../../../src/web/other-end.ts';
 import { NOW } from '../../cli/support/cli-context.ts';
 import { put, putController, putStatus } from '../../cli/support/status-builder.ts';
 import { createFakeClock, type FakeClock } from '../../support/fake-clock.ts';
+import { removeFolder } from '../../support/remove-folder.ts';
 
 export const TOKENS = { ada: 'a'.repeat(32), eye: 'e'.repeat(32), proxy: 'p'.repeat(32) };
 const FILE = `act ada ${TOKENS.ada}\nview eye ${TOKENS.eye}\nact * ${TOKENS.proxy}\n`;
@@ -46,7 +47,7 @@ export interface WebBench {
 
 export async function createWebBench(over: Partial<WebNeeds> = {}): Promise<WebBench> {
   const dir = await mkdtemp(join(tmpdir(), 'skep-web-'));
-  onTestFinished(() => rm(dir, { recursive: true, force: true }));
+  onTestFinished(() => removeFolder(dir));
   const clock = createFakeClock(NOW);
   const left: PendingIntent[] = [];
   const told: EventCode[] = [];

@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync } from 'node:fs';
 import { mkdir, rename, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
@@ -8,6 +8,7 @@ import { type FileAccess, realFiles } from '../../../../src/controller/loop/file
 import { gitAge } from '../../../../src/controller/loop/git-age.ts';
 import { createSource, type Parser } from '../../../../src/controller/loop/source.ts';
 import { parseFile } from '../../../../src/model/cluster-spec/parse.ts';
+import { removeFolder } from '../../../support/remove-folder.ts';
 
 export const inlineParser: Parser = { parse: async (path, content) => parseFile(path, content) };
 
@@ -26,7 +27,7 @@ export function specText(name: string, workers = 1): string {
 
 export function temporaryDirectory(): string {
   const directory = mkdtempSync(join(tmpdir(), 'skep-loop-'));
-  onTestFinished(() => rmSync(directory, { recursive: true, force: true }));
+  onTestFinished(() => removeFolder(directory));
   return directory;
 }
 

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import type { RunProgram } from '../../../../src/base/run-program.ts';
 import { createLogins, registryOf } from '../../../../src/controller/stacks/registry/registry-logins.ts';
+import { removeFolder } from '../../../support/remove-folder.ts';
 
 const NEVER = new AbortController().signal;
 const HUB = 'https://index.docker.io/v1/';
@@ -13,7 +14,7 @@ let folder = '';
 beforeEach(async () => {
   folder = await mkdtemp(join(tmpdir(), 'skep-'));
 });
-afterEach(() => rm(folder, { recursive: true }));
+afterEach(() => removeFolder(folder));
 
 async function found(config: object, images: readonly string[], env = {}, run: RunProgram = noProgram) {
   await writeFile(join(folder, 'config.json'), JSON.stringify(config));

@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { mkdtempSync, readFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
@@ -7,13 +7,14 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { bootScript } from '../../../../src/local-aws/services/ec2/boot-script.ts';
 import { remarksOn } from '../../../../src/local-aws/services/ec2/remarks.ts';
 import { decodeUserData } from '../../../../src/local-aws/services/ec2/user-data.ts';
+import { removeFolder } from '../../../support/remove-folder.ts';
 
 describe('user data', () => {
   let directory: string;
   beforeEach(() => {
     directory = mkdtempSync(join(tmpdir(), 'skep-user-data-'));
   });
-  afterEach(() => rmSync(directory, { recursive: true }));
+  afterEach(() => removeFolder(directory));
 
   /** Runs what an instance would run, below a directory of its own. Answers its exit code and what was written to `log` there. */
   function run(userData: string): { readonly code: number; readonly log: string } {

@@ -1,8 +1,9 @@
 import { execFileSync } from 'node:child_process';
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
+import { removeFolder } from '../../../support/remove-folder.ts';
 
 const BOOT = new URL('../../../../manifests/instances/boot.sh', import.meta.url);
 
@@ -12,7 +13,7 @@ beforeEach(() => {
   for (const each of ['lib/cloud/instance', 'log', 'skep', 'dev'])
     mkdirSync(join(directory, each), { recursive: true });
 });
-afterEach(() => rmSync(directory, { recursive: true }));
+afterEach(() => removeFolder(directory));
 
 /**
  * Boots in a directory, without systemd, and with a file in the place of the metadata service. A disk is any file there.

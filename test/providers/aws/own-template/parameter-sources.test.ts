@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
@@ -12,6 +12,7 @@ import { takeDigestKey } from '../../../../src/providers/aws/table/digest-key.ts
 import type { ClusterRef } from '../../../../src/providers/provider.ts';
 import { createOwnStack } from '../../../support/aws/own-stack.ts';
 import { dockerTemplate, POOLS } from '../../../support/aws/own-templates.ts';
+import { removeFolder } from '../../../support/remove-folder.ts';
 import { createMemoryTable } from '../../../support/table/memory-table.ts';
 
 const { signal } = new AbortController();
@@ -36,7 +37,7 @@ beforeEach(() => {
   told = [];
   variables = { DB_PASSWORD: FIRST };
   specs = mkdtempSync(join(tmpdir(), 'skep-specs-'));
-  onTestFinished(() => rmSync(specs, { recursive: true }));
+  onTestFinished(() => removeFolder(specs));
   writeFileSync(join(specs, 'Docker.tmpl'), TEMPLATE);
   writeFileSync(join(specs, 'second'), `${SECOND}\n`);
   const table = createMemoryTable();

@@ -1,10 +1,11 @@
 import { execFileSync } from 'node:child_process';
-import { mkdirSync, mkdtempSync, rmSync, symlinkSync, truncateSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, symlinkSync, truncateSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { ParameterSource } from '../../../../src/model/cluster-spec/aws-template.ts';
 import { readSource } from '../../../../src/providers/aws/own-template/parameter-values.ts';
+import { removeFolder } from '../../../support/remove-folder.ts';
 
 let dir: string;
 beforeAll(() => {
@@ -24,7 +25,7 @@ beforeAll(() => {
   symlinkSync(join(dir, 'outside'), join(dir, 'specs', 'link'));
   execFileSync('mkfifo', [join(dir, 'pipe')]);
 });
-afterAll(() => rmSync(dir, { recursive: true }));
+afterAll(() => removeFolder(dir));
 
 const read = (source: ParameterSource) =>
   readSource(source, 'sites/edge.yaml', {
