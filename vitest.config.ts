@@ -5,6 +5,8 @@ import { BaseSequencer, type TestSpecification } from 'vitest/node';
 
 // Controllers of tests run side by side, and there is one port 7537.
 process.env.SKEP_WEB ??= 'off';
+// Archives that are packed faster are as good for tests.
+process.env.GZIP ??= '-1';
 
 const SLOW = 'test/**/*.{slow,property}.test.ts';
 const SEEDED = { setupFiles: 'test/env/seed.ts' };
@@ -58,6 +60,7 @@ export default defineConfig({
           ...SEEDED,
           pool: 'forks',
           maxWorkers: '100%',
+          isolate: false,
           include: [SLOW],
           // It runs beside engines with the lowest weight there is: for minutes it may get no CPU time at all.
           testTimeout: 3_600_000,
@@ -93,6 +96,7 @@ export default defineConfig({
           ...SEEDED,
           pool: 'forks',
           maxWorkers: 1,
+          isolate: false,
           include: ['test/stores/**/*.test.ts'],
           globalSetup: 'test/stores/both-stores.ts',
           env: AWS,

@@ -1,5 +1,6 @@
 import { spawn } from 'node:child_process';
 import { mkdirSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { shippedNode } from './shipped-node.mjs';
 
 /** What each suite took alone, in seconds, and the long files of those that have many; `npm run test:all -- --measure` writes it. */
 const MEASURED = new URL('suites.json', import.meta.url);
@@ -7,6 +8,12 @@ const MEASURED = new URL('suites.json', import.meta.url);
 const LONG_FILE_MS = 10_000;
 /** Of a suite that nobody measured yet. */
 const UNMEASURED = { seconds: 60, cpuSeconds: 60 };
+
+/**
+ * These run on the Node of this machine, as a clone does. All others get the Node and the SQLite of a release: most users have those, and they
+ * take a third less CPU time than Node 20.
+ */
+const AS_A_CLONE = ['unit', 'process', 'real/start'];
 
 /** The lowest weight there is. Linux shares CPU time between sessions first: `nice` counts only inside one. */
 const IN_BACKGROUND = ['sh', '-c', '(echo 19 >/proc/self/autogroup) 2>/dev/null; exec nice -n 19 "$@"', 'sh'];
@@ -21,20 +28,22 @@ export function createSuites(root, isMeasured) {
   mkdirSync(results);
   const measured = JSON.parse(readFileSync(MEASURED, 'utf8'));
   const ended = [];
+  const shipped = shippedNode();
 
   function run({ name }, before = []) {
     const [project, file] = name.split('/');
     const at = `${results}/${name.replace('/', '-')}`;
     const args = ['node_modules/vitest/vitest.mjs', 'run', '--project', project, '--reporter=dot', '--reporter=json'];
     const only = file ? [`test/${name}.test.ts`] : [];
-    const [program, ...rest] = [...before, process.execPath, ...args, `--outputFile.json=${at}.json`, ...only];
+    const node = AS_A_CLONE.includes(name) ? { program: process.execPath, env: {} } : shipped;
+    const [program, ...rest] = [...before, node.program, ...args, `--outputFile.json=${at}.json`, ...only];
     const log = openSync(`${at}.log`, 'w');
     const began = { ms: performance.now(), cpu: isMeasured ? busySeconds() : 0 };
     const child = spawn(program, rest, {
       cwd: root,
       stdio: ['ignore', log, log],
       detached: before.length > 0,
-      env: { ...process.env, NO_COLOR: '1' }, // with CI set, FORCE_COLOR=0 counts as a wish for colours
+      env: { ...process.env, ...node.env, NO_COLOR: '1' }, // with CI set, FORCE_COLOR=0 counts as a wish for colours
     });
     if (before.length > 0) endWithThis(child);
     return new Promise((resolve) => {

@@ -48,9 +48,7 @@ beforeAll(async () => {
   engine = await startEngine('first', ['--images', IMAGES]);
   const [image] = await Promise.all([
     run(path('test/env/server-image')),
-    run(process.execPath, [path('build/release.mjs'), join(place, 'release'), 'linux-x64'], {
-      env: { ...process.env, GZIP: '-1' },
-    }),
+    run(process.execPath, [path('build/release.mjs'), join(place, 'release'), 'linux-x64']),
   ]);
   await engine.docker('import', '--change', 'CMD ["sleep", "infinity"]', image.stdout.trim(), 'laptop');
   const names = ['m1', 'm2', 'm3', 'w1', 'w2'];

@@ -12,8 +12,6 @@ import { removeFolder } from '../support/remove-folder.ts';
 
 /** Everything that `npm run release` makes of the newest commit, in use. Nothing here can run the archive for Macs. */
 const run = promisify(execFile);
-// Archives that are packed faster are as good for tests.
-process.env.GZIP = '-1';
 /** Only what hangs takes so long, also on a busy machine. */
 const LIMIT_MS = 1_800_000;
 const path = (relative: string): string => fileURLToPath(new URL(`../../${relative}`, import.meta.url));

@@ -45,9 +45,7 @@ beforeAll(async () => {
   engine = await startEngine('server', ['--images', IMAGES]);
   const [image] = await Promise.all([
     run(path('test/env/server-image')),
-    run(process.execPath, [path('build/release.mjs'), join(place, 'release'), 'linux-x64'], {
-      env: { ...process.env, GZIP: '-1' },
-    }),
+    run(process.execPath, [path('build/release.mjs'), join(place, 'release'), 'linux-x64']),
   ]);
   await engine.docker('import', '--change', 'CMD ["/sbin/init"]', image.stdout.trim(), 'server');
   await run('sh', ['-c', `cp "$(command -v docker)" ${place}`]);

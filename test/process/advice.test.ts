@@ -31,7 +31,7 @@ const document = () => join(place.specs, 'demo.yaml');
 const told = async (line: string, words: string): Promise<string> => {
   let text = '';
   await expect
-    .poll(async () => (text = (await type.said(line)).replace(/\s+/g, ' ')), { timeout: LIMIT_MS, interval: 100 })
+    .poll(async () => (text = (await type.said(line)).replace(/\s+/g, ' ')), { timeout: LIMIT_MS, interval: 1_000 })
     .toContain(words);
   return text;
 };

@@ -12,8 +12,6 @@ import { removeFolder } from '../support/remove-folder.ts';
 
 const run = promisify(execFile);
 const script = fileURLToPath(new URL('../../build/archive.mjs', import.meta.url));
-/** It compresses 130 MB, 10 s on an idle machine. */
-const LIMIT_MS = 240_000;
 
 let place: string;
 let said: string;
@@ -25,24 +23,20 @@ beforeAll(async () => {
   const [archive = ''] = said.split('\n');
   await run('tar', ['-xzf', archive, '-C', place]);
   skep = join(place, 'skep-agent', 'skep');
-}, LIMIT_MS);
+});
 afterAll(() => removeFolder(place));
 
-it(
-  'names the archive with its sha256, which is the same for the same program',
-  async () => {
-    const [archive = '', sum = ''] = said.split('\n');
-    expect(archive).toMatch(new RegExp(`/skep-agent-[0-9.]+-linux-${process.arch}\\.tgz$`));
-    expect(sum).toBe(
-      `sha256 ${createHash('sha256')
-        .update(await readFile(archive))
-        .digest('hex')}`,
-    );
-    const { stdout: again } = await run(process.execPath, [script, 'agent', join(place, 'two')]);
-    expect(again.split('\n').slice(1)).toEqual(said.split('\n').slice(1));
-  },
-  LIMIT_MS,
-);
+it('names the archive with its sha256, which is the same for the same program', async () => {
+  const [archive = '', sum = ''] = said.split('\n');
+  expect(archive).toMatch(new RegExp(`/skep-agent-[0-9.]+-linux-${process.arch}\\.tgz$`));
+  expect(sum).toBe(
+    `sha256 ${createHash('sha256')
+      .update(await readFile(archive))
+      .digest('hex')}`,
+  );
+  const { stdout: again } = await run(process.execPath, [script, 'agent', join(place, 'two')]);
+  expect(again.split('\n').slice(1)).toEqual(said.split('\n').slice(1));
+});
 
 it('has its own Node, and nothing that only a controller or a developer needs', async () => {
   const { stdout } = await run(join(place, 'skep-agent', 'node'), ['--version'], { env: {} });

@@ -22,11 +22,9 @@ beforeAll(async () => {
 afterAll(() => removeFolder(place));
 
 it.runIf(`${process.platform}-${process.arch}` === TARGET)('a release, installed, keeps a cluster', async () => {
-  // Packed quickly: the bytes differ from those of a release, and nothing else.
   const release = join(place, 'release');
   await run(process.execPath, ['build/release.mjs', release, TARGET], {
     cwd: root,
-    env: { ...process.env, GZIP: '-1' },
   });
   expect((await readdir(release)).sort()).toEqual([
     'SHA256SUMS',

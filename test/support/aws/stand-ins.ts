@@ -20,7 +20,9 @@ export async function startDynamoDbLocal(): Promise<StandIn> {
   const [jars, port] = await Promise.all([where('dynamodb-local'), freePort()]);
   const main = 'software.amazon.dynamodb.services.local.main.ServerRunner';
   const options = ['-inMemory', '-sharedDb', '-disableTelemetry', '-port', String(port)];
-  return start('java', ['-Xmx512m', `-Djava.library.path=${jars}`, '-cp', `${jars}/*`, main, ...options], {}, port);
+  // It lives for minutes: the second compiler and the collector's threads would cost more than they bring.
+  const lean = ['-Xmx512m', '-XX:TieredStopAtLevel=1', '-XX:+UseSerialGC'];
+  return start('java', [...lean, `-Djava.library.path=${jars}`, '-cp', `${jars}/*`, main, ...options], {}, port);
 }
 
 export async function startMiniStack(): Promise<StandIn> {

@@ -1,15 +1,13 @@
 import { execFile } from 'node:child_process';
 import { readFileSync } from 'node:fs';
-import { mkdir, mkdtemp, readFile, symlink, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { mkdir, readFile, symlink, writeFile } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { expect } from 'vitest';
 import { parse, stringify } from 'yaml';
-import { removeFolder } from '../remove-folder.ts';
-import { startProgram } from './controller-process.ts';
+import { createPlace, startProgram } from './controller-process.ts';
 
 const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
 const PROGRAM = join(ROOT, 'bin/skep.js');
@@ -37,8 +35,8 @@ export interface Promotion {
  * fleet.
  */
 export async function createPromotion({ dockerHost, document, service }: Wish): Promise<Promotion> {
-  const place = await mkdtemp(join(tmpdir(), 'skep-promote-'));
-  const at = (...path: string[]) => join(place, ...path);
+  const place = await createPlace();
+  const at = (...path: string[]) => join(dirname(place.status), ...path);
   const git = (where: string, ...args: string[]) => exec('git', ['-C', at(where), ...args]);
   const shop = (version: number, fails = false) =>
     stringify({ 'x-version': version, services: { web: service(fails) } });
@@ -65,14 +63,8 @@ export async function createPromotion({ dockerHost, document, service }: Wish): 
   }
   await push('all begin with version 1');
   await exec('git', ['clone', '--quiet', at('origin'), at('checkout')]);
-  const flags = ['--specs', at('checkout/clusters'), '--status', at('status'), '--state', at('state')];
-  const controller = startProgram(
-    PROGRAM,
-    {} as never,
-    ['run', ...flags],
-    { DOCKER_HOST: dockerHost, SKEP_WEB: 'off' },
-    [],
-  );
+  const checkout = { ...place, specs: at('checkout/clusters') };
+  const controller = startProgram(PROGRAM, checkout, ['run'], { DOCKER_HOST: dockerHost, SKEP_WEB: 'off' });
   let isOver = false;
   const follows = (async () => {
     while (!isOver) {
@@ -109,7 +101,7 @@ export async function createPromotion({ dockerHost, document, service }: Wish): 
       isOver = true;
       await follows;
       await controller.stop();
-      await removeFolder(place);
+      await place.remove();
     },
   };
 }
