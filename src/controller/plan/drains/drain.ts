@@ -13,9 +13,10 @@ import { setNode } from '../set-node.ts';
 import { recheckAfter } from '../situation.ts';
 import { leftBehindHold } from './left-behind.ts';
 import { localDataHold } from './local-data.ts';
-import { drainManner, isJob, unplaceable } from './placement.ts';
+import { drainManner, isJob } from './placement.ts';
 import { awaitedOn, mayBeAway, strengthNote, weakerThanNoted, withHeldBack } from './strength.ts';
 import { planSurge } from './surge.ts';
+import { unplaceable } from './unplaceable.ts';
 
 /**
  * Drains (safety.md 5). skep names what a drain would stop for good before it begins. Jobs, services under an update

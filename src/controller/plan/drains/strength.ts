@@ -2,7 +2,8 @@ import type { NodeId } from '../../../model/ids.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import type { Member, ServiceView, SwarmView } from '../../../model/swarm/swarm-view.ts';
 import { intentOf } from '../nodes.ts';
-import { drainManner, isJob, isThere, nodesFor, tasksOn, unplaceable } from './placement.ts';
+import { drainManner, isJob, isThere, nodesFor, tasksOn } from './placement.ts';
+import { unplaceable } from './unplaceable.ts';
 
 /** How many tasks of a service run, and which services still have tasks on a node that skep drains. */
 

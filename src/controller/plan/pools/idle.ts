@@ -6,7 +6,6 @@ import { localDataHold } from '../drains/local-data.ts';
 import {
   canHold,
   drainManner,
-  endedBy,
   isJob,
   isThere,
   type Room,
@@ -15,6 +14,7 @@ import {
   takesTasks,
   tasksOn,
 } from '../drains/placement.ts';
+import { endedBy } from '../drains/unplaceable.ts';
 import { byWorth } from '../members/leavers.ts';
 import { isAdmitted, isLeaving, keptByLabel, type Node } from '../nodes.ts';
 import type { LiveSituation } from '../situation.ts';

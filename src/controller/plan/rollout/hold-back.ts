@@ -2,7 +2,7 @@ import type { Step } from '../../../model/step.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import type { Member, SwarmView } from '../../../model/swarm/swarm-view.ts';
 import { leftBehind } from '../drains/left-behind.ts';
-import { unplaceable } from '../drains/placement.ts';
+import { unplaceable } from '../drains/unplaceable.ts';
 import type { Leaver } from '../members/leavers.ts';
 import { HOLD_BACK, intentOf, keptByLabel, type Node } from '../nodes.ts';
 import { setNode } from '../set-node.ts';

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { type Displaced, roomsOf, unplaceable, whereTo } from '../../../../src/controller/plan/drains/placement.ts';
+import { type Displaced, roomsOf, whereTo } from '../../../../src/controller/plan/drains/placement.ts';
+import { unplaceable } from '../../../../src/controller/plan/drains/unplaceable.ts';
 import type { Member, Resources, ServiceView } from '../../../../src/model/swarm/swarm-view.ts';
 import { aMember, aService, aSwarm, aTask } from '../../../support/planner/builders.ts';
 

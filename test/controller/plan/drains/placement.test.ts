@@ -7,9 +7,9 @@ import {
   type Room,
   roomsOf,
   taken,
-  unplaceable,
   whereTo,
 } from '../../../../src/controller/plan/drains/placement.ts';
+import { unplaceable } from '../../../../src/controller/plan/drains/unplaceable.ts';
 import type { Member, ServiceView, SwarmView } from '../../../../src/model/swarm/swarm-view.ts';
 import { aMember, aService, aSwarm, aTask } from '../../../support/planner/builders.ts';
 

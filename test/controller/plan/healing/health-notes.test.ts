@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { failedStartups, nextNotes } from '../../../../src/controller/plan/healing/heal.ts';
+import { failedStartups, nextNotes } from '../../../../src/controller/plan/healing/health-notes.ts';
 import { symptomOf } from '../../../../src/controller/plan/healing/symptoms.ts';
 import type { Node } from '../../../../src/controller/plan/nodes.ts';
 import type { HealthNote } from '../../../../src/model/health-note.ts';

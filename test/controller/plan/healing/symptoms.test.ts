@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { badSince } from '../../../../src/controller/plan/healing/heal.ts';
+import { badSince } from '../../../../src/controller/plan/healing/health-notes.ts';
 import { startsOf, symptomOf } from '../../../../src/controller/plan/healing/symptoms.ts';
 import type { HealthNote } from '../../../../src/model/health-note.ts';
 import type { MachineId } from '../../../../src/model/ids.ts';
