@@ -11,8 +11,8 @@ process.env.GZIP ??= '-1';
 const SLOW = 'test/**/*.{slow,property}.test.ts';
 const SEEDED = { setupFiles: 'test/env/seed.ts' };
 const AWS = { AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED: 'true' };
-/** What starts programs waits for them, and on a busy machine for long. Only what hangs gets to these limits. */
-const PATIENT = { testTimeout: 900_000, hookTimeout: 600_000 };
+/** What starts programs waits for them, and on a busy machine for long. Only what hangs gets to these limits: a test sets no shorter one. */
+const PATIENT = { testTimeout: 900_000, hookTimeout: 600_000, expect: { poll: { timeout: 180_000 } } };
 const REAL = { pool: 'forks', maxWorkers: 1, env: AWS, ...PATIENT } as const;
 
 const ROOT = fileURLToPath(new URL('.', import.meta.url));

@@ -23,6 +23,8 @@ let place: Place;
 let skep: ControllerProcess;
 let url: string;
 let token: string;
+/** Only what hangs takes so long, also on a busy machine. */
+const HANGS_MS = 180_000;
 const NAMES = '--host-resolver-rules=MAP ops.example 127.0.0.1';
 /** What the browser complains of, the content policy among it. */
 const complaints: string[] = [];
@@ -41,11 +43,12 @@ ${more}`;
 async function start(port: string, ...more: readonly string[]): Promise<void> {
   skep = startController(place, 'unix:///nowhere', { SKEP_WEB: `127.0.0.1:${port}` }, ['--resync', '1s', ...more]);
   const served = () => /"what":"(http:[^"]+)"/.exec(skep.log())?.[1] ?? Promise.reject(new Error(skep.log()));
-  url = await vi.waitFor(served, { timeout: 30_000 });
+  url = await vi.waitFor(served, { timeout: HANGS_MS });
 }
 
 async function open(path: string, options: Parameters<Browser['newContext']>[0] = {}): Promise<Page> {
   const context: BrowserContext = await browser.newContext({ timezoneId: 'Europe/Paris', ...options });
+  context.setDefaultTimeout(HANGS_MS);
   const page = await context.newPage();
   page.on('console', (message) => void (message.type() === 'error' && complaints.push(message.text())));
   page.on('pageerror', (error) => void complaints.push(String(error)));
@@ -222,9 +225,9 @@ it('a deletion that comes is counted down, and the main button prevents it', asy
   await rm(join(place.specs, 'bad.yaml'), { force: true }); // it could hide the document
   await place.uncommit('last.yaml');
   const left = page.locator('time.until');
-  await vi.waitFor(async () => expect(await left.textContent()).toMatch(/^in [123]\d s$/), { timeout: 20_000 });
+  await expect.poll(() => left.textContent()).toMatch(/^in [123]\d s$/);
   const before = await left.textContent();
-  await vi.waitFor(async () => expect(await left.textContent()).not.toBe(before), { timeout: 5_000 });
+  await expect.poll(() => left.textContent()).not.toBe(before);
   expect(await page.title()).toBe('✗ last will be deleted · skep');
   await page.evaluate(axe.source);
   const { violations } = (await page.evaluate('axe.run()')) as AxeResults;

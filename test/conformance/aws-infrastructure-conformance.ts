@@ -33,7 +33,7 @@ export function awsInfrastructureConformance(name: string, start: () => Promise<
 
   beforeAll(async () => {
     aws = await start();
-  }, 300_000);
+  });
   afterAll(async () => aws?.end());
   beforeEach(() => {
     cluster = `c${++count}` as ClusterName;

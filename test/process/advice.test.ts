@@ -20,7 +20,6 @@ import { obey } from '../support/obey.ts';
 
 const NO_DOCKER = 'unix:///nonexistent.sock';
 const DEMO = 'demo' as ClusterName;
-const LIMIT_MS = 60_000;
 
 let place: Place;
 let type: Terminal;
@@ -31,7 +30,7 @@ const document = () => join(place.specs, 'demo.yaml');
 const told = async (line: string, words: string): Promise<string> => {
   let text = '';
   await expect
-    .poll(async () => (text = (await type.said(line)).replace(/\s+/g, ' ')), { timeout: LIMIT_MS, interval: 1_000 })
+    .poll(async () => (text = (await type.said(line)).replace(/\s+/g, ' ')), { interval: 1_000 })
     .toContain(words);
   return text;
 };
@@ -55,18 +54,18 @@ it('an empty directory leads to a cluster', async () => {
   const taken = await listen();
   const at = `127.0.0.1:${(taken.address() as AddressInfo).port}`;
   const first = await obey(await type.said('skep status'), SKEP.run(), (line) => type.keep(line, { SKEP_WEB: at }));
-  await expect.poll(first.said, { timeout: LIMIT_MS }).toContain('to serve it elsewhere');
+  await expect.poll(first.said).toContain('to serve it elsewhere');
   await first.end();
   await new Promise((closed) => taken.close(closed));
   controller = await obey(first.said(), SKEP.runWithWeb(), (line) =>
     type.keep(line.replace('HOST:PORT', at), { SKEP_RESYNC: '1s' }),
   );
   const page = async (path: string) => (await (await fetch(`http://${at}/${path}`)).text()).replace(/<[^>]+>/g, '');
-  await expect.poll(() => page('').catch(String), { timeout: LIMIT_MS }).toContain('No clusters yet');
+  await expect.poll(() => page('').catch(String)).toContain('No clusters yet');
   await obey(await page(''), SKEP.upSimulated(), type);
   await place.untilPhase(DEMO, 'Ready');
   expect(await obey(await page('clusters/demo'), SKEP.events(DEMO), type)).toContain('phase changed');
-}, 180_000);
+});
 
 it('a refusal leads to what was meant', async () => {
   await obey(await type.said('skep scale demo default=6 --for 2h'), SKEP.scale(DEMO, 'default', '2..10'), type);
@@ -95,7 +94,7 @@ it('a refusal leads to what was meant', async () => {
   const wrong = await type.said('skep scale demo default=3');
   expect(await obey(wrong, SKEP.validate(document()), type.said)).toContain('unknown key');
   await copyFile(join(place.state, 'good.yaml'), document());
-}, 300_000);
+});
 
 it('a deletion is stopped, a pause ends, and a deletion that is meant goes on', async () => {
   await copyFile(document(), join(place.state, 'demo.yaml'));
@@ -111,7 +110,7 @@ it('a deletion is stopped, a pause ends, and a deletion that is meant goes on', 
   await place.uncommit('demo.yaml');
   await obey(await told('skep explain demo', SKEP.confirm(DEMO)), SKEP.confirm(DEMO), type);
   await place.untilPhase(DEMO, 'Deleted');
-}, 300_000);
+});
 
 it('a lost quorum comes back', async () => {
   const worlds = createWorldStore({ at: join(place.state, 'worlds'), clock: systemClock });
@@ -132,7 +131,7 @@ it('a lost quorum comes back', async () => {
   const lost = await told('skep explain shop', 'skep recover shop --survivor');
   const back = await obey(lost, SKEP.recover(shop, { survivor: third }), (line) => type(line, 'yes'));
   await obey(back, SKEP.waitUntilReady(shop), type);
-}, 300_000);
+});
 
 it('a folder that moved goes on as its owner, and of two that run one keeps the cluster, also after restarts', async () => {
   await controller.end();
@@ -174,4 +173,4 @@ it('a folder that moved goes on as its owner, and of two that run one keeps the 
   controller = await elsewhere.keep(SKEP.runAs(owner));
   await other.until('shop', 'held on the other side', isHeld);
   await again.end();
-}, 300_000);
+});

@@ -76,8 +76,8 @@ it('starts the agent of an instance, and ends when it is told', async () => {
       log += text;
     });
     const ended = new Promise<number | null>((resolve) => agent.once('exit', resolve));
-    await expect.poll(() => log, { timeout: 30_000 }).toContain('SKP601');
-    await expect.poll(() => metadata.log.join(), { timeout: 30_000 }).toContain('spot/instance-action');
+    await expect.poll(() => log).toContain('SKP601');
+    await expect.poll(() => metadata.log.join()).toContain('spot/instance-action');
     agent.kill('SIGTERM');
     expect(await ended).toBe(0);
     expect(log).toContain('i-0a1b2c3d4e5f60718');

@@ -22,7 +22,7 @@ describe('a stack with a file of variables', () => {
   beforeAll(() => {
     program = execFileSync(compose, { encoding: 'utf8' }).trim();
     folder = mkdtempSync(join(tmpdir(), 'skep-'));
-  }, 90_000);
+  });
   afterAll(() => removeFolder(folder));
 
   function write(environment: object, env: string): void {

@@ -52,12 +52,12 @@ describe('images in a private registry', () => {
     const { port } = free.address() as AddressInfo;
     await new Promise((resolve) => free.close(resolve));
     registry = startRegistry(`127.0.0.1:${port}`);
-  }, 60_000);
+  });
   afterAll(() => registry?.close());
 
   it('are followed with the login of the docker client, also after it ran out and was renewed', async () => {
     const answers = () => fetch(`http://${registry.address}/v2/`).catch(() => null);
-    await expect.poll(answers, { timeout: 20_000 }).not.toBeNull();
+    await expect.poll(answers).not.toBeNull();
     const logins = createLogins(runProgram, { DOCKER_CONFIG: registry.login });
     const followed = createFollowedImages(askTag, logins, { clock, random: () => 0.5 });
     const image = `${registry.address}/shop/web:main`;

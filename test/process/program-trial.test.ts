@@ -6,10 +6,7 @@ import { createTrial } from '../../src/providers/cloud/trial/trial.ts';
 import { createBench } from '../cli/support/cli-context.ts';
 import { type StandIn, startHetzner, TOKEN } from '../support/hetzner/stand-in.ts';
 
-/** The program `hetzner` runs some 90 times. */
-const LIMIT_MS = 300_000;
-
-describe('skep provider test', { timeout: LIMIT_MS }, () => {
+describe('skep provider test', () => {
   let cloud: StandIn;
   const left = () => [cloud.servers, cloud.networks, cloud.firewalls].flat().map(({ name }) => name);
 

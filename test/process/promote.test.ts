@@ -22,7 +22,7 @@ const service = (fails: boolean) => ({
   },
 });
 
-describe('the job that brings stacks from cluster to cluster', { timeout: 180_000 }, () => {
+describe('the job that brings stacks from cluster to cluster', () => {
   let promotion: Promotion;
   beforeEach(async () => {
     promotion = await createPromotion({ dockerHost: 'unix:///nonexistent.sock', document, service });

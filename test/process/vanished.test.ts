@@ -54,7 +54,7 @@ it('a controller that made its specs directory, since nobody told it of a cluste
   await rename(worlds, `${worlds}-away`);
   for (const lost of [place.specs, place.status]) await rm(lost, { recursive: true });
   const second = start();
-  await expect.poll(() => existsSync(place.specs), { timeout: 20_000 }).toBe(true);
+  await expect.poll(() => existsSync(place.specs)).toBe(true);
   await rm(worlds, { recursive: true, force: true });
   await rename(`${worlds}-away`, worlds);
   const { status } = await place.untilPhase('a', 'Held');

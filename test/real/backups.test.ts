@@ -28,7 +28,7 @@ describe('backups on an engine', () => {
     );
     await docker('run', '--name', 'made', RESTIC_IMAGE, 'sh', '-c', write.join('; '));
     await docker('commit', '--change', 'ENTRYPOINT ["postgres"]', '--change', 'CMD []', 'made', DATABASE);
-  }, 120_000);
+  });
   afterAll(() => bench?.down());
 
   it('has the whole dump, which restic itself reads, and shows no secret', async () => {

@@ -17,7 +17,7 @@ const CLUSTER = 'rent';
 /** Each machine runs systemd, cloud-init and an engine, and Docker is installed there first. */
 const LIMIT_MS = 400_000;
 
-describe('a swarm on machines that a program makes', { timeout: 900_000 }, () => {
+describe('a swarm on machines that a program makes', () => {
   let rented: Rented;
   let place: Place;
   let controller: ControllerProcess | null = null;
@@ -25,7 +25,7 @@ describe('a swarm on machines that a program makes', { timeout: 900_000 }, () =>
   beforeAll(async () => {
     place = await createPlace();
     rented = await rentFrom('cloud', CLUSTER, true);
-  }, 600_000);
+  });
   afterAll(async () => {
     await controller?.stop();
     await rented?.down();

@@ -66,7 +66,7 @@ describe('skep cloudformation', () => {
 
   it('makes a swarm, goes on after it was killed, goes back when a change fails, and leaves nothing over', async () => {
     const killed = up();
-    await expect.poll(killed.log, { timeout: 60_000 }).toContain('Manager  CREATE_IN_PROGRESS');
+    await expect.poll(killed.log).toContain('Manager  CREATE_IN_PROGRESS');
     await killed.kill();
 
     const next = up();

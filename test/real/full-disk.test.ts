@@ -42,9 +42,7 @@ it('a controller whose status and state directories are full keeps its lease and
   await new Promise((go) => setTimeout(go, 4_500));
   expect(await readFile(world, 'utf8')).toBe(before);
   makeRoomForState();
-  await expect
-    .poll(async () => (await readFile(world, 'utf8')).match(/"a-web-\w+"/g)?.length, { timeout: 60_000 })
-    .toBeGreaterThan(1);
+  await expect.poll(async () => (await readFile(world, 'utf8')).match(/"a-web-\w+"/g)?.length).toBeGreaterThan(1);
   makeRoom();
   await place.until('a', 'Ready with 5 nodes', (f) => f.status.phase === 'Ready' && f.status.nodes.length === 5);
   fill(place.status);

@@ -83,7 +83,7 @@ it('a manager that does not lead is read while its engine is stopped, and nothin
     const left = ['find', '/run/systemd', '/etc/systemd', '-name', 'skep-*'];
     expect(await hosts.on(name, ...left)).toBe('');
   }
-}, 300_000);
+});
 
 it('a swarm goes on without servers that are off for good; those that come back are no second one', async () => {
   await engine.docker('kill', 'bravo', 'charlie');
@@ -104,7 +104,7 @@ it('a swarm goes on without servers that are off for good; those that come back 
   expect([...(await managers())].sort()).toEqual(NAMES);
   await untilAllAreBack();
   expect(controller?.log()).toContain('it was given up as lost, and came back with the swarm as it knew it');
-}, 600_000);
+});
 
 it('a backup is restored into the server that it was made of', async () => {
   // At once: skep would bring back a single one that left.
@@ -115,4 +115,4 @@ it('a backup is restored into the server that it was made of', async () => {
   expect([code, said]).toEqual([0, expect.stringContaining('its swarm is back')]);
   await place.untilPhase('prod', 'Ready', 240_000);
   await untilAllAreBack();
-}, 600_000);
+});

@@ -43,7 +43,7 @@ beforeAll(async () => {
   await hosts.docker('alpha', 'network', 'create', '--driver=overlay', '--attachable', 'mesh');
   const byHand = ['--name=byhand', '--restart=always', '--network=mesh', SERVICE_IMAGE, 'sleep', '99999'];
   await hosts.docker('bravo', 'run', '-d', ...byHand);
-}, 600_000);
+});
 afterAll(async () => {
   await controller?.stop();
   await hosts?.remove();
@@ -68,7 +68,7 @@ it('their engines are upgraded one at a time, though skep dies on the way, and w
   await eventually('what people started there runs', 120_000, isByHandThere);
   // What apt would do next to them is nobody's surprise.
   expect((await hosts.on('bravo', 'apt-mark', 'showhold')).split('\n')).toContain('docker-ce');
-}, 900_000);
+});
 
 it('one that needs a restart is drained and restarts once somebody types what skep tells', async () => {
   const reason = 'echo linux-image-6.1.0-31 >/run/reboot-required.pkgs; touch /run/reboot-required';
@@ -86,4 +86,4 @@ it('one that needs a restart is drained and restarts once somebody types what sk
   await eventually('it serves again', 240_000, async () => (await availabilities())[1] === 'active');
   await place.until('swarm', 'well', isWell, 240_000);
   await eventually('what people started there runs', 120_000, isByHandThere);
-}, 900_000);
+});

@@ -185,7 +185,7 @@ describe('a swarm that people made on servers of their own', () => {
     // A controller that begins looks at the disks at once, and later every 15 minutes.
     await controller?.stop();
     controller = startController(place, engine.dockerHost, { SKEP_RESYNC: '5s' });
-    await expect.poll(images, { timeout: 60_000 }).toEqual([before, now, stopped].sort());
+    await expect.poll(images).toEqual([before, now, stopped].sort());
     await place.until('prod', 'nothing left to remove', ({ status: { notices = [] } }) =>
       notices.some(({ what }) =>
         what.startsWith('delta: its disk is more than 1% full, and skep has no image to remove'),

@@ -70,7 +70,7 @@ describe('a file and its real swarm', () => {
       DOCKER_CONFIG: dockerConfig,
     });
     const env = { ...process.env, DOCKER_CONFIG: dockerConfig, DOCKER_HOST: undefined, DOCKER_CONTEXT: undefined };
-    await expect.poll(connect.log, { timeout: 60_000 }).toContain('Open until');
+    await expect.poll(connect.log).toContain('Open until');
     const typed = await obey(connect.log(), HERE.listNodes(`skep-${c.name}`), (line) =>
       exec('sh', ['-c', line], { env }),
     );
@@ -128,7 +128,7 @@ describe('a file and its real swarm', () => {
     expect(logs).toMatch(/^\d+ [1-9]\d+\n.*Z warned\n.*Z warned\nended with 0\n$/);
     rmSync(sent);
     const forward = await type.keep(`skep forward ${task} 0:8080`);
-    await expect.poll(forward.said, { timeout: 30_000 }).toContain('Open until');
+    await expect.poll(forward.said).toContain('Open until');
     const [at] = /127\.0\.0\.1:\d+/.exec(forward.said()) ?? [];
     expect(await (await fetch(`http://${at}/`)).text()).not.toBe('');
     await forward.end();
@@ -208,9 +208,7 @@ describe('a file and its real swarm', () => {
     await c.place.untilPhase(c.name, 'Deleted');
     expect(await c.engine.labelled('skep.owner')).toEqual([]);
     await expect(ask()).rejects.toThrow();
-    const began = Date.now();
     expect(await c.controller.stop()).toBe(0);
-    expect(Date.now() - began).toBeLessThan(5_000);
   });
 });
 

@@ -27,7 +27,7 @@ describe('services that move with their data', () => {
       await c.swarm(
         ...['service', 'create', '-d', '--name', name, ...where, '--entrypoint', '/bin/sh', SERVICE_IMAGE, '-c', loop],
       );
-  }, 300_000);
+  });
   afterAll(() => c?.down());
 
   const told = async (): Promise<readonly string[]> =>
@@ -66,5 +66,5 @@ describe('services that move with their data', () => {
       const left = await c.engine.inNode(w1, 'run', '--rm', '-v', 'rows:/data', RESTIC_IMAGE, 'ls', '-A', '/data');
       return /^\.skep_moved_\S+$/.test(left);
     });
-  }, 200_000);
+  });
 });

@@ -113,7 +113,7 @@ describe('a swarm whose managers are lost', { timeout: 1_200_000 }, () => {
     await quorumLost();
     // Right after the loss its engine is busy with an election, and skep says to wait half a minute.
     const untold = async () => (await skep('recover', 'rec', ...unlockKey())).said;
-    await expect.poll(untold, { timeout: 120_000, interval: 5_000 }).toContain('Nothing was done');
+    await expect.poll(untold, { interval: 5_000 }).toContain('Nothing was done');
     const locked = await skep('recover', 'rec', '--yes-i-know', 'rec');
     expect([locked.code, locked.said]).toEqual([1, expect.stringContaining('Give the unlock key')]);
     expect(await c.engine.inNode(survivor, 'info', '-f', '{{.Swarm.LocalNodeState}}')).toBe('active');

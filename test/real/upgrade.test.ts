@@ -127,15 +127,11 @@ describe('3 managers and 2 workers replaced by another engine version', () => {
   };
 
   if (LONG) {
-    it(
-      UNTOUCHED,
-      async () => {
-        await begin();
-        const { asked, said } = await isDone();
-        expectUntouched(asked, said);
-      },
-      ROLL_MS,
-    );
+    it(UNTOUCHED, async () => {
+      await begin();
+      const { asked, said } = await isDone();
+      expectUntouched(asked, said);
+    });
   }
 
   it.each(ROLLS.map((points) => ({ points, at: points.join(', ') })))(
@@ -161,7 +157,6 @@ describe('3 managers and 2 workers replaced by another engine version', () => {
         if (standby) c.restart();
       }
     },
-    ROLL_MS,
   );
 
   /** A second controller stands by; the first dies while machines are on their way. */
@@ -174,25 +169,21 @@ describe('3 managers and 2 workers replaced by another engine version', () => {
     return standby;
   }
 
-  it.runIf(LONG)(
-    'a worker and the leader are killed on the way: it comes back without a human',
-    async () => {
-      await begin();
-      await c.until('the canary lives', (f) =>
-        f.status.nodes.some((n) => n.name.includes('-managers-') && !before.includes(n.name)),
-      );
-      const [worker] = (await c.nodes('web')).filter((name) => before.includes(name));
-      await c.engine.docker('kill', worker ?? '');
-      await c.until(
-        'a second manager',
-        (f) => f.status.nodes.filter((n) => n.name.includes('-managers-') && !before.includes(n.name)).length === 2,
-      );
-      const leader = (await c.members()).find((m) => m.manager === 'leader');
-      await c.engine.docker('kill', leader?.hostname ?? '');
-      const { said } = await isDone();
-      expect(said.leastMargin).toBeGreaterThanOrEqual(-1);
-      expect(said.samples.at(-1)?.margin).toBe(1);
-    },
-    ROLL_MS,
-  );
+  it.runIf(LONG)('a worker and the leader are killed on the way: it comes back without a human', async () => {
+    await begin();
+    await c.until('the canary lives', (f) =>
+      f.status.nodes.some((n) => n.name.includes('-managers-') && !before.includes(n.name)),
+    );
+    const [worker] = (await c.nodes('web')).filter((name) => before.includes(name));
+    await c.engine.docker('kill', worker ?? '');
+    await c.until(
+      'a second manager',
+      (f) => f.status.nodes.filter((n) => n.name.includes('-managers-') && !before.includes(n.name)).length === 2,
+    );
+    const leader = (await c.members()).find((m) => m.manager === 'leader');
+    await c.engine.docker('kill', leader?.hostname ?? '');
+    const { said } = await isDone();
+    expect(said.leastMargin).toBeGreaterThanOrEqual(-1);
+    expect(said.samples.at(-1)?.margin).toBe(1);
+  });
 });

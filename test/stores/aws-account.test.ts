@@ -24,7 +24,7 @@ let type: (line: string) => Promise<string>;
 beforeAll(async () => {
   region = await startRegion();
   type = await openAwsTerminal(region.url);
-}, 300_000);
+});
 afterAll(() => region?.end());
 
 it('the stack of an account is made again with the table that an earlier one left, and keeps what it was given', async () => {
@@ -41,4 +41,4 @@ it('the stack of an account is made again with the table that an earlier one lef
   const parameters = await type(`aws cloudformation describe-stacks --stack-name skep-account --query ${query}`);
   expect(parameters).toMatch(/HasTable\ttrue/);
   expect(parameters).toMatch(/NodeActions\tecr:/);
-}, 300_000);
+});

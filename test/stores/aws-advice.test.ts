@@ -36,7 +36,7 @@ let type: (line: string) => Promise<string>;
 beforeAll(async () => {
   aws = await startAws(startRegion);
   type = await openAwsTerminal(aws.url);
-}, 300_000);
+});
 afterAll(() => aws?.end());
 
 it('a pool of a cluster makes machines again', async () => {
@@ -73,17 +73,17 @@ it('a pool whose machines keep its stack from being deleted goes', async () => {
   const statusOf = () =>
     here(`aws cloudformation describe-stacks --stack-name ${stack} --query 'Stacks[0].StackStatus' --output text`);
   await here(`aws cloudformation create-stack --stack-name ${stack} --template-body '${POOL}'`);
-  await expect.poll(statusOf, { timeout: 60_000 }).toBe('CREATE_COMPLETE');
+  await expect.poll(statusOf).toBe('CREATE_COMPLETE');
   const query = "--filters Name=cidr,Values=10.7.0.0/16 --query 'Vpcs[0].VpcId' --output text";
   const vpc = await here(`aws ec2 describe-vpcs ${query}`);
   const subnet = await here(
     `aws ec2 create-subnet --vpc-id ${vpc} --cidr-block 10.7.1.0/24 --query Subnet.SubnetId --output text`,
   );
   await here(`aws cloudformation delete-stack --stack-name ${stack}`);
-  await expect.poll(statusOf, { timeout: 60_000 }).toBe('DELETE_FAILED');
+  await expect.poll(statusOf).toBe('DELETE_FAILED');
   const release = releaseOf('DELETE_FAILED', stack);
   await obey(release, AWS_CLI.deleteGroup(stack), here);
   await here(`aws ec2 delete-subnet --subnet-id ${subnet}`);
   await obey(release, AWS_CLI.deleteStack(stack), here);
-  await expect.poll(() => statusOf().catch(String), { timeout: 60_000 }).toContain('does not exist');
+  await expect.poll(() => statusOf().catch(String)).toContain('does not exist');
 });

@@ -15,7 +15,7 @@ let cluster: ClusterName;
 
 beforeAll(async () => {
   aws = await startAws();
-}, 300_000);
+});
 afterAll(async () => aws?.end());
 beforeEach(() => {
   cluster = `b${++count}` as ClusterName;
@@ -58,7 +58,7 @@ async function follow(subject: Subject, ref: ClusterRef, ...ports: readonly stri
   throw new Error(JSON.stringify((await see(subject, ref)).ports));
 }
 
-describe('the balancer of a cluster on AWS', { timeout: 240_000 }, () => {
+describe('the balancer of a cluster on AWS', () => {
   it('opens the ports that services publish, leads them to the workers, and goes when it is no longer declared', async () => {
     const subject = providerOn(aws);
     const ref = refOf(cluster, { aws: { balancer: { follow: true } } });

@@ -84,7 +84,7 @@ beforeAll(async () => {
     );
   });
   autoscaling.destroy();
-}, 120_000);
+});
 afterAll(async () => {
   vi.unstubAllEnvs();
   client?.destroy();

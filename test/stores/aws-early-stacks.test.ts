@@ -16,7 +16,7 @@ let aws: Aws;
 
 beforeAll(async () => {
   aws = await startAws();
-}, 300_000);
+});
 afterAll(async () => aws?.end());
 
 const ref = (desired: Wish = {}) => refOf('old' as ClusterName, { web: 1, ...desired });

@@ -42,7 +42,7 @@ beforeAll(async () => {
   burst = await startMicroburst(aws.url);
   proxy = await startAwsProxy(burst.url);
   subject = connect();
-}, 300_000);
+});
 afterAll(async () => {
   for (const client of clients) client.destroy();
   await proxy?.end();
@@ -71,7 +71,7 @@ const group = async () => {
 const LOST = { response: { abort_bytes: 0 } };
 const asked = (action: string) => proxy.calls.filter((each) => each === action).length;
 
-describe('AWS that fails', { timeout: 240_000 }, () => {
+describe('AWS that fails', () => {
   it.each([
     ['throttles', { error: { code: 'Throttling', status: 400 } }],
     ['answers 500', { error: { code: 'InternalFailure', status: 500 } }],

@@ -20,7 +20,7 @@ beforeAll(async () => {
   aws = await startAws();
   Object.assign(process.env, SET, { AWS_ENDPOINT_URL_SSM: aws.url });
   ssm = new SSMClient({});
-}, 300_000);
+});
 afterAll(async () => {
   ssm?.destroy();
   for (const key of [...Object.keys(SET), 'AWS_ENDPOINT_URL_SSM']) {

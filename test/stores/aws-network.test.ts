@@ -12,7 +12,7 @@ let cluster: ClusterName;
 
 beforeAll(async () => {
   aws = await startAws();
-}, 300_000);
+});
 afterAll(async () => aws?.end());
 beforeEach(() => {
   cluster = `n${++count}` as ClusterName;

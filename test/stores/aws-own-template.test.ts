@@ -25,7 +25,7 @@ beforeAll(async () => {
   specs = mkdtempSync(join(tmpdir(), 'skep-specs-'));
   writeFileSync(join(specs, 'Docker.tmpl'), dockerTemplate());
   writeFileSync(join(specs, 'Amp.tmpl'), ampTemplate());
-}, 300_000);
+});
 afterAll(async () => {
   rmSync(specs, { recursive: true });
   await aws?.end();

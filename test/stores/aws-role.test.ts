@@ -40,7 +40,7 @@ beforeAll(async () => {
     clock: systemClock,
     random: systemRandom,
   });
-}, 300_000);
+});
 afterAll(async () => {
   vi.unstubAllEnvs();
   other?.destroy();
@@ -68,4 +68,4 @@ it('a cluster whose document names a role is made and deleted in the account of 
   for (let pass = 0; pass < 5 && (await see()).leftovers > 0; pass++)
     expect(await provider.infrastructure.destroy(at, signal)).toEqual({ ok: true });
   expect(await names(other)).toEqual(['skep-account']);
-}, 240_000);
+});

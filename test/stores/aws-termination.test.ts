@@ -20,7 +20,7 @@ let id: MachineId;
 
 beforeAll(async () => {
   aws = await startAws();
-}, 300_000);
+});
 afterAll(async () => aws?.end());
 beforeEach(async () => {
   cluster = `t${++count}` as ClusterName;

@@ -67,7 +67,7 @@ it('skep’s own tables answer what DynamoDB Local answers', async () => {
     { numRuns: REQUESTS, endOnFailure: true },
   );
   expect(carriedOut).toBeGreaterThan(REQUESTS / 5);
-}, 600_000);
+});
 
 /** What is drawn seldom or never. */
 it('skep’s own tables agree with DynamoDB Local on edges', async () => {

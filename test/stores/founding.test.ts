@@ -6,7 +6,7 @@ import { kindOf, must, signal } from '../conformance/subject.ts';
 import { aFounding } from '../providers/aws/items.ts';
 import { makeTable, STORES, type TestTable } from './tables.ts';
 
-describe.each(STORES)('founding on %s', { timeout: 240_000 }, (store) => {
+describe.each(STORES)('founding on %s', (store) => {
   let made: TestTable;
   beforeAll(async () => {
     made = await makeTable(store);

@@ -16,7 +16,7 @@ const MINUTE = 60_000;
 const DEMO = 'demo' as ClusterName;
 
 /** Whole lives of a cluster whose nodes nobody reaches but through the table: up to 1,500 requests, most of them one after the other. */
-describe.each(STORES_OF_LIVES)('a cluster kept through agents and a table on %s', { timeout: 240_000 }, (store) => {
+describe.each(STORES_OF_LIVES)('a cluster kept through agents and a table on %s', (store) => {
   let made: TestTable;
   beforeAll(async () => {
     made = await makeTable(store);

@@ -20,7 +20,7 @@ interface Report {
 // Both come together: 45 s, once.
 beforeAll(async () => {
   await program('checkov');
-}, 300_000);
+});
 
 describe('checkov', () => {
   let report: Report;
@@ -30,7 +30,7 @@ describe('checkov', () => {
     const where = ['--directory', at('manifests/cloudformation')];
     const { stdout } = await run(await program('checkov'), [...where, ...how, '--soft-fail'], { maxBuffer: 2 ** 26 });
     report = JSON.parse(stdout);
-  }, 120_000);
+  });
 
   it('finds nothing in the shipped templates that has no answer', () => {
     expect(report.summary).toMatchObject({ parsing_errors: 0 });

@@ -58,7 +58,7 @@ describe('the role that CloudFormation makes stacks with', () => {
     const all = Object.values(JSON.parse(stdout) as Record<string, Record<string, readonly string[]>>);
     // Nothing lists all resources of a type.
     for (const { list: _, ...verbs } of all) for (const each of Object.values(verbs).flat()) needed.add(each);
-  }, 300_000);
+  });
 
   it('may do all that the registry wants for the shipped templates, but for what they do not set', () => {
     expect(needed.size).toBeGreaterThan(100);

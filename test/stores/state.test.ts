@@ -32,7 +32,7 @@ interface Running {
 const NEVER_MS = 120_000;
 
 /** Two hosts that share a table, and one simulated world; each has status files of its own. Leases of 12 s, as they ship. */
-describe.each(STORES_OF_LIVES)('state in a table on %s', { timeout: 600_000 }, (store) => {
+describe.each(STORES_OF_LIVES)('state in a table on %s', (store) => {
   let made: TestTable;
   let root: string;
   let running: Running[];

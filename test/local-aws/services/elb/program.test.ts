@@ -113,9 +113,7 @@ describe('what carries the connections of a balancer', () => {
       new Promise((said) => client.write('GET / HTTP/1.0\r\n\r\n', (error) => said(error ?? null)));
     await say();
     await once(client.resume(), 'end');
-    await say();
-    await new Promise((later) => setTimeout(later, 300));
-    expect(await say()).toBeInstanceOf(Error);
+    await expect.poll(say).toBeInstanceOf(Error);
   });
 
   it('asks the rules of a listener for each request, also on a connection that a client keeps', async () => {
