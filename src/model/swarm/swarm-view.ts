@@ -63,6 +63,8 @@ export interface Member {
   readonly id: NodeId;
   /** Version index as seen: every write carries it. */
   readonly version: number;
+  /** Of a manager: when the swarm last changed it, by the leader's clock, in ms since the epoch. Missing: nobody said. */
+  readonly changedAt?: number;
   readonly hostname: string;
   readonly address: string | null;
   /** The role that the member should have (`Spec.Role`). Only `manager` says which one it has. */

@@ -29,6 +29,7 @@ export interface ApiNodeSpec {
 export interface ApiNode {
   readonly ID: string;
   readonly Version: { readonly Index: number };
+  readonly UpdatedAt?: string;
   readonly Spec: ApiNodeSpec;
   readonly Description: {
     readonly Hostname?: string;

@@ -40,10 +40,11 @@ function endOf(pem: string): number | null {
 }
 
 export function parseMember(node: ApiNode): Member {
-  const { Spec, Description, Status, ManagerStatus } = node;
+  const { Spec, Description, Status, ManagerStatus, UpdatedAt } = node;
   return {
     id: node.ID as NodeId,
     version: node.Version.Index,
+    ...(ManagerStatus && UpdatedAt && { changedAt: Date.parse(UpdatedAt) }),
     hostname: Description.Hostname ?? '',
     address: addressOf(node),
     role: Spec.Role,

@@ -67,6 +67,12 @@ describe('parseMember', () => {
     });
   });
 
+  it('reads when a manager was last changed', () => {
+    const ManagerStatus = { Reachability: 'reachable', Addr: '10.0.0.9:2377' };
+    const { changedAt } = parseMember(node({ ManagerStatus, UpdatedAt: '2026-03-01T10:00:00.123456789Z' }));
+    expect(changedAt).toBe(Date.UTC(2026, 2, 1, 10, 0, 0, 123));
+  });
+
   it('reads what constraints and reservations are compared with', () => {
     const Description = {
       Hostname: 'h',

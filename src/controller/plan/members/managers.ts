@@ -9,6 +9,7 @@ import type { Member, SwarmView } from '../../../model/swarm/swarm-view.ts';
 import { drainObjection } from '../drains/drain.ts';
 import { isJoining, isOurs, keptByLabel, type Node, whyGone } from '../nodes.ts';
 import { type LiveSituation, labelHold, NOTHING, type Part, type Situation, SLOW_RECHECK_MS } from '../situation.ts';
+import { handoverWait } from './handover.ts';
 import type { Leaver } from './leavers.ts';
 
 /** How often skep looks at a manager that leaves raft, in ms. Our choice: a demotion takes 0.04–1.2 s (measured). */
@@ -211,7 +212,9 @@ export function planManagerChanges(
   // These corrections do not wait. Managers that the spec retires may have to.
   const wrong = planDemotion(retiringHold === null ? [...due, ...retiring] : due, pool, swarm);
   const later = retiringHold === null ? [] : heldBack(planDemotion(retiring, pool, swarm), retiringHold);
-  return { ...dead, steps: wrong.steps, holds: [...dead.holds, ...wrong.holds, ...later] };
+  const holds = [...dead.holds, ...wrong.holds, ...later];
+  const early = handoverWait(wrong.steps, at);
+  return early ? { steps: [], holds, waits: [...dead.waits, early] } : { ...dead, steps: wrong.steps, holds };
 }
 
 /** A quarter is left for what skep cannot measure. Our choice. */
