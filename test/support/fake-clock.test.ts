@@ -1,7 +1,8 @@
+import { spawn } from 'node:child_process';
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { createFakeClock } from './fake-clock.ts';
 
 describe('the fake clock', () => {
@@ -73,4 +74,15 @@ describe('the fake clock', () => {
     await expect(clock.sleep(1, AbortSignal.abort(new Error('before')))).rejects.toThrow('before');
     expect(await clock.next()).toBe(false);
   });
+});
+
+it('the fake clock waits for the output of a program, which may come after its end', async () => {
+  for (let round = 0; round < 100; round += 1) {
+    const closed = vi.fn();
+    const child = spawn('cat').on('close', closed);
+    child.stdin.end('done');
+    child.stdout.resume();
+    await createFakeClock().settle();
+    expect(closed).toHaveBeenCalled();
+  }
 });

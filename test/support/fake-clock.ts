@@ -1,3 +1,5 @@
+import type { ChildProcess } from 'node:child_process';
+import { subscribe } from 'node:diagnostics_channel';
 import { stat } from 'node:fs/promises';
 import { createVirtualClock, type VirtualClock } from '../../src/base/virtual-clock.ts';
 
@@ -12,11 +14,20 @@ export const createFakeClock = (startMs = 1_700_000_000_000): FakeClock => creat
  */
 async function settle(): Promise<void> {
   await nextTurn();
-  while (process.getActiveResourcesInfo().some((resource) => FILE_REQUEST.test(resource))) {
+  while (turnsOwed > 0 || process.getActiveResourcesInfo().some((resource) => FILE_REQUEST.test(resource))) {
+    turnsOwed = Math.max(0, turnsOwed - 1);
     await stat('/');
     await nextTurn();
   }
 }
+
+/** A program that has ended is no active resource any more, and its pipes close some turns later. Only then has it answered. */
+let turnsOwed = 0;
+subscribe('child_process', (made) =>
+  (made as { readonly process: ChildProcess }).process.once('exit', () => {
+    turnsOwed = 10;
+  }),
+);
 
 const nextTurn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
