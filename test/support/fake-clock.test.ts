@@ -1,4 +1,5 @@
 import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -77,12 +78,12 @@ describe('the fake clock', () => {
 });
 
 it('the fake clock waits for the output of a program, which may come after its end', async () => {
-  for (let round = 0; round < 100; round += 1) {
-    const closed = vi.fn();
-    const child = spawn('cat').on('close', closed);
-    child.stdin.end('done');
-    child.stdout.resume();
-    await createFakeClock().settle();
-    expect(closed).toHaveBeenCalled();
-  }
+  const closed = vi.fn();
+  // What it leaves behind holds the pipe open, so that it closes after the end, as it may on a busy machine.
+  const child = spawn('sh', ['-c', 'sleep 1 &'], { stdio: ['ignore', 'pipe', 'ignore'] }).on('close', closed);
+  await once(child, 'exit');
+  await expect.poll(() => process.getActiveResourcesInfo()).not.toContain('ProcessWrap');
+  setImmediate(() => child.stdout.destroy());
+  await createFakeClock().settle();
+  expect(closed).toHaveBeenCalled();
 });
