@@ -1,5 +1,5 @@
 import { SKEP } from './commands.ts';
-import type { ListedMember } from './hosts/host-view.ts';
+import type { ListedMember } from './hosts/seen-host.ts';
 import type { ClusterName, MachineId, SwarmId } from './ids.ts';
 import type { InfrastructureView, Returned, Stranger } from './observed.ts';
 import type { Lost } from './record.ts';

@@ -1,4 +1,4 @@
-import { otherEngine } from '../model/hosts/host-view.ts';
+import { otherEngine } from '../model/hosts/stale-engine.ts';
 import type { Machine } from '../model/observed.ts';
 import { areTheirs } from '../model/provider-traits.ts';
 import type { ClusterRecord } from '../model/record.ts';

@@ -1,8 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import type { Keeper } from '../../src/model/another-owner.ts';
-import { type HostsSeen, judge, whoseHosts, withKeepers } from '../../src/model/hosts/host-view.ts';
 import { IN_DOCUMENT } from '../../src/model/hosts/inventory.ts';
+import type { HostsSeen } from '../../src/model/hosts/seen-host.ts';
 import { tellSilent } from '../../src/model/hosts/silence.ts';
+import { judge, whoseHosts, withKeepers } from '../../src/model/hosts/whose-host.ts';
 import type { ClusterName, SwarmId } from '../../src/model/ids.ts';
 import type { EngineView } from '../../src/model/observed.ts';
 import { aHostsSpec } from '../support/hosts/hosts-world.ts';

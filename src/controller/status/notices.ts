@@ -1,7 +1,7 @@
 import { CURES, ON_SERVER, SKEP, withName } from '../../model/commands.ts';
 import type { Desired } from '../../model/desired.ts';
 import { isDiskLow, isInotifyShort } from '../../model/hosts/host-limits.ts';
-import { otherEngine } from '../../model/hosts/host-view.ts';
+import { otherEngine } from '../../model/hosts/stale-engine.ts';
 import { MANAGERS } from '../../model/ids.ts';
 import { timeInWords } from '../../model/iso-time.ts';
 import { unknownHash } from '../../model/machine-hash.ts';

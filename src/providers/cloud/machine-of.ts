@@ -1,4 +1,4 @@
-import { otherEngine } from '../../model/hosts/host-view.ts';
+import { otherEngine } from '../../model/hosts/stale-engine.ts';
 import type { Machine } from '../../model/observed.ts';
 import type { LocalThing } from '../../model/swarm/local-thing.ts';
 import type { ClusterRef } from '../provider.ts';

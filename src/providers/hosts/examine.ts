@@ -2,7 +2,7 @@ import { answer } from '../../docker/problems.ts';
 import type { ClusterSpec } from '../../model/cluster-spec/schema.ts';
 import { bringIn, END_LIVE_RESTORE, HERE } from '../../model/commands.ts';
 import type { SshMachine, SshMachines } from '../../model/hosts/host-places.ts';
-import { otherEngine } from '../../model/hosts/host-view.ts';
+import { otherEngine } from '../../model/hosts/stale-engine.ts';
 import type { MachineExam } from '../../model/hosts/survey.ts';
 import type { ClusterName, MachineId } from '../../model/ids.ts';
 import { detailOf } from '../../model/problem.ts';

@@ -1,4 +1,4 @@
-import type { HostsSeen } from '../../model/hosts/host-view.ts';
+import type { HostsSeen } from '../../model/hosts/seen-host.ts';
 import type { ClusterName } from '../../model/ids.ts';
 import type { MachineRequest } from '../../model/step.ts';
 import type { ClusterDocument } from '../provider.ts';

@@ -4,14 +4,9 @@ import type { Result } from '../../base/result.ts';
 import { answer } from '../../docker/problems.ts';
 import type { Keeper } from '../../model/another-owner.ts';
 import type { SshMachine, SshMachines } from '../../model/hosts/host-places.ts';
-import {
-  type ListedMember,
-  memberOf,
-  type SeenHost,
-  viewHosts,
-  whoseHosts,
-  withKeepers,
-} from '../../model/hosts/host-view.ts';
+import { viewHosts } from '../../model/hosts/host-view.ts';
+import { type ListedMember, memberOf, type SeenHost } from '../../model/hosts/seen-host.ts';
+import { whoseHosts, withKeepers } from '../../model/hosts/whose-host.ts';
 import { type ClusterName, MANAGERS, type MachineId, type NodeId, type SwarmId } from '../../model/ids.ts';
 import type { EngineView, InfrastructureView } from '../../model/observed.ts';
 import { detailOf, type Problem } from '../../model/problem.ts';

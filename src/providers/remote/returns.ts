@@ -1,7 +1,7 @@
 import type { Clock } from '../../base/clock.ts';
 import type { Hints } from '../../base/hints.ts';
 import { answer } from '../../docker/problems.ts';
-import type { SeenHost } from '../../model/hosts/host-view.ts';
+import type { SeenHost } from '../../model/hosts/seen-host.ts';
 import type { ClusterName } from '../../model/ids.ts';
 import type { Connections } from './connections.ts';
 

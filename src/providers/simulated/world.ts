@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import type { BackupWay, DataResult, DataWork } from '../../model/data/data-work.ts';
 import type { SshMachine } from '../../model/hosts/host-places.ts';
-import type { Claim } from '../../model/hosts/host-view.ts';
+import type { Claim } from '../../model/hosts/seen-host.ts';
 import type { Silence } from '../../model/hosts/silence.ts';
 import type { ClusterName, MachineId, NodeId, SwarmId } from '../../model/ids.ts';
 import type { ClusterRecord } from '../../model/record.ts';

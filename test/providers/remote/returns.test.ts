@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import type { SeenHost } from '../../../src/model/hosts/host-view.ts';
+import type { SeenHost } from '../../../src/model/hosts/seen-host.ts';
 import type { ClusterName } from '../../../src/model/ids.ts';
 import type { Connections } from '../../../src/providers/remote/connections.ts';
 import { createReturns } from '../../../src/providers/remote/returns.ts';

@@ -1,7 +1,8 @@
 import { fail, ok } from '../../../base/result.ts';
 import { answer } from '../../../docker/problems.ts';
 import type { SshMachines } from '../../../model/hosts/host-places.ts';
-import { isInHand, type ListedMember, type SeenHost } from '../../../model/hosts/host-view.ts';
+import type { ListedMember, SeenHost } from '../../../model/hosts/seen-host.ts';
+import { isInHand } from '../../../model/hosts/stale-engine.ts';
 import type { Machine } from '../../../model/observed.ts';
 import { refused } from '../../../model/problem.ts';
 import type { Infrastructure } from '../../provider.ts';

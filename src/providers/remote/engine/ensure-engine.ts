@@ -2,7 +2,7 @@ import { ok, type Result } from '../../../base/result.ts';
 import { answer } from '../../../docker/problems.ts';
 import type { ClusterSpec } from '../../../model/cluster-spec/schema.ts';
 import type { SshMachines } from '../../../model/hosts/host-places.ts';
-import { otherEngine } from '../../../model/hosts/host-view.ts';
+import { otherEngine } from '../../../model/hosts/stale-engine.ts';
 import type { ClusterName, MachineId } from '../../../model/ids.ts';
 import { type Problem, refused } from '../../../model/problem.ts';
 import type { Connections } from '../connections.ts';

@@ -1,7 +1,8 @@
 import { answer } from '../../../docker/problems.ts';
 import type { ClusterSpec } from '../../../model/cluster-spec/schema.ts';
 import type { SshMachines } from '../../../model/hosts/host-places.ts';
-import { isInHand, type ListedMember, type SeenHost, staleEngine } from '../../../model/hosts/host-view.ts';
+import type { ListedMember, SeenHost } from '../../../model/hosts/seen-host.ts';
+import { isInHand, staleEngine } from '../../../model/hosts/stale-engine.ts';
 import type { ClusterName } from '../../../model/ids.ts';
 import type { Machine } from '../../../model/observed.ts';
 import type { Connections } from '../connections.ts';

@@ -1,20 +1,11 @@
 import type { ClusterSpec } from '../../../model/cluster-spec/schema.ts';
 import type { DiskUse } from '../../../model/hosts/disk-use.ts';
 import type { SshMachine } from '../../../model/hosts/host-places.ts';
-import {
-  type Claim,
-  isInHand,
-  type ListedMember,
-  type MoreOfHost,
-  memberOf,
-  needsClaim,
-  type SeenHost,
-  staleEngine,
-  viewHosts,
-  whoseHosts,
-  withKeepers,
-} from '../../../model/hosts/host-view.ts';
+import { type MoreOfHost, viewHosts } from '../../../model/hosts/host-view.ts';
 import { IN_DOCUMENT } from '../../../model/hosts/inventory.ts';
+import { type Claim, type ListedMember, memberOf, type SeenHost } from '../../../model/hosts/seen-host.ts';
+import { isInHand, staleEngine } from '../../../model/hosts/stale-engine.ts';
+import { needsClaim, whoseHosts, withKeepers } from '../../../model/hosts/whose-host.ts';
 import type { MachineId, SwarmId } from '../../../model/ids.ts';
 import type { InfrastructureView } from '../../../model/observed.ts';
 import type { Lost } from '../../../model/record.ts';
