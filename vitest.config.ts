@@ -46,7 +46,7 @@ export default defineConfig({
           maxWorkers: '100%',
           isolate: false,
           include: ['test/**/*.test.ts'],
-          exclude: ['test/{process,browser,stores,real,long}/**', SLOW],
+          exclude: ['test/{process,package,browser,stores,real,long}/**', SLOW],
           // On an idle machine none takes a hundredth of it. A busy one is no reason to fail, so only these limits count: a test sets none of its own.
           testTimeout: 120_000,
           hookTimeout: 120_000,
@@ -79,6 +79,8 @@ export default defineConfig({
           ...PATIENT,
         },
       },
+      // The package, as npm installs it.
+      { test: { name: 'package', pool: 'forks', include: ['test/package/**/*.test.ts'], ...PATIENT } },
       // The web page in a browser, and its API with drawn requests.
       {
         test: {

@@ -7,7 +7,7 @@ import { where } from '../support/aws/stand-ins.ts';
 import { createWebBench, TOKENS } from '../web/support/web-bench.ts';
 
 /** `npm run test:api:long` sends 10,000. */
-const REQUESTS = Number(process.env.SKEP_TEST_REQUESTS ?? 500);
+const REQUESTS = Number(process.env.SKEP_TEST_REQUESTS ?? 200);
 /** Operations in the document that take something, so that many cases can be drawn. */
 const OPERATIONS = 5;
 

@@ -44,6 +44,7 @@ async function runAll() {
   const real = readdirSync(`${root}test/real`).filter((file) => file.endsWith('.test.ts'));
   const others = [
     'process',
+    'package',
     ...(noStores ? [] : ['stores']),
     ...(noBrowser ? [] : ['browser']),
     ...(noEngines ? [] : real.map((file) => `real/${file.replace('.test.ts', '')}`)),

@@ -10,8 +10,9 @@ const CACHE = process.env.SKEP_TEST_CACHE ?? `${homedir()}/.cache/skep-test`;
 /**
  * The Node and the SQLite that the archives of a release carry: its `program`, and the `env` with which that and all that it starts use them.
  * They are installed once on a machine, for Linux on x64 alone: elsewhere this is the Node that runs it.
+ * @param compiled a folder in which that Node keeps compiled code: each start of skep takes a quarter less CPU time then
  */
-export function shippedNode() {
+export function shippedNode(compiled) {
   if (process.platform !== 'linux' || process.arch !== 'x64') return { program: process.execPath, env: {} };
   const lockfile = readFileSync(new URL('package-lock.json', PARTS));
   const home = `${CACHE}/shipped-${createHash('sha256').update(lockfile).digest('hex').slice(0, 12)}`;
@@ -23,6 +24,7 @@ export function shippedNode() {
     env: {
       PATH: `${dirname(program)}${delimiter}${process.env.PATH}`,
       NODE_OPTIONS: `${process.env.NODE_OPTIONS ?? ''} ${preload}`,
+      NODE_COMPILE_CACHE: compiled,
       SKEP_TEST_SQLITE: `${home}/node_modules/better-sqlite3`,
     },
   };

@@ -13,7 +13,7 @@ const UNMEASURED = { seconds: 60, cpuSeconds: 60 };
  * These run on the Node of this machine, as a clone does. All others get the Node and the SQLite of a release: most users have those, and they
  * take a third less CPU time than Node 20.
  */
-const AS_A_CLONE = ['unit', 'process', 'real/start'];
+const AS_A_CLONE = ['unit', 'package', 'real/start', 'real/life'];
 
 /** The lowest weight there is. Linux shares CPU time between sessions first: `nice` counts only inside one. */
 const IN_BACKGROUND = ['sh', '-c', '(echo 19 >/proc/self/autogroup) 2>/dev/null; exec nice -n 19 "$@"', 'sh'];
@@ -28,7 +28,7 @@ export function createSuites(root, isMeasured) {
   mkdirSync(results);
   const measured = JSON.parse(readFileSync(MEASURED, 'utf8'));
   const ended = [];
-  const shipped = shippedNode();
+  const shipped = shippedNode(`${results}/compiled`);
 
   function run({ name }, before = []) {
     const [project, file] = name.split('/');

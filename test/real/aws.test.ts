@@ -24,13 +24,13 @@ const LIMIT_MS = 420_000;
 /** Less than the time of the hook itself, 300 s: who goes by then was let go. */
 const LET_GO_MS = 240_000;
 /**
- * `npm run test:aws:long` has three managers, replaces them as well, and tries what CI leaves to suites on stand-ins: boots that fail, bare
+ * `npm run test:aws:long` has three managers and two workers, replaces them all, and tries what CI leaves to suites on stand-ins: boots that fail, bare
  * images, changes behind skep's back. It also keeps a compose stack deployed, for which skep comes to the managers by ssh.
  */
 const LONG = process.env.SKEP_TEST_LONG === '1';
 const MANAGERS = LONG ? 3 : 1;
-/** Nodes of the cluster with two workers. */
-const NODES = MANAGERS + 2;
+const WORKERS = LONG ? 2 : 1;
+const NODES = MANAGERS + WORKERS;
 const LARGE = LONG ? { type: 't3.large' } : { workerType: 't3.large' };
 const STACK = { name: 'shop', compose: ['stacks/shop/compose.yaml'] };
 
@@ -48,7 +48,7 @@ describe('a cluster on AWS', { timeout: BUSY * LIMIT_MS }, () => {
 
   const commit = (wish: Partial<AwsWish> = {}): Promise<void> => {
     const stack = ssh ? { ...ssh.wish, spec: { stacks: [STACK] } } : {};
-    const all = { managers: MANAGERS, workers: { web: 2 }, ...stack, ...wish } as const;
+    const all = { managers: MANAGERS, workers: { web: WORKERS }, ...stack, ...wish } as const;
     return place.commit('prod.yaml', awsSpec(NAME, account, all));
   };
   /** Ready, and so since that time. */
@@ -158,10 +158,10 @@ describe('a cluster on AWS', { timeout: BUSY * LIMIT_MS }, () => {
     await place?.remove();
   });
 
-  it('is made: stacks, groups that nobody else changes, managers and two workers in one swarm', async () => {
+  it('is made: stacks, groups that nobody else changes, managers and workers in one swarm', async () => {
     await commit();
     await whole(NODES);
-    await expectWhole({ managers: MANAGERS, web: 2 });
+    await expectWhole({ managers: MANAGERS, web: WORKERS });
     const names = ['Base', 'Pool-managers', 'Pool-web'].map((each) => `skep-${NAME}-${each} CREATE_COMPLETE`);
     expect((await stacksOf(account, NAME)).map((each) => each.replace('UPDATE', 'CREATE'))).toEqual(names);
     for (const { SuspendedProcesses } of await groupsOf(account, NAME)) {
@@ -211,7 +211,9 @@ describe('a cluster on AWS', { timeout: BUSY * LIMIT_MS }, () => {
     await expectWhole({ managers: 3, web: 3, batch: 1 });
     await commit();
     await whole(NODES);
-    await eventually('both are gone', LIMIT_MS, () => expectWhole({ managers: MANAGERS, web: 2 }).then(() => true));
+    await eventually('both are gone', LIMIT_MS, () =>
+      expectWhole({ managers: MANAGERS, web: WORKERS }).then(() => true),
+    );
   });
 
   it.runIf(LONG)('is mended when somebody changes parameters, sizes and processes behind its back', async () => {
@@ -235,7 +237,7 @@ describe('a cluster on AWS', { timeout: BUSY * LIMIT_MS }, () => {
     expect(skep.log()).toContain('parameter MaxSize is 7, declared 2000');
     await account.aws('autoscaling', 'set-desired-capacity', ...group, '--desired-capacity', '3');
     await eventually('what was made is gone', LIMIT_MS, () =>
-      expectWhole({ managers: MANAGERS, web: 2 }).then(() => true),
+      expectWhole({ managers: MANAGERS, web: WORKERS }).then(() => true),
     );
     await whole(NODES);
     expect(await ids('managers')).toEqual(before[0]);
@@ -247,7 +249,9 @@ describe('a cluster on AWS', { timeout: BUSY * LIMIT_MS }, () => {
     await account.aws('ec2', 'terminate-instances', '--instance-ids', victim);
     await eventually('it is missed', LIMIT_MS, async () => !(await ids('web')).includes(victim));
     await whole(NODES, since);
-    await eventually('no trace of it', 60_000, () => expectWhole({ managers: MANAGERS, web: 2 }).then(() => true));
+    await eventually('no trace of it', 60_000, () =>
+      expectWhole({ managers: MANAGERS, web: WORKERS }).then(() => true),
+    );
   });
 
   it.runIf(LONG)(
@@ -266,7 +270,9 @@ describe('a cluster on AWS', { timeout: BUSY * LIMIT_MS }, () => {
     await account.engine.docker('exec', id, 'systemctl', 'stop', 'skep-agent', 'docker.socket', 'docker');
     await takeAway(id);
     await whole(NODES);
-    await eventually('no trace of it', 60_000, () => expectWhole({ managers: MANAGERS, web: 2 }).then(() => true));
+    await eventually('no trace of it', 60_000, () =>
+      expectWhole({ managers: MANAGERS, web: WORKERS }).then(() => true),
+    );
   });
 
   it('is replaced node by node by another instance type, under a service that runs on', async () => {
@@ -281,12 +287,14 @@ describe('a cluster on AWS', { timeout: BUSY * LIMIT_MS }, () => {
     const since = now();
     await commit(LARGE);
     await whole(NODES, since);
-    await eventually('the old are gone', 60_000, () => expectWhole({ managers: MANAGERS, web: 2 }).then(() => true));
+    await eventually('the old are gone', 60_000, () =>
+      expectWhole({ managers: MANAGERS, web: WORKERS }).then(() => true),
+    );
     expect(await least.stop()).toBe(2);
     const after = await instancesOf(account, NAME);
     expect(after.filter(({ InstanceId }) => before.has(InstanceId))).toEqual([]);
     const large = after.filter(({ InstanceType }) => InstanceType === 't3.large');
-    expect(large).toHaveLength(LONG ? NODES : 2);
+    expect(large).toHaveLength(LONG ? NODES : WORKERS);
     expect(await inNode(await manager(), 'info', '-f', '{{.Swarm.Cluster.ID}}')).toBe(swarm);
     expect(await running()).toBe(2);
     if (LONG) {

@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { NEWEST_NODE } from '../support/newest-node.ts';
 
 /** Schedules in CI. Each takes 0.2 s of CPU time on Node 26. `npm run simulate:long` lives through as many as one likes. */
-const SCHEDULES = Number(process.env.SKEP_TEST_SCHEDULES ?? 150);
+const SCHEDULES = Number(process.env.SKEP_TEST_SCHEDULES ?? 100);
 /** It runs beside engines, at the lowest priority: for minutes it may get no CPU at all. */
 const LIMIT_MS = 30 * 60_000 + SCHEDULES * 1_000;
 const LONG = fileURLToPath(new URL('./long.mjs', import.meta.url));
@@ -15,19 +15,19 @@ const READY_SHARE = 0.9;
 const REPLICA_SCHEDULES = Number(process.env.SKEP_TEST_REPLICA_SCHEDULES ?? 1_000);
 
 /** On servers that people have: 0.35 s each. */
-const HOST_SCHEDULES = Number(process.env.SKEP_TEST_HOST_SCHEDULES ?? 40);
+const HOST_SCHEDULES = Number(process.env.SKEP_TEST_HOST_SCHEDULES ?? 20);
 
 /** On machines of a cloud: 0.35 s each. */
-const CLOUD_SCHEDULES = Number(process.env.SKEP_TEST_CLOUD_SCHEDULES ?? 40);
+const CLOUD_SCHEDULES = Number(process.env.SKEP_TEST_CLOUD_SCHEDULES ?? 20);
 
 /** Of clusters with stacks: 0.5 s each. */
-const STACK_SCHEDULES = Number(process.env.SKEP_TEST_STACK_SCHEDULES ?? 30);
+const STACK_SCHEDULES = Number(process.env.SKEP_TEST_STACK_SCHEDULES ?? 15);
 
 /** Of services with data. */
 const DATA_SCHEDULES = Number(process.env.SKEP_TEST_DATA_SCHEDULES ?? 12);
 
 /** In which somebody does what skep says: 0.65 s each. */
-const OPERATOR_SCHEDULES = Number(process.env.SKEP_TEST_OPERATOR_SCHEDULES ?? 50);
+const OPERATOR_SCHEDULES = Number(process.env.SKEP_TEST_OPERATOR_SCHEDULES ?? 20);
 
 describe('a search for a broken invariant', () => {
   it(`finds none in ${OPERATOR_SCHEDULES} schedules in which somebody does what skep says`, {

@@ -7,10 +7,7 @@ import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { removeFolder } from '../support/remove-folder.ts';
 
-/**
- * The newest commit, released for this machine and installed by somebody without rights. `npm run test:release:long` has
- * the other systems, the image, and that the same commit gives the same bytes.
- */
+/** The newest commit, released for this machine and installed by somebody without rights. */
 const run = promisify(execFile);
 const root = fileURLToPath(new URL('../..', import.meta.url));
 const TARGET = 'linux-x64';
