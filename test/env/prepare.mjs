@@ -6,7 +6,7 @@
 import { spawn } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 
-const STAND_INS = ['moto', 'dynamodb-local', 'ministack', 'microburst', 'checkov', 'schemathesis'];
+const STAND_INS = ['moto', 'dynamodb-local', 'ministack', 'microburst', 'schemathesis'];
 const IMAGES = [
   ...['bookworm', 'trixie', 'forky'].map((suite) => ['node-image', '--tar', suite]),
   ['instance-image'],

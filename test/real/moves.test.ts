@@ -10,7 +10,7 @@ import { type MovingCluster, movingCluster } from '../support/kept-cluster/movin
  * somebody counts on.
  */
 const WRITER = `while :; do id=$(cat /proc/sys/kernel/random/uuid)
-echo $id >>/data/rows && busybox sync /data/rows && busybox wget -qO- --post-data 1 http://TOLD/keys/$id; done`;
+echo $id >>/data/rows && busybox sync /data/rows && busybox wget -qO- --post-data 1 http://TOLD/keys/$id; busybox sleep PAUSE; done`;
 
 describe('services that move with their data', () => {
   let c: MovingCluster;
@@ -21,8 +21,8 @@ describe('services that move with their data', () => {
     const writer = WRITER.replace('TOLD', `${c.storeAddress}:9000`);
     const where = ['--constraint', `node.hostname==${w1}`, '--mount', 'type=volume,source=rows,target=/data'];
     for (const [name, loop] of [
-      ['db', writer],
-      ['cron', writer.replace('done', 'busybox sleep 1; done')],
+      ['db', writer.replace('PAUSE', '0.05')],
+      ['cron', writer.replace('PAUSE', '1')],
     ] as const)
       await c.swarm(
         ...['service', 'create', '-d', '--name', name, ...where, '--entrypoint', '/bin/sh', SERVICE_IMAGE, '-c', loop],
