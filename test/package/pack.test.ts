@@ -14,6 +14,8 @@ const run = promisify(execFile);
 const root = fileURLToPath(new URL('../..', import.meta.url));
 /** Of the newest Node, on Linux. */
 const HEADERS = dirname(dirname(NEWEST_NODE));
+/** `npm run test:release:long` also compiles SQLite for that Node, which takes two minutes on a bare machine. */
+const LONG = process.env.SKEP_TEST_LONG === '1';
 
 /** People get better-sqlite3 prebuilt from its releases; here it comes from what was compiled for the project. */
 describe('skep, installed from its package outside the checkout', { timeout: 1_800_000 }, () => {
@@ -47,7 +49,7 @@ describe('skep, installed from its package outside the checkout', { timeout: 1_8
     expect((await type('skep status one -o json')).stdout).toContain('"phase": "Ready"');
   });
 
-  it.runIf(existsSync(join(HEADERS, 'include')))(
+  it.runIf(LONG && existsSync(join(HEADERS, 'include')))(
     'says on the newest Node what that lacks, and works then',
     async () => {
       const type = typing(dirname(NEWEST_NODE));
