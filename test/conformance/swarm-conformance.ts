@@ -317,7 +317,10 @@ export function swarmConformance(
       await subject.eventually(async () => {
         const view = must(await swarm.observe(ref, deadFirst, signal));
         expect(view?.through).not.toBe(ids[2]);
-        expect(view?.members.find(({ id }) => id === node)?.manager?.reachability).not.toBe('reachable');
+        const dead = view?.members.find(({ id }) => id === node);
+        expect(dead?.manager?.reachability).not.toBe('reachable');
+        // Not before: one that returns just as its heartbeat runs out stays Down (swarmkit, `Dispatcher.register`).
+        expect(dead?.state).toBe('down');
       }, SWARM_LIMIT_MS);
       await subject.eventually(async () => {
         must(await subject.provider.infrastructure.startMachine(ref, ids[2], signal));

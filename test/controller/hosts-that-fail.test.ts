@@ -78,7 +78,11 @@ it('nobody is told to remove a server of their own: its line can go', () => {
   const way = 'start it on site, or at its provider, or take the line of w1 out of spec.hosts.machines';
   expect(holds).toEqual([expect.stringContaining(`${way}, or set health.replace: true`)]);
   const cut = toldOf({ spec, members: { w1: DOWN }, bad: ['w1'] }).holds;
-  expect(cut).toEqual([expect.stringContaining('give back an address that changed, or open the port, or take')]);
+  expect(cut).toEqual([
+    expect.stringContaining(
+      'give back an address that changed, or open the port, or else restart Docker there, or take',
+    ),
+  ]);
 });
 
 it('a host that does not answer is never taken into service: the next one is', () => {
@@ -107,6 +111,21 @@ it('a manager that is cut off is described by what the others see, not by its ow
   const engine = { ...IN_NONE, swarm: 'active', nodeId: 'node-m2', isManager: true, error } as EngineView;
   const { of } = toldOf({ spec: ALONE, hosts: { m2: { engine } }, members: { m2: LOST } });
   expect(of.m2).toContain('its engine runs, and the other managers do not reach it: look at the network between them');
+});
+
+describe('a host that stays Down, since Docker missed its return', () => {
+  it('is a manager that the others reach: nobody is sent to the network', () => {
+    const m2 = { ...DOWN, manager: { leader: false, reachability: 'reachable' } } as const;
+    const { of, holds } = toldOf({ spec: ALONE, members: { m2 }, bad: ['m2'] });
+    expect(of.m2).toContain('the other managers reach it: if it stays down, restart Docker there');
+    expect(holds).toEqual([expect.stringContaining('-> the swarm hears of m2 again: restart Docker there')]);
+  });
+
+  it('is a worker, which may as well be cut off: the restart comes second', () => {
+    const { of, holds } = toldOf({ spec: ALONE, members: { w1: DOWN }, bad: ['w1'] });
+    expect(of.w1).toContain('; if that is open, restart Docker there');
+    expect(holds).toEqual([expect.stringContaining('or open the port, or else restart Docker there')]);
+  });
 });
 
 describe('a host that comes back after its member was removed', () => {

@@ -212,17 +212,6 @@ export function isOurs(member: Member, spec: ClusterSpec): boolean {
 export const whyGone = ({ spec }: ClusterSpec): string =>
   areTheirs(spec.provider) ? 'it is out of service' : 'its machine is gone';
 
-/**
- * What people read about a node that answers skep and that the swarm does not hear. Its own engine only says that there is
- * no leader where it is. Null: something else is the matter.
- */
-export function describeCut({ machine: { engine }, stage }: Pick<Node, 'machine' | 'stage'>): string | null {
-  const isCut = (stage === 'down' || stage === 'unreachable') && engine?.swarm === 'active';
-  return isCut
-    ? 'its engine runs, and the other managers do not reach it: look at the network between them (TCP 2377 and 7946, UDP 7946 and 4789)'
-    : null;
-}
-
 /** The text for a machine that runs while its engine is silent. */
 export function describeSilence(machine: Machine): string {
   const { id, detail, isPaused, silence } = machine;

@@ -11,7 +11,8 @@ import type { ClusterStatus } from '../../model/status/status.ts';
 import { describeLeaving } from '../../model/swarm/leaving.ts';
 import { majority, raftOf } from '../../model/swarm/quorum.ts';
 import type { SwarmView } from '../../model/swarm/swarm-view.ts';
-import { describeCut, intentOf, isOurs, membersWithoutMachine, type Node, nodesOf, type Stage } from '../plan/nodes.ts';
+import { describeCut } from '../plan/healing/cut-off.ts';
+import { intentOf, isOurs, membersWithoutMachine, type Node, nodesOf, type Stage } from '../plan/nodes.ts';
 import { type Runs, servicesOf, whatRuns } from './what-runs.ts';
 
 /** The parts of a status that are counted from what was seen. */

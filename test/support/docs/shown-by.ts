@@ -73,6 +73,7 @@ export const SHOWN_BY: Readonly<Record<string, readonly string[]>> = {
   'A server does not answer by ssh, and the swarm hears of it': ['controller/hosts-that-fail'],
   'A server does not answer, and the swarm calls it Down': ['controller/hosts-that-fail', 'long/hosts-found'],
   'A server comes back after its member was removed': ['controller/hosts-that-fail', 'long/hosts-found'],
+  'A server stays Down after a restart, though its network is good': ['controller/hosts-that-fail'],
   'A server was reinstalled': ['controller/hosts-that-fail'],
   'The address of a server changed': ['controller/hosts-that-fail'],
   'Two lines lead to one server': ['controller/hosts-that-fail'],

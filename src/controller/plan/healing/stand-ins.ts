@@ -4,6 +4,7 @@ import type { MachineId } from '../../../model/ids.ts';
 import { areTheirs } from '../../../model/provider-traits.ts';
 import { describeSilence, type Node } from '../nodes.ts';
 import type { Situation } from '../situation.ts';
+import { reconnecting } from './cut-off.ts';
 
 interface Judged {
   readonly patient: { readonly node: Node; readonly pool: DesiredPool; readonly symptom: { readonly what: string } };
@@ -32,12 +33,11 @@ export function withStandIns<J extends Judged>(judged: readonly J[], at: Situati
  * What the operator can do so that a member comes back without skep. Docker keeps the addresses with which a manager
  * joined.
  */
-export function comingBack({ machine: { id, engine }, member }: Node, swarm: Situation['swarm']): string {
-  if (engine === null) return `${id} answers again: start it on site, or at its provider`;
-  const managers = member?.manager ? [member] : (swarm?.members ?? []).filter(({ manager }) => manager !== null);
-  const where = managers.flatMap(({ address }) => (address === null ? [] : `${address}:2377`)).join(', ');
-  const way = member?.manager ? `the other managers reach ${id} at ${where}` : `${id} reaches a manager at ${where}`;
-  return `${way}: give back an address that changed, or open the port`;
+export function comingBack(node: Node, swarm: Situation['swarm']): string {
+  const { id, engine } = node.machine;
+  return engine === null
+    ? `${id} answers again: start it on site, or at its provider`
+    : reconnecting(node, swarm?.members ?? []);
 }
 
 /**
