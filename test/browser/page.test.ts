@@ -25,6 +25,8 @@ let url: string;
 let token: string;
 /** Only what hangs takes so long, also on a busy machine. */
 const HANGS_MS = 180_000;
+/** The whole browser draws its own bars and menus for each test, which takes more CPU time than the page. */
+const CHROMIUM = '/usr/bin/chromium-headless-shell';
 const NAMES = '--host-resolver-rules=MAP ops.example 127.0.0.1';
 /** What the browser complains of, the content policy among it. */
 const complaints: string[] = [];
@@ -59,7 +61,7 @@ async function open(path: string, options: Parameters<Browser['newContext']>[0] 
 
 beforeAll(async () => {
   place = await createPlace();
-  browser = await chromium.launch({ executablePath: '/usr/bin/chromium', args: ['--no-sandbox', NAMES] });
+  browser = await chromium.launch({ executablePath: CHROMIUM, args: ['--no-sandbox', NAMES] });
   await start('0');
   token = (await readFile(join(place.state, 'web-token'), 'utf8')).trim().split(' ').at(-1) ?? '';
 });

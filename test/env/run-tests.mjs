@@ -28,7 +28,7 @@ else {
 async function runAll() {
   const noEngines = whyNoEngines();
   const noStores = lack(['java', 'mvn', 'python3', 'flock']);
-  const noBrowser = lack(['chromium', 'python3', 'flock']);
+  const noBrowser = lack(['chromium-headless-shell', 'python3', 'flock']);
   const prepared = node('test/env/prepare.mjs', noStores ? '' : 'stand-ins', noEngines ? '' : 'images');
   if (!(await node(TSC, '-p', 'tsconfig.build.json')) || !(await node(TSC, '--noEmit'))) {
     console.log('0 passed, 1 failed');
