@@ -7,12 +7,12 @@ import { spawn } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 
 const STAND_INS = ['moto', 'dynamodb-local', 'ministack', 'microburst', 'schemathesis'];
+/** Those of test/real. A suite of test/long that needs another one builds it. */
 const IMAGES = [
-  ...['bookworm', 'trixie', 'forky'].map((suite) => ['node-image', '--tar', suite]),
+  ...['bookworm', 'forky'].map((suite) => ['node-image', '--tar', suite]),
   ['instance-image'],
   ['cloud-image'],
   ['cloud-image', '--bare'],
-  ['server-image'],
   ['host-packages'],
 ];
 

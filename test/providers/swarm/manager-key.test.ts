@@ -3,7 +3,7 @@ import nacl from 'tweetnacl';
 import { describe, expect, it } from 'vitest';
 import { unlocked } from '../../../src/providers/swarm/manager-key.ts';
 
-/** That real engines take what comes out is shown by test/real/recover.test.ts. */
+/** That real engines take what comes out is shown by test/long/recover.test.ts. */
 describe('the key file of a manager', () => {
   const { privateKey, publicKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
   const UNLOCK = Buffer.alloc(32, 7);

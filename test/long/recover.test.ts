@@ -9,9 +9,6 @@ import { startSkep } from '../support/kept-cluster/controller-process.ts';
 import { type KeptCluster, keptCluster, now, SHORT_HEALTH } from '../support/kept-cluster/kept-cluster.ts';
 import { removeFolder } from '../support/remove-folder.ts';
 
-/** `npm run test:long`. CI has the rest on servers: hosts-recover.test.ts. */
-const LONG = process.env.SKEP_TEST_LONG === '1';
-
 /**
  * Managers are lost for good, and the operator brings the swarm back. The tests follow each other on one cluster: three
  * managers and a worker, on which a service runs all the while. Its root certificate was rotated, and autolock is on.
@@ -83,12 +80,12 @@ describe('a swarm whose managers are lost', { timeout: 1_200_000 }, () => {
     if (dir) await removeFolder(dir);
   });
 
-  it.runIf(LONG)('is left alone while it answers', async () => {
+  it('is left alone while it answers', async () => {
     const { code, said } = await skep('recover', 'rec', '--yes-i-know', 'rec');
     expect([code, said]).toEqual([1, expect.stringContaining('there is nothing to recover')]);
   });
 
-  it.runIf(LONG)('is not recovered while an old manager may come back', async () => {
+  it('is not recovered while an old manager may come back', async () => {
     const [first = '', second = ''] = await c.nodes('managers');
     await c.controller.stop();
     // One more in raft: with two of four left nobody leads, and one of them is only to come along.
@@ -120,8 +117,7 @@ describe('a swarm whose managers are lost', { timeout: 1_200_000 }, () => {
     const since = now();
     const { code, said } = await skep('recover', 'rec', ...unlockKey(), '--yes-i-know', 'rec');
     expect(said).toContain(`${survivor} becomes the only manager of swarm ${swarm}`);
-    // Only in the long run the worker was a manager too.
-    if (LONG) expect(said).toContain(`${worker} joins the recovered swarm`);
+    expect(said).toContain(`${worker} joins the recovered swarm`);
     expect(code).toBe(0);
     const isLocked = (f: StatusFile): boolean => f.status.holds.some((h) => h.reason === 'Locked');
     await c.until('one waits for its key, or all are well', (f) => isLocked(f) || f.status.phase === 'Ready');
@@ -132,7 +128,7 @@ describe('a swarm whose managers are lost', { timeout: 1_200_000 }, () => {
     expect(await readFile(join(dir, 'unlock-key'), 'utf8')).toContain(await c.swarm('swarm', 'unlock-key', '-q'));
   });
 
-  it.runIf(LONG)('is archived from a manager that does not lead, which is the same one afterwards', async () => {
+  it('is archived from a manager that does not lead, which is the same one afterwards', async () => {
     const nodes = await c.nodes();
     const leader = (await c.members()).find((m) => m.manager === 'leader')?.hostname;
     const { code, said } = await skep('backup', 'rec', '--key-file', key(), '-o', file());
@@ -146,7 +142,7 @@ describe('a swarm whose managers are lost', { timeout: 1_200_000 }, () => {
     await sameSwarm();
   });
 
-  it.runIf(LONG)('is restored from the backup after all of them are lost', async () => {
+  it('is restored from the backup after all of them are lost', async () => {
     await lose(...(await c.nodes('managers')));
     await quorumLost();
     const since = now();
@@ -160,7 +156,7 @@ describe('a swarm whose managers are lost', { timeout: 1_200_000 }, () => {
     await sameSwarm();
   });
 
-  it.runIf(LONG)('is given up for a new one after all of them are lost, around the worker that is there', async () => {
+  it('is given up for a new one after all of them are lost, around the worker that is there', async () => {
     await lose(...(await c.nodes('managers')));
     await quorumLost();
     const since = now();

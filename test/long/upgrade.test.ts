@@ -35,18 +35,15 @@ const EFFECTS = [
 ];
 /** A drain is sent as any change of a node; a status file is replaced in one rename. */
 const WITHOUT_BETWEEN = ['drain', 'write-status'];
-/**
- * `npm run test:upgrade:long`: a roll in which nothing fails, every failpoint of an upgrade, in a roll for each of the three places, and
- * one whose nodes die. CI asks the same of a roll whose controllers are killed; nodes die in that of rollout.slow.test.ts.
- */
-const LONG = process.env.SKEP_TEST_LONG === '1';
-const ROLLS: readonly (readonly string[])[] = LONG
-  ? ['before', 'during', 'after'].map((place) =>
-      EFFECTS.filter((e) => place !== 'during' || !WITHOUT_BETWEEN.includes(e)).map((e) => `${e}:${place}`),
-    )
-  : [THREE];
+/** The failpoints of each roll: a few, after which a standby takes over; then all of them, in a roll for each of the three places. */
+const ROLLS: readonly (readonly string[])[] = [
+  THREE,
+  ...['before', 'during', 'after'].map((place) =>
+    EFFECTS.filter((e) => place !== 'during' || !WITHOUT_BETWEEN.includes(e)).map((e) => `${e}:${place}`),
+  ),
+];
 
-/** From 20.10 to 28.5, in the long run there and back again, under load: Docker says what became of the cluster, a client what it was answered. */
+/** From 20.10 to 28.5 and back again, under load: Docker says what became of the cluster, a client what it was answered. */
 describe('3 managers and 2 workers replaced by another engine version', () => {
   let c: KeptCluster;
   let api: SwarmApi;
@@ -126,13 +123,11 @@ describe('3 managers and 2 workers replaced by another engine version', () => {
     expectOneMove(asked);
   };
 
-  if (LONG) {
-    it(UNTOUCHED, async () => {
-      await begin();
-      const { asked, said } = await isDone();
-      expectUntouched(asked, said);
-    });
-  }
+  it(UNTOUCHED, async () => {
+    await begin();
+    const { asked, said } = await isDone();
+    expectUntouched(asked, said);
+  });
 
   it.each(ROLLS.map((points) => ({ points, at: points.join(', ') })))(
     `${UNTOUCHED}, after kill -9 of the controller at $at; nothing is done twice, also when a standby takes over`,
@@ -169,7 +164,7 @@ describe('3 managers and 2 workers replaced by another engine version', () => {
     return standby;
   }
 
-  it.runIf(LONG)('a worker and the leader are killed on the way: it comes back without a human', async () => {
+  it('a worker and the leader are killed on the way: it comes back without a human', async () => {
     await begin();
     await c.until('the canary lives', (f) =>
       f.status.nodes.some((n) => n.name.includes('-managers-') && !before.includes(n.name)),

@@ -21,8 +21,6 @@ import { obey } from '../support/obey.ts';
 /** Three servers of one's own, all managers. skep cannot replace them, so it brings them up to date where they stand. */
 
 const NAMES = ['alpha', 'bravo', 'charlie'];
-/** `npm run test:upgrade:long` also has a server restart. */
-const LONG = process.env.SKEP_TEST_LONG === '1';
 
 let engine: RealEngine;
 let place: Place;
@@ -72,7 +70,7 @@ it('their engines are upgraded one at a time, though skep dies on the way, and w
   expect((await hosts.on('bravo', 'apt-mark', 'showhold')).split('\n')).toContain('docker-ce');
 });
 
-it.runIf(LONG)('one that needs a restart is drained and restarts once somebody types what skep tells', async () => {
+it('one that needs a restart is drained and restarts once somebody types what skep tells', async () => {
   const reason = 'echo linux-image-6.1.0-31 >/run/reboot-required.pkgs; touch /run/reboot-required';
   await hosts.on('bravo', 'sh', '-c', reason);
   controller = startController(place, engine.dockerHost, { SKEP_RESYNC: '5s' });
