@@ -47,6 +47,7 @@ export default defineConfig({
           isolate: false,
           include: ['test/**/*.test.ts'],
           exclude: ['test/{process,package,browser,stores,real,long}/**', SLOW],
+          env: AWS,
           // On an idle machine none takes a hundredth of it. A busy one is no reason to fail, so only these limits count: a test sets none of its own.
           testTimeout: 120_000,
           hookTimeout: 120_000,
