@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
-import { defineConfig } from 'vitest/config';
+import { defineConfig, type TestProjectInlineConfiguration as Project } from 'vitest/config';
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
 
 // Controllers of tests run side by side, and there is one port 7537.
@@ -31,11 +31,15 @@ class LongestFirst extends BaseSequencer {
   }
 }
 
+/** Where a command names several. vitest refuses to run projects together that differ in their number of workers. */
+const oneAfterTheOther = (projects: readonly Project[]): Project[] =>
+  projects.map(({ test }, groupOrder) => ({ test: { ...test, sequence: { groupOrder } } }));
+
 /** The folder or the name of a file says what kind of test it is, and so its project. `test/env/run-tests.mjs` says which run when. */
 export default defineConfig({
   test: {
     sequence: { sequencer: LongestFirst },
-    projects: [
+    projects: oneAfterTheOther([
       // In this process, in milliseconds.
       {
         test: {
@@ -109,6 +113,6 @@ export default defineConfig({
       // On real Docker engines. `long` has more of them than CI has time for.
       { test: { ...REAL, name: 'real', include: ['test/real/**/*.test.ts'] } },
       { test: { ...REAL, name: 'long', include: ['test/long/**/*.test.ts'] } },
-    ],
+    ]),
   },
 });
