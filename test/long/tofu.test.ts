@@ -32,8 +32,8 @@ describe('the program tofu with a real OpenTofu', { timeout: 600_000 }, () => {
       .split('\n')
       .filter(Boolean);
   /** Returns in the middle of an apply: the container is there, and OpenTofu does not know it yet. */
-  async function untilMade(count: number): Promise<void> {
-    const filters = { label: ['skep-owner'] };
+  async function untilMade(count: number, more = {}): Promise<void> {
+    const filters = { label: ['skep-owner'], ...more };
     for (const end = Date.now() + 120_000; Date.now() < end; )
       if ((await engine.ask<readonly unknown[]>('/containers/json?all=1', filters)).length === count) return;
     throw new Error('no container came');
@@ -100,14 +100,18 @@ describe('the program tofu with a real OpenTofu', { timeout: 600_000 }, () => {
     await clear(module);
   });
 
-  it('ends in good order with SIGTERM, and makes the machine when it is asked again', async () => {
+  // Docker lists a container before it has answered with its id. A provider that is stopped then has nothing to note.
+  it.each([
+    { when: 'as soon as the machine is listed', filter: {}, noted: '' },
+    { when: 'when the machine runs', filter: { status: ['running'] }, noted: '"one"' },
+  ])('ends in good order with SIGTERM $when, and has one machine when it is asked again', async ({ filter, noted }) => {
     const module = layModule(null, real);
     await listed(module);
     const run = module.start(creation('one'));
-    await untilMade(1);
+    await untilMade(1, filter);
     process.kill(-run.pid, 'SIGTERM');
     expect(await run.answer).toMatchObject({ error: { kind: 'busy' } });
-    expect(await known(module)).toContain('"one"');
+    if (noted) expect(await known(module)).toContain(noted);
     await module.ask(creation('one'));
     await expectAsListed(module, ['one']);
     await clear(module);
