@@ -1,4 +1,4 @@
-// run-tests: `npm test` checks the types and runs the unit tests. `npm run test:all` runs all that this machine can run.
+// run-tests: `npm test` checks the types and runs the unit tests. `npm run test:all` runs the linters and every suite that this machine can run.
 //
 // Usage: node test/env/run-tests.mjs [vitest arguments]
 //        node test/env/run-tests.mjs --all       what SKEP_TEST_REQUIRE_ALL=1 makes of it too. Then a suite that is skipped fails the run
@@ -9,6 +9,7 @@ import { spawn } from 'node:child_process';
 import { existsSync, readdirSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { fileURLToPath } from 'node:url';
+import { linters, runCheck } from './lint.mjs';
 import { runQueue } from './suite-order.mjs';
 import { createSuites } from './suites.mjs';
 
@@ -29,6 +30,7 @@ async function runAll() {
   const noEngines = whyNoEngines();
   const noStores = lack(['java', 'mvn', 'python3', 'flock']);
   const noBrowser = lack(['chromium-headless-shell', 'python3', 'flock']);
+  const noShellCheck = lack(['shellcheck']);
   const prepared = node('test/env/prepare.mjs', noStores ? '' : 'stand-ins', noEngines ? '' : 'images');
   if (!(await node(TSC, '-p', 'tsconfig.build.json')) || !(await node(TSC, '--noEmit'))) {
     console.log('0 passed, 1 failed');
@@ -40,6 +42,11 @@ async function runAll() {
   // Beside all others, with the CPU time that they leave.
   const slow = isMeasured ? null : suites.runInBackground(suites.of('slow'));
   await suites.run(suites.of('unit'));
+  const lints = await Promise.all(
+    linters()
+      .filter(({ program }) => !(program === 'shellcheck' && noShellCheck))
+      .map(runCheck),
+  );
   const isPrepared = await prepared;
   const real = readdirSync(`${root}test/real`).filter((file) => file.endsWith('.test.ts'));
   const others = [
@@ -57,13 +64,14 @@ async function runAll() {
     noEngines && `the suites on real engines (test/real), because ${noEngines}`,
     noStores && `the suites on stand-ins for AWS (test/stores), because ${noStores}`,
     noBrowser && `the suites of the web page (test/browser), because ${noBrowser}`,
+    noShellCheck && `ShellCheck, because ${noShellCheck}`,
   ].filter(Boolean);
   for (const line of skipped) console.log(`Skipped: ${line}.`);
   if (skipped.length > 0 && isRequired) console.log('SKEP_TEST_REQUIRE_ALL=1 allows no skip.');
   const { passed, failed } = suites.count();
-  const notRun = (isRequired ? skipped.length : 0) + (isPrepared ? 0 : 1);
-  console.log(`${passed} passed, ${failed + notRun} failed`);
-  process.exitCode = passed > 0 && failed + notRun === 0 ? 0 : 1;
+  const otherFailures = (isRequired ? skipped.length : 0) + (isPrepared ? 0 : 1) + lints.filter((isOk) => !isOk).length;
+  console.log(`${passed} passed, ${failed + otherFailures} failed`);
+  process.exitCode = passed > 0 && failed + otherFailures === 0 ? 0 : 1;
 }
 
 /** Runs a program of the project, and shows what it prints. False: it failed. */
