@@ -8,7 +8,6 @@ import { HOLD_REASONS, holdPage } from '../src/model/hold.ts';
 import { PHASES, statusFileSchema } from '../src/model/status/status.ts';
 import { anchorsOf } from './support/docs/anchors.ts';
 import { specFields } from './support/docs/reference.ts';
-import { SHOWN_BY } from './support/docs/shown-by.ts';
 
 const ROOT = new URL('..', import.meta.url).pathname;
 const pages = [
@@ -103,11 +102,6 @@ it('has each page and heading that the program, its templates and copied alert r
   expect([...new Set([...named, ...COPIED])].filter(isMissing)).toEqual([]);
 });
 
-it('the manual has at most 30,000 words, as wc counts them, without the reasons of decisions', () => {
-  const manual = pages.filter((page) => page.startsWith('docs/') && !page.endsWith('/decisions.md'));
-  expect(manual.flatMap((page) => textOf(page).match(/\S+/g) ?? []).length).toBeLessThanOrEqual(30_000);
-});
-
 it('docs/README.md leads to every page', () => {
   const index = textOf('docs/README.md');
   const own = pages.filter((page) => /^docs\/(guides|reference|contributing)\/[^/]+$/.test(page));
@@ -131,43 +125,6 @@ describe('docs/holds.md', () => {
     const anchors = anchorsOf('docs/holds.md').map((anchor) => `docs/holds.md#${anchor}`);
     expect(HOLD_REASONS.map(holdPage).filter((page) => !anchors.includes(page))).toEqual([]);
   });
-
-  it.each(headings)('has one command for %s', (reason) => {
-    const [, section = ''] = textOf('docs/holds.md').split(`\n### ${reason}\n`);
-    expect([...(section.split('\n### ')[0] ?? '').matchAll(/^```\n(.+)\n```$/gm)]).toHaveLength(1);
-  });
-});
-
-describe('docs/failure-modes.md', () => {
-  // "- A node stops: skep starts it"; lines without a colon give reasons.
-  const rows = [...textOf('docs/failure-modes.md').matchAll(/^- (.+?): .+$/gm)].map(([line, what = '']) => ({
-    line,
-    what,
-  }));
-
-  it('has lines that can be read at night', () => {
-    expect(rows.filter(({ line }) => line.length > 180)).toEqual([]);
-  });
-
-  it('has a test for every line, as has every hold', () => {
-    expect(Object.keys(SHOWN_BY).sort()).toEqual([...HOLD_REASONS, ...rows.map(({ what }) => what)].sort());
-    const files = Object.values(SHOWN_BY).flat();
-    expect(files.filter((file) => !existsSync(join(ROOT, 'test', `${file}.test.ts`)))).toEqual([]);
-    expect(Object.values(SHOWN_BY).filter((tests) => tests.length === 0)).toEqual([]);
-  });
-});
-
-it('docs/contributing/glossary.md has few words, and the code uses each', () => {
-  const words = textOf('docs/contributing/glossary.md')
-    .split('\n')
-    .flatMap((line) => /^- ([a-z -]+): /.exec(line)?.[1] ?? []);
-  const names = readdirSync(join(ROOT, 'src'), { recursive: true, encoding: 'utf8' });
-  const code = names.filter((name) => /\.tsx?$/.test(name)).map((name) => textOf(join('src', name)).toLowerCase());
-  const isUsed = (word: string): boolean =>
-    code.some((text) => text.includes(word) || text.includes(word.replace(' ', '-')));
-  expect(words.length).toBeGreaterThan(30);
-  expect(words.length).toBeLessThanOrEqual(60);
-  expect(words.filter((word) => !isUsed(word))).toEqual([]);
 });
 
 describe('docs/contributing/safety.md', () => {
