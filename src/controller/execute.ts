@@ -158,11 +158,12 @@ async function perform(
     case 'begin-data-work': {
       const store = await stores?.read(ref, signal);
       // The next look tells why this did not begin, and no backup keeps a cluster from its other steps.
-      if (store?.ok) await provider.data?.begin(ref, step.machine, step.work, store.value, signal);
+      if (store?.ok)
+        await provider.data?.begin({ ...ref, manager: through }, step.machine, step.work, store.value, signal);
       return ok(undefined);
     }
     case 'end-data-work':
-      await provider.data?.end(ref, step.machine, signal);
+      await provider.data?.end({ ...ref, manager: through }, step.machine, signal);
       return ok(undefined);
     case 'remove-member': {
       const { node: id, force, drained } = step;

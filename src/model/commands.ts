@@ -47,6 +47,8 @@ export const SKEP = {
   /** Shows the swarm of a server as a document, and changes nothing. */
   adoptShow: (server: string) => `skep adopt ${server} --show`,
   backUp: (cluster: string, service: string) => `skep backup ${cluster} ${service}`,
+  /** Without a service: all services that await a restore. */
+  restore: (cluster: string, service?: string) => `skep restore ${cluster}${service ? ` ${service}` : ''}`,
   undoRestore: (cluster: string, service: string) => `skep restore ${cluster} ${service} --undo`,
   /** @param change the change of a held step; without it the deletion of the cluster is confirmed */
   confirm: (cluster: string, change?: string) => line('skep confirm', cluster, option('--change', change)),

@@ -1,6 +1,7 @@
 import { z } from 'zod';
 import type { ClusterSpec } from './cluster-spec/schema.ts';
 import type { BackupsNote } from './data/backups.ts';
+import { snapshotSchema } from './data/snapshot.ts';
 import type { HealthNote } from './health-note.ts';
 import type { ClusterName, MachineId, SwarmId } from './ids.ts';
 import type { JobNote } from './jobs/job.ts';
@@ -212,8 +213,14 @@ export const intentSchema = z.object({
   machines: z.exactOptional(z.array(z.string().transform((text) => text as MachineId)).readonly()),
   /** With `save`, `restore` and `move`: as Docker names it. */
   service: z.exactOptional(z.string()),
-  /** With `restore`: when that backup was begun. Left out: the last restore is taken back. */
+  /** With `restore`: the backup to restore. Without `snapshot`, `from` and `empty`, the last restore is undone. */
+  snapshot: z.exactOptional(snapshotSchema),
+  /** With `restore`, as skep 0.6 named the backup: its start time. */
   from: z.exactOptional(z.number()),
+  /** With `restore`: start a service that awaits a restore without its data. */
+  empty: z.exactOptional(z.literal(true)),
+  /** With `restore`: see `Stage`. */
+  dropDatabases: z.exactOptional(z.literal(true)),
   /** With `restore` and `move`: the host name of the node. */
   to: z.exactOptional(z.string()),
   /** With `move`: how long the service may be away, in ms. */

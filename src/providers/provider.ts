@@ -1,7 +1,7 @@
 import type { Duplex, Readable } from 'node:stream';
 import type { ClusterSpec } from '../model/cluster-spec/schema.ts';
 import type { SshSettings } from '../model/cluster-spec/ssh-schema.ts';
-import type { DataHelper, DataWork } from '../model/data/data-work.ts';
+import type { DataHelper, DataWork, Listing } from '../model/data/data-work.ts';
 import type { CheckUp } from '../model/hosts/check-up.ts';
 import type { FreeServer } from '../model/hosts/free-server.ts';
 import type { HostRoom } from '../model/hosts/host-facts.ts';
@@ -250,6 +250,13 @@ export interface BackupStore {
   readonly env: Readonly<Record<string, string>>;
   /** The image that has restic. */
   readonly image: string;
+  /** RESTIC_PASSWORD as skep 0.6 interpolated it, if that differs. Repositories created by that version need it. */
+  readonly legacyPassword?: string;
+}
+
+/** A restore reads the spec of its service, and may start a twin of it, through this manager. */
+export interface DataRef extends SwarmRef {
+  readonly manager: MachineId;
 }
 
 /**
@@ -263,9 +270,14 @@ export interface ServiceData {
    * Begins work, and ends other work on this machine first. Work that was begun before under this id goes on, or stays ended.
    * Accepted: `look` tells how it goes, also when it could not begin.
    */
-  begin(ref: SwarmRef, machine: MachineId, work: DataWork, store: BackupStore, signal: AbortSignal): Answer;
+  begin(ref: DataRef, machine: MachineId, work: DataWork, store: BackupStore, signal: AbortSignal): Answer;
   /** Ends the work and removes its container. Succeeds when there is none. */
-  end(ref: SwarmRef, machine: MachineId, signal: AbortSignal): Answer;
+  end(ref: DataRef, machine: MachineId, signal: AbortSignal): Answer;
+  /**
+   * Lists the snapshots tagged with the cluster name `of`, from a short-lived container on this machine. It takes no
+   * lock and changes nothing, so it runs next to other work. It may have to pull the image first.
+   */
+  list(ref: SwarmRef, machine: MachineId, of: string, store: BackupStore, signal: AbortSignal): Answer<Listing>;
 }
 
 /** What is declared, and in which file: see `ClusterRef`. */

@@ -16,6 +16,7 @@ const PRINTED: { readonly [Name in keyof typeof SKEP]: readonly string[] } = {
   adopt: [SKEP.adopt('m1', 'shop', { user: 'ops', config: 'my ssh.conf', identityFile: null, jump: ['b1', 'b2'] })],
   adoptShow: [SKEP.adoptShow('USER@SERVER')],
   backUp: [SKEP.backUp('shop', 'shop_db')],
+  restore: [SKEP.restore('shop', 'shop_db')],
   undoRestore: [SKEP.undoRestore('shop', 'shop_db')],
   confirm: [SKEP.confirm('shop'), SKEP.confirm('shop', 'a1b2')],
   connect: [SKEP.connect('shop')],

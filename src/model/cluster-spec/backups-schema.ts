@@ -38,10 +38,16 @@ export const backupsSchema = z.strictObject({
   prove: durationOf('1d')
     .default('7d')
     .describe('How often the newest one is restored beside its service, without a network, and its rows are counted'),
+  restoreBeforeStart: z
+    .boolean()
+    .default(true)
+    .describe(
+      'A new service without a volume waits for skep restore if the repository has its data. false: it starts empty',
+    ),
   image: z
     .string()
-    .regex(/^\S+$/, 'an image reference such as restic/restic:0.18.0')
-    .default('restic/restic:0.18.0')
+    .regex(/^\S+$/, 'an image reference such as restic/restic:0.19.1')
+    .default('restic/restic:0.19.1')
     .describe('The image that has restic, 0.17 or newer'),
 });
 

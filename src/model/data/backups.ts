@@ -1,7 +1,8 @@
 import { z } from 'zod';
 import type { MachineId } from '../ids.ts';
-import { BACKUP_WAYS, type BackupWay, COPY_ROUNDS, type Proof } from './data-work.ts';
+import { COPY_ROUNDS, type Proof } from './data-work.ts';
 import { moveSchema } from './move.ts';
+import { BACKUP_WAYS, type BackupWay } from './snapshot.ts';
 
 /** What the record knows of the backups of a cluster. The store has the backups themselves. */
 
@@ -146,4 +147,26 @@ export interface BackupState {
   readonly restored: number | null;
 }
 
-export const BACKUP_STATES = ['Good', 'Waiting', 'Running', 'Failed', 'Shrank', 'Old', 'Unproved', 'None'] as const;
+export const BACKUP_STATES = [
+  'Good',
+  'Waiting',
+  'Running',
+  'Failed',
+  'Shrank',
+  'Old',
+  'Unproved',
+  'None',
+  'AwaitingRestore',
+] as const;
+
+export const BACKUP_WARNINGS = [
+  'VerificationFailed',
+  'RowsLost',
+  'DatabaseFiles',
+  'PartialBackup',
+  'LegacyPassword',
+  'PruneFailed',
+  'OtherSwarmActive',
+  'NotRestored',
+  'IntervalAdjusted',
+] as const;

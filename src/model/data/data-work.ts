@@ -1,5 +1,6 @@
 import type { Result } from '../../base/result.ts';
 import type { Problem } from '../problem.ts';
+import type { BackupWay, DatabaseWay, Snapshot } from './snapshot.ts';
 
 /**
  * Work on the data of one service. A container of restic does it on one node, beside the tasks, and goes on when skep
@@ -13,11 +14,6 @@ export interface DataWork {
   readonly act: DataAct;
 }
 
-/** How the data of a service is copied: dumped by the database's own program, or its volumes as they are. */
-export const BACKUP_WAYS = ['postgres', 'mysql', 'files'] as const;
-export type BackupWay = (typeof BACKUP_WAYS)[number];
-export type DatabaseWay = Exclude<BackupWay, 'files'>;
-
 export type DataAct =
   /** Of the task that runs on this node, or of `sources` while it stands still. `marks`: kept with the backup, for whoever lists them. */
   | {
@@ -25,9 +21,15 @@ export type DataAct =
       readonly way: BackupWay;
       readonly sources?: readonly string[];
       readonly marks?: readonly string[];
+      /** Pause the containers that use the files during a final incremental pass. They resume without the controller. */
+      readonly freeze?: true;
     }
-  /** Restores a backup beside the service, without a network, and counts what is there. The service does not notice. */
+  /** The restore test: does what `stage` does, with the same code, and then removes the staged data. */
   | { readonly kind: 'prove'; readonly way: BackupWay; readonly backup: string }
+  | Stage
+  | Swap
+  /** Removes the staged data of a restore that will not be swapped in. Succeeds when there is none. */
+  | { readonly kind: 'discard'; readonly sources: readonly string[]; readonly mark: string }
   /** Into the database of the task that runs on this node. What it has now stays under other names, which end with `mark`. */
   | { readonly kind: 'restore'; readonly way: DatabaseWay; readonly backup: string; readonly mark: string }
   | FilesRestore
@@ -42,6 +44,39 @@ export type DataAct =
   | Copy
   /** Removes backups, and what only they need. */
   | { readonly kind: 'forget'; readonly backups: readonly string[] };
+
+/**
+ * Restores a snapshot into staging space on this node, next to the live data, which it never changes. A dump is loaded
+ * into an isolated twin of the service. The service may be running on this node, on another one, or nowhere, and the
+ * snapshot may come from another service or cluster. Running it again with the same `mark` starts over.
+ */
+export interface Stage {
+  readonly kind: 'stage';
+  readonly way: BackupWay;
+  /** The snapshot ID. */
+  readonly backup: string;
+  /** The size of the snapshot, for the check of free disk space. */
+  readonly bytes: number;
+  /** The volume names and bind mount paths of the service. */
+  readonly sources: readonly string[];
+  /** Identifies this restore: `_before_20261223_021005`. */
+  readonly mark: string;
+  /** Do not refuse when the live server has databases that the dump lacks. They remain in the replaced data. */
+  readonly dropDatabases?: true;
+}
+
+/**
+ * Exchanges the live data for the data staged under `mark`, and keeps the replaced data under the same mark, outside
+ * the application's directory. No container may use the sources. It needs no repository. Running it again completes an
+ * interrupted swap, and does nothing after a complete one.
+ */
+export interface Swap {
+  readonly kind: 'swap';
+  readonly sources: readonly string[];
+  readonly mark: string;
+  /** Undo a restore: swap in the data that was replaced under this earlier mark, instead of staged data. */
+  readonly undoes?: string;
+}
 
 /**
  * Into volumes and folders of this node, by their names and paths. No container may use them. What they have is put aside
@@ -77,6 +112,12 @@ export function describeWork({ service, act }: DataWork): string {
       return `back up ${service}`;
     case 'restore':
       return `restore ${service}`;
+    case 'stage':
+      return `stage a backup of ${service}`;
+    case 'swap':
+      return `swap the data of ${service}`;
+    case 'discard':
+      return `remove the staged data of ${service}`;
     case 'copy':
       return `copy the data of ${service}`;
     case 'aside':
@@ -90,22 +131,20 @@ export function describeWork({ service, act }: DataWork): string {
   }
 }
 
-/** A backup as the store lists it. */
-export interface Backup {
-  readonly id: string;
-  readonly service: string;
-  /** When it was begun, in ms since the epoch. */
-  readonly at: number;
-  /** Of the dump or the files, before restic makes them smaller. */
-  readonly bytes: number;
-  readonly way: BackupWay;
-  readonly marks: readonly string[];
-}
-
 /** Rows of all tables of a database, or files. */
 export interface Proof {
   readonly of: 'rows' | 'files';
   readonly count: number;
+  /** Rows per table, by `database.schema.table` or `database.table`. Only for databases. */
+  readonly tables?: Readonly<Record<string, number>>;
+}
+
+/** Database files that a plain file copy may capture in an inconsistent state. */
+export interface DatabaseFile {
+  /** For example `SQLite`, `Redis` or `MongoDB`. */
+  readonly engine: string;
+  /** One of the files, as `VOLUME/relative/path`. */
+  readonly path: string;
 }
 
 /** How such work ended. */
@@ -114,14 +153,26 @@ export interface DataResult {
   readonly problem: string | null;
   /** Something ended it that has nothing to do with the work: it may go well another time. */
   readonly isCut?: true;
+  /** A container uses the sources, so nothing was touched. The work can be repeated once that container has stopped. */
+  readonly isInUse?: true;
+  /** With a failed `swap`: the live data is known to be complete and unchanged. Without this, it may be half swapped. */
+  readonly isUnchanged?: true;
+  /** The repository rejected RESTIC_PASSWORD as written, and opened with the value as skep 0.6 interpolated it. */
+  readonly usedLegacyPassword?: true;
+  /** With a `backup` of files in use: at most one entry for each database engine found. */
+  readonly databaseFiles?: readonly DatabaseFile[];
+  /** With `backup`: what the snapshot does not cover, as a sentence that says what to change. */
+  readonly caveat?: string;
+  /** With `swap`: the volumes or directories that hold the replaced data. Empty: there was no data to replace. */
+  readonly replaced?: readonly string[];
   /** With `backup`: the new one. */
-  readonly made?: Backup;
+  readonly made?: Snapshot;
   /** With `copy`: what a restore needs to know of it. */
   readonly copied?: { readonly id: string; readonly bytes: number };
-  /** With `prove`: what was there after the restore. */
+  /** With `prove` and `stage`: what was there after the restore. */
   readonly proof?: Proof;
   /** The backups of the service that the store has now, oldest first. Left out: the store did not say. */
-  readonly backups?: readonly Backup[];
+  readonly backups?: readonly Snapshot[];
 }
 
 /** The container that does such work, as its node shows it. */
@@ -132,6 +183,16 @@ export interface DataHelper {
   readonly result: DataResult | null;
   /** What it meets and tries again at this moment, for people. Left out: nothing that it tells of. */
   readonly trouble?: string;
+  /** What it is doing now, such as `loading the dump`. Left out: it does not say. */
+  readonly progress?: string;
+}
+
+/** The snapshots that skep created for one cluster. */
+export interface Listing {
+  /** False: the address answers, but no repository has been initialized there. */
+  readonly hasRepository: boolean;
+  /** Of all services and all swarms, oldest first. */
+  readonly snapshots: readonly Snapshot[];
 }
 
 /** What a pass saw of the work that the record names. */

@@ -1,6 +1,6 @@
 import { z } from 'zod';
-import { BACKUP_STATES } from '../data/backups.ts';
-import { BACKUP_WAYS } from '../data/data-work.ts';
+import { BACKUP_STATES, BACKUP_WARNINGS } from '../data/backups.ts';
+import { BACKUP_WAYS } from '../data/snapshot.ts';
 import { time } from './time.ts';
 
 /** How the data of one service is backed up. */
@@ -24,4 +24,41 @@ export const backupSchema = z.strictObject({
     .optional()
     .describe('When the backups were begun that skep restore takes, newest first; missing: none'),
   restored: time('When that backup was begun that was restored last; missing: none was').optional(),
+  snapshot: z
+    .strictObject({
+      id: z.string().describe('The restic snapshot ID'),
+      at: time('When the backup started'),
+      bytes: z.int().describe('Its size before compression'),
+      way: z.enum(BACKUP_WAYS).describe('The backup method'),
+    })
+    .optional()
+    .describe('The backup that skep restore uses by default: the last good one; missing: none is known'),
+  node: z.string().optional().describe('The node that holds the data of the service; missing: unknown'),
+  restoreTo: z
+    .string()
+    .optional()
+    .describe('The node that skep restore uses by default; missing: no suitable node is available'),
+  sharedWith: z
+    .array(z.string())
+    .optional()
+    .describe('Other services that use the same volumes, and stop during a restore; missing: none'),
+  warnings: z
+    .array(
+      z.strictObject({
+        reason: z.enum(BACKUP_WARNINGS).describe('See docs/guides/backups.md'),
+        message: z.string().describe('What was observed, and what to do'),
+      }),
+    )
+    .optional()
+    .describe('Reasons to doubt these backups; missing: none'),
+});
+
+/** A backup or restore that an operator requested. */
+export const backupRequestSchema = z.strictObject({
+  id: z.string().describe('Identifies the request'),
+  kind: z.enum(['Backup', 'Restore', 'Undo', 'StartEmpty']).describe('What was requested'),
+  service: z.string().describe('The Docker service name'),
+  requestedAt: time('When the request was made'),
+  state: z.enum(['Queued', 'Running', 'Succeeded', 'Failed']).describe('Succeeded: the result was observed'),
+  message: z.string().describe('What the request waits for, its current phase, or its outcome'),
 });

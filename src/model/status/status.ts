@@ -3,7 +3,7 @@ import { FORMER_HOLD_REASONS, HOLD_ASKS, HOLD_REASONS } from '../hold.ts';
 import { PROVIDER_KINDS } from '../ids.ts';
 import { NETWORK_FAULTS } from '../network.ts';
 import { STACK_STATES } from '../stack.ts';
-import { backupSchema } from './backup-status.ts';
+import { backupRequestSchema, backupSchema } from './backup-status.ts';
 import { DONE_SHOWN, doneSchema, upcomingSchema } from './done-and-upcoming.ts';
 import { jobSchema } from './job-status.ts';
 import { managersStatusSchema, nodeStatusSchema, poolStatusSchema, serviceStatusSchema } from './node-status.ts';
@@ -232,6 +232,10 @@ const clusterStatus = z.strictObject({
   stacks: z.array(stack).optional().describe('Compose stacks that skep keeps deployed; missing: there are none'),
   jobs: z.array(jobSchema).optional().describe('Services that run at set times; missing: there are none'),
   backups: z.array(backupSchema).optional().describe('Services with data; missing: the document wants no backups'),
+  backupRequests: z
+    .array(backupRequestSchema)
+    .optional()
+    .describe('Requested backups and restores that are queued, running, or ended within a day; missing: none'),
   move: move.optional().describe('The service that moves with its data, or did so within a day; missing: none'),
   unreached: z
     .array(unreached)

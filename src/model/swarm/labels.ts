@@ -48,8 +48,10 @@ export const LABEL = {
   /** On a service: the host name of the node where skep keeps it, since its data is there. */
   home: 'skep.home',
 
-  /** On a service: how its data is backed up: `postgres`, `mysql`, `files` or `none`. */
+  /** On a service: how its data is backed up: `postgres`, `mysql`, `files`, `freeze`, `stop` or `none`. */
   backup: 'skep.backup',
+  /** On a service: the interval of additional backups between the scheduled ones, such as `15m`. */
+  backupEvery: 'skep.backup.every',
   /** On a container of `ServiceData`: the id of its work. */
   work: 'skep.work',
 

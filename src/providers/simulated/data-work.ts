@@ -1,4 +1,5 @@
-import type { Backup, DataAct, DataResult, DataWork } from '../../model/data/data-work.ts';
+import type { DataAct, DataResult, DataWork } from '../../model/data/data-work.ts';
+import type { Snapshot } from '../../model/data/snapshot.ts';
 import { addThing, removeThing } from './things.ts';
 import type { World, WorldHelper, WorldMachine } from './world.ts';
 
@@ -43,7 +44,7 @@ export function settleWork(world: World): void {
 
 function finish(world: World, machine: WorldMachine, { id, service, act, begunAt }: WorldHelper): DataResult {
   const store = world.copies ?? [];
-  const backups = (): readonly Backup[] =>
+  const backups = (): readonly Snapshot[] =>
     (world.copies ?? []).flatMap((one) =>
       one.service === service && one.way ? { ...one, way: one.way, marks: [] } : [],
     );
@@ -65,6 +66,9 @@ function finish(world: World, machine: WorldMachine, { id, service, act, begunAt
     case 'prove':
       return { problem: null, proof: { of: act.way === 'files' ? 'files' : 'rows', count: 1 } };
     case 'aside':
+    case 'stage':
+    case 'swap':
+    case 'discard':
     case 'undo':
       return { problem: null };
     case 'restore': {

@@ -36,6 +36,13 @@ export function createServiceData({ owner, worlds }: SimulatedOptions): ServiceD
       const { helper } = machine.value;
       return ok(helper ? { id: helper.id, result: helper.result } : null);
     },
+    async list(ref, id) {
+      const world = worlds.read(ref.cluster);
+      const machine = reach(world, id);
+      if (!machine.ok) return machine;
+      const snapshots = (world?.copies ?? []).flatMap((one) => (one.way ? { ...one, way: one.way, marks: [] } : []));
+      return ok({ hasRepository: world?.copies !== undefined, snapshots });
+    },
     begin: (ref, id, work, _store, signal) =>
       onMachine(ref, id, 'begin-data-work', signal, (machine, world) => {
         if (machine.helper?.id !== work.id) machine.helper = beginWork(world, machine, work);

@@ -59,6 +59,7 @@ export function guardData(guard: Guard, raw: ServiceData): ServiceData {
     look: guard('data', 'look', raw.look),
     begin: guard('data', 'begin', raw.begin),
     end: guard('data', 'end', raw.end),
+    list: guard('data', 'list', raw.list),
   };
 }
 

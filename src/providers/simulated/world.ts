@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto';
-import type { BackupWay, DataResult, DataWork } from '../../model/data/data-work.ts';
+import type { DataResult, DataWork } from '../../model/data/data-work.ts';
+import type { BackupWay } from '../../model/data/snapshot.ts';
 import type { SshMachine } from '../../model/hosts/host-places.ts';
 import type { Claim } from '../../model/hosts/seen-host.ts';
 import type { Silence } from '../../model/hosts/silence.ts';

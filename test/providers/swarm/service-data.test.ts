@@ -5,7 +5,7 @@ import { type Engine, type EngineCall, EngineError } from '../../../src/docker/e
 import type { ClusterName, MachineId } from '../../../src/model/ids.ts';
 import { createServiceData } from '../../../src/providers/swarm/data/service-data.ts';
 
-const REF = { cluster: 'prod' as ClusterName };
+const REF = { cluster: 'prod' as ClusterName, manager: 'm1' as MachineId };
 const W1 = 'w1' as MachineId;
 const STORE = { to: 'rest:http://store/', env: {}, image: 'restic' };
 const { signal } = new AbortController();

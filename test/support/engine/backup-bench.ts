@@ -39,7 +39,7 @@ export async function backupBench(name: string): Promise<BackupBench> {
   const socket = dockerHost.replace('unix://', '');
   const engine = createEngine({ clock: systemClock, keep: 2, connect: async () => connect(socket) });
   const data = createServiceData({ engineOf: () => engine, closed: signal });
-  const ref = { cluster: 'prod' as ClusterName };
+  const ref = { cluster: 'prod' as ClusterName, manager: 'w1' as MachineId };
   const machine = 'w1' as MachineId;
   let works = 0;
   const script = fileURLToPath(new URL('../../env/data-image', import.meta.url));

@@ -2,7 +2,7 @@ import type { BackupsSpec } from '../../../model/cluster-spec/backups-schema.ts'
 import { type Starts, startsOf } from '../../../model/cluster-spec/cron.ts';
 import { durationMs } from '../../../model/cluster-spec/duration.ts';
 import type { NotedWork, ServiceNote } from '../../../model/data/backups.ts';
-import type { BackupWay } from '../../../model/data/data-work.ts';
+import type { BackupWay } from '../../../model/data/snapshot.ts';
 import { homeIn, homeOf } from '../../../model/policy/home.ts';
 import type { ClusterRecord } from '../../../model/record.ts';
 import type { ServiceView } from '../../../model/swarm/swarm-view.ts';

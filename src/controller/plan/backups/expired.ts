@@ -1,5 +1,5 @@
 import type { Keep } from '../../../model/cluster-spec/backups-schema.ts';
-import type { Backup } from '../../../model/data/data-work.ts';
+import type { Snapshot } from '../../../model/data/snapshot.ts';
 import { isoTime } from '../../../model/iso-time.ts';
 
 const DAY_MS = 86_400_000;
@@ -18,7 +18,7 @@ const SPANS: Readonly<Record<keyof Exclude<Keep, 'All'>, (at: number) => string>
  * @param backups all of one service
  * @param good the id of the last good one, which always stays
  */
-export function expired(backups: readonly Backup[], keep: Keep, good: string): readonly string[] {
+export function expired(backups: readonly Snapshot[], keep: Keep, good: string): readonly string[] {
   if (keep === 'All') return [];
   const whole = backups.filter(({ bytes }) => bytes > 0).sort((one, other) => other.at - one.at);
   const kept = new Set([good]);

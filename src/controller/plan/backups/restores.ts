@@ -1,5 +1,6 @@
 import type { NotedWork, ServiceNote } from '../../../model/data/backups.ts';
-import type { BackupWay, DataResult } from '../../../model/data/data-work.ts';
+import type { DataResult } from '../../../model/data/data-work.ts';
+import type { BackupWay } from '../../../model/data/snapshot.ts';
 import { isoTime, timeInWords } from '../../../model/iso-time.ts';
 import { homeIn } from '../../../model/policy/home.ts';
 import type { Intent } from '../../../model/record.ts';

@@ -1,5 +1,5 @@
 import type { ClusterSpec } from '../../../model/cluster-spec/schema.ts';
-import { BACKUP_WAYS, type BackupWay } from '../../../model/data/data-work.ts';
+import { BACKUP_WAYS, type BackupWay } from '../../../model/data/snapshot.ts';
 import { traitsOf } from '../../../model/provider-traits.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import type { ServiceView, SwarmView } from '../../../model/swarm/swarm-view.ts';

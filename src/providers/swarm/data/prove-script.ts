@@ -1,4 +1,4 @@
-import type { BackupWay } from '../../../model/data/data-work.ts';
+import type { BackupWay } from '../../../model/data/snapshot.ts';
 import { amongTask } from './among-task.ts';
 import { quoted } from './quoted.ts';
 

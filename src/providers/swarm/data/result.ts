@@ -1,10 +1,11 @@
 import { z } from 'zod';
 import { oneLine } from '../../../docker/problems.ts';
-import { BACKUP_WAYS, type Backup, type DataResult, type Proof } from '../../../model/data/data-work.ts';
+import type { DataResult, Proof } from '../../../model/data/data-work.ts';
+import { BACKUP_WAYS, type Snapshot } from '../../../model/data/snapshot.ts';
 import { inPlainWords, SILENCE } from './store-answers.ts';
 
 /** What restic prints with `--json`, as far as skep reads it. */
-const snapshotSchema = z.object({
+const resticSnapshotSchema = z.object({
   id: z.string(),
   time: z.string(),
   hostname: z.string(),
@@ -36,10 +37,10 @@ export function resultOf(code: number, stdout: string, stderr: string): DataResu
   const said: string[] = [];
   let proof: Proof | null = null;
   let made: DataResult['copied'] | null = null;
-  let backups: readonly Backup[] | null = null;
+  let backups: readonly Snapshot[] | null = null;
   for (const line of `${stdout}\n${stderr}`.split('\n')) {
     const told = parsed(line);
-    const list = z.array(snapshotSchema).safeParse(told);
+    const list = z.array(resticSnapshotSchema).safeParse(told);
     if (list.success) backups = list.data.flatMap(backupOf).sort((one, other) => one.at - other.at);
     const summary = summarySchema.safeParse(told);
     if (summary.success) made = { id: summary.data.snapshot_id, bytes: summary.data.total_bytes_processed };
@@ -79,7 +80,7 @@ function parsed(line: string): unknown {
 }
 
 /** Others may keep their backups in the same store. */
-function backupOf({ id, time, hostname, tags, summary }: z.output<typeof snapshotSchema>): readonly Backup[] {
+function backupOf({ id, time, hostname, tags, summary }: z.output<typeof resticSnapshotSchema>): readonly Snapshot[] {
   const way = BACKUP_WAYS.find((one) => tags?.includes(`way=${one}`));
   if (!way) return [];
   const marks = (tags ?? []).filter((tag) => !/^(cluster|way)=/.test(tag));

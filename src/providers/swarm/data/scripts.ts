@@ -1,4 +1,5 @@
-import type { BackupWay, DataAct, DatabaseWay } from '../../../model/data/data-work.ts';
+import type { DataAct } from '../../../model/data/data-work.ts';
+import type { BackupWay, DatabaseWay } from '../../../model/data/snapshot.ts';
 import { amongTask, PG_USER } from './among-task.ts';
 import { MYSQL_DUMP } from './mysql.ts';
 import { PUT_ASIDE, STAGED } from './own-names.ts';
@@ -112,6 +113,10 @@ export function scriptOf(cluster: string, service: string, act: DataAct): string
       return `${begin}${AWAIT_SERVER}${RESTORES[act.way](act.backup, service, act.mark)}`;
     case 'undo':
       return `${begin}${act.way === 'files' ? filesUndoScript(act) : UNDOES[act.way](act.before, act.mark)}`;
+    case 'stage':
+    case 'swap':
+    case 'discard':
+      throw new Error(`${act.kind} is not supported`);
     case 'copy':
       return `${begin}${copyScript(act, service, tag)}`;
     case 'aside':

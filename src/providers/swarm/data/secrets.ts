@@ -1,4 +1,4 @@
-import type { BackupWay } from '../../../model/data/data-work.ts';
+import type { BackupWay } from '../../../model/data/snapshot.ts';
 import type { BackupStore } from '../../provider.ts';
 import { quoted } from './quoted.ts';
 

@@ -132,6 +132,7 @@ export function createServiceData({ engineOf, closed }: ServiceDataOptions): Ser
             own.isOver = true;
           });
       }),
+    list: () => Promise.reject(new Error('listing snapshots is not supported')),
     async end({ cluster }, machine, signal) {
       begun.get(keyOf(cluster, machine))?.calledOff.abort();
       const ended = await answer(`${HELPER} on ${machine}`, signal, () =>

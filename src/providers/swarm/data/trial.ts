@@ -1,6 +1,6 @@
 import { createContainer, removeContainer, startContainer } from '../../../docker/containers.ts';
 import type { Engine } from '../../../docker/engine.ts';
-import type { BackupWay } from '../../../model/data/data-work.ts';
+import type { BackupWay } from '../../../model/data/snapshot.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import type { TaskContainer } from './task-container.ts';
 

@@ -2,7 +2,8 @@ import { describe, expect, it } from 'vitest';
 import { fail, ok } from '../../../../src/base/result.ts';
 import { planCluster } from '../../../../src/controller/plan/plan-cluster.ts';
 import type { BackupsNote } from '../../../../src/model/data/backups.ts';
-import type { Backup, DataAct, DataHelper } from '../../../../src/model/data/data-work.ts';
+import type { DataAct, DataHelper } from '../../../../src/model/data/data-work.ts';
+import type { Snapshot } from '../../../../src/model/data/snapshot.ts';
 import type { Plan } from '../../../../src/model/plan.ts';
 import { keptAt, type Placement, withHome } from '../../../../src/model/policy/home.ts';
 import type { Intent } from '../../../../src/model/record.ts';
@@ -42,7 +43,7 @@ function aLife(services: readonly ServiceView[] = [DB], backups: object | null =
   const begun: Extract<Step, { kind: 'begin-data-work' }>[] = [];
   const proofs: number[] = [];
   let doing: DataAct | null = null;
-  let store: readonly Backup[] = [];
+  let store: readonly Snapshot[] = [];
 
   function pass(trouble: string | null = null): Plan {
     const silence = { kind: 'unreachable', what: 'skep-data', detail: 'no answer' } as const;

@@ -1,0 +1,65 @@
+import { z } from 'zod';
+
+/** How the data of a service is copied: dumped by the database's own client, or its volumes as they are. */
+export const BACKUP_WAYS = ['postgres', 'mysql', 'files'] as const;
+export type BackupWay = (typeof BACKUP_WAYS)[number];
+export type DatabaseWay = Exclude<BackupWay, 'files'>;
+
+/** A restic snapshot that skep created. */
+export const snapshotSchema = z.object({
+  id: z.string(),
+  /** The Docker service name, which is the snapshot's host name. */
+  service: z.string(),
+  /** When the backup started, in ms since the epoch. */
+  at: z.number(),
+  /** The size of the dump or the files, before compression. */
+  bytes: z.number(),
+  way: z.enum(BACKUP_WAYS),
+  /** All tags except `cluster=` and `way=`. */
+  marks: z.array(z.string()).readonly(),
+});
+export type Snapshot = Readonly<z.output<typeof snapshotSchema>>;
+
+/** Tags are set when a snapshot is created, because an append-only repository cannot retag one. */
+export const TAG = {
+  /** The ID of the swarm that the data came from. */
+  swarm: (id: string): string => `swarm=${id}`,
+  /** The host name of the node that the data came from. */
+  node: (hostname: string): string => `node=${hostname}`,
+  /** The snapshot counts as good even if it is much smaller than the previous one. */
+  accepted: 'size-accepted',
+  /** A copy that a move made of files in use. It is not a backup. */
+  moving: 'moving',
+  /** restic could not read every file, and the repository refused to remove the snapshot. It is not a backup. */
+  incomplete: 'incomplete',
+} as const;
+
+const tagValue = ({ marks }: Pick<Snapshot, 'marks'>, prefix: string): string | null =>
+  marks.find((mark) => mark.startsWith(prefix))?.slice(prefix.length) ?? null;
+
+/** Null for snapshots of skep 0.6, which did not tag them. */
+export const swarmOf = (snapshot: Pick<Snapshot, 'marks'>): string | null => tagValue(snapshot, TAG.swarm(''));
+
+/** Null for snapshots of skep 0.6, which did not tag them. */
+export const nodeOf = (snapshot: Pick<Snapshot, 'marks'>): string | null => tagValue(snapshot, TAG.node(''));
+
+/** Whether the snapshot is a complete backup with content. */
+export const isRestorable = ({ marks, bytes }: Snapshot): boolean =>
+  bytes > 0 && !marks.includes(TAG.moving) && !marks.includes(TAG.incomplete);
+
+/** A backup with less than half the size of the last good one may have been taken after the data was lost. */
+export const hasShrunk = (bytes: number, lastGoodBytes: number): boolean => bytes < lastGoodBytes / 2;
+
+/**
+ * The good backups among the snapshots of one service, oldest first. The result depends only on the repository, so it
+ * survives the loss of the swarm and its record.
+ */
+export function goodSnapshots(snapshots: readonly Snapshot[]): readonly Snapshot[] {
+  const good: Snapshot[] = [];
+  for (const snapshot of snapshots.filter(isRestorable).sort((a, b) => a.at - b.at)) {
+    const previous = good.at(-1);
+    if (!previous || snapshot.marks.includes(TAG.accepted) || !hasShrunk(snapshot.bytes, previous.bytes))
+      good.push(snapshot);
+  }
+  return good;
+}
