@@ -2,45 +2,74 @@ import { readFile } from 'node:fs/promises';
 import { dirname, resolve, sep } from 'node:path';
 import { fail, ok, type Result } from '../base/result.ts';
 import type { RunProgram } from '../base/run-program.ts';
+import { describeComplaint } from '../model/complaint.ts';
 import { isSimulated } from '../model/provider-traits.ts';
 import type { BackupStore, ClusterRef } from '../providers/provider.ts';
-import { readEnvFile } from './stacks/env-file.ts';
+import { parseBackupEnv } from './backup-env.ts';
 import { createUnseal, isSealed } from './stacks/sealed-files.ts';
 
-/** What restic needs for the store of a cluster, from the file that its document names. */
+/** Provides the address and credentials of a cluster's restic repository. */
 export interface BackupStores {
-  /** A sentence for people says what is wrong. It has no value of the file. */
+  /** The error message never contains a value from the file. */
   read(ref: Pick<ClusterRef, 'spec' | 'path'>, signal: AbortSignal): Promise<Result<BackupStore, string>>;
 }
 
 export interface BackupStoresOptions {
-  /** The specs directory. Documents are relative to it. */
+  /** The specs directory. The paths of cluster specs are relative to it. */
   readonly specs: string;
   readonly env: Readonly<Record<string, string | undefined>>;
   readonly run: RunProgram;
 }
 
-/** The file is read anew each time: a changed key counts at once, and skep keeps none. */
-export function createBackupStores({ specs, env: own, run }: BackupStoresOptions): BackupStores {
-  const unseal = createUnseal(run, own);
+export interface UnreadableEnv {
+  readonly reason: 'outside' | 'missing' | 'unreadable' | 'encrypted';
+  readonly message: string;
+}
+
+/**
+ * Reads the file that `spec.backups.env` names, and decrypts it if sops encrypted it.
+ * @param specPath the file that contains the cluster spec
+ */
+export async function readBackupEnv(
+  { specs, env, run }: BackupStoresOptions,
+  specPath: string,
+  name: string,
+  signal: AbortSignal,
+): Promise<Result<Buffer, UnreadableEnv>> {
+  const file = resolve(specs, dirname(specPath), name);
+  // As for stacks: the author of a spec must not be able to send other files of this host anywhere.
+  if (!file.startsWith(specs + sep)) return fail({ reason: 'outside', message: `${name} is outside of ${specs}` });
+  let bytes: Buffer;
+  try {
+    bytes = await readFile(file);
+  } catch (error) {
+    const { code } = error as NodeJS.ErrnoException;
+    return code === 'ENOENT'
+      ? fail({ reason: 'missing', message: `${name} does not exist in ${dirname(resolve(specs, specPath))}` })
+      : fail({ reason: 'unreadable', message: `${name} cannot be read: ${code}` });
+  }
+  try {
+    return ok(isSealed(bytes) ? await createUnseal(run, env)(file, signal) : bytes);
+  } catch (error) {
+    signal.throwIfAborted();
+    return fail({ reason: 'encrypted', message: (error as Error).message });
+  }
+}
+
+/** The file is read on every use, so a changed key takes effect at once and skep retains no credentials. */
+export function createBackupStores(options: BackupStoresOptions): BackupStores {
   return {
     async read({ spec: { spec }, path }, signal) {
       const { backups } = spec;
-      if (!backups) return fail('the document wants no backups any more');
+      if (!backups) return fail('the cluster spec has no spec.backups');
       const { to, env: name, image } = backups;
       if (isSimulated(spec.provider)) return ok({ to, image, env: {} });
-      const file = resolve(specs, dirname(path), name);
-      // As for stacks: who writes documents may send no other file of this host anywhere.
-      if (!file.startsWith(specs + sep)) return fail(`${name} is outside of ${specs}`);
-      try {
-        const bytes = await readFile(file);
-        const env = readEnvFile(isSealed(bytes) ? await unseal(file, signal) : bytes, name);
-        return env.RESTIC_PASSWORD ? ok({ to, image, env }) : fail(`${name} has no RESTIC_PASSWORD`);
-      } catch (error) {
-        signal.throwIfAborted();
-        const { code, message } = error as NodeJS.ErrnoException;
-        return fail(code === undefined ? message : `${name} cannot be read: ${code}`);
-      }
+      const bytes = await readBackupEnv(options, path, name, signal);
+      if (!bytes.ok) return fail(bytes.problem.message);
+      const parsed = parseBackupEnv(bytes.value, name);
+      if (!parsed.ok) return fail(describeComplaint(parsed.problem));
+      const { warnings: _, ...credentials } = parsed.value;
+      return ok({ to, image, ...credentials });
     },
   };
 }

@@ -42,7 +42,12 @@ export const addValidate: AddCommand = ({ program, context, action }) => {
       const documents = allPlaces(files);
       const named = await mapLimit(documents, AT_ONCE, async (place) => {
         const root = roots.get(place.file) ?? specs;
-        return [await judgeTemplate(place, root), await judgeStacks(place, root, context)];
+        const { checkBackupSettings } = await import('../backup/check-settings.ts');
+        return [
+          await judgeTemplate(place, root),
+          await judgeStacks(place, root, context),
+          await checkBackupSettings(place, root, context),
+        ];
       });
       const wrong = [
         ...complaintLines([...files.flatMap(complaintsOf), ...doublesOf(documents)]),

@@ -9,47 +9,103 @@ import { decodeText, isText } from '../../base/text-file.ts';
 
 type Values = Readonly<Record<string, string>>;
 
+/** The first line and the first column are 1. */
+export interface Position {
+  readonly line: number;
+  readonly column: number;
+}
+
+export class EnvFileError extends Error {
+  readonly position: Position;
+  /** The message without the file name and position. */
+  readonly reason: string;
+
+  constructor(file: string, position: Position, reason: string) {
+    super(`${file}:${position.line}: ${reason}`);
+    this.position = position;
+    this.reason = reason;
+  }
+}
+
+/** One `NAME=value` of a file, before comments, escapes and variables in the value are processed. */
+export interface EnvAssignment {
+  readonly name: string;
+  /** The text between the quotes, or the rest of the line. */
+  readonly written: string;
+  /** Empty for an unquoted value. */
+  readonly quote: string;
+  readonly nameAt: Position;
+  readonly valueAt: Position;
+}
+
 /**
  * Throws a sentence for people.
  * @param file as they know it
  * @param remark is told what they should know, though the file can be read
  */
 export function readEnvFile(bytes: Buffer, file: string, remark: (text: string) => void = () => {}): Values {
-  const text = decoded(bytes, file);
   const values: Record<string, string> = Object.create(null);
+  for (const assignment of envAssignments(bytes, file))
+    values[assignment.name] = composeValue(assignment, values, file, remark);
+  return values;
+}
+
+/** Throws an `EnvFileError` at the first syntax error. */
+export function* envAssignments(bytes: Buffer, file: string): Generator<EnvAssignment> {
+  const text = decoded(bytes, file);
   let at = 0;
+  let line = 1;
+  let lineStart = 0;
   function take(pattern: RegExp): RegExpExecArray | null {
     pattern.lastIndex = at;
     const found = pattern.exec(text);
-    if (found) at = pattern.lastIndex;
+    if (!found) return null;
+    const lines = found[0].split('\n');
+    at = pattern.lastIndex;
+    line += lines.length - 1;
+    if (lines.length > 1) lineStart = at - (lines.at(-1)?.length ?? 0);
     return found;
   }
-  let quoted = { name: '', end: 0 };
+  const here = (): Position => ({ line, column: at - lineStart + 1 });
+  let quoted = { name: '', line: 0 };
   for (take(NOTHING); at < text.length; take(NOTHING)) {
-    const begin = at;
-    const placed = (why: string) => `${file}:${lineAt(text, begin)}: ${why}`;
-    const mistake = (why: string) => new Error(placed(why));
+    const nameAt = here();
     take(EXPORT);
     const name = take(NAME)?.[1];
-    if (!name && quoted.end > 0 && !text.slice(quoted.end, begin).includes('\n'))
-      throw mistake(
-        `the value of ${quoted.name} ends at its second quote, and there is more: write \\ before a quote within it`,
-      );
-    if (!name) throw mistake('a line has the form NAME=value');
-    const context: Context = { name, values, mistake, remark: (why) => remark(placed(why)) };
-    const quote = take(QUOTE)?.[0];
-    if (!quote) {
-      const [value = ''] = (take(REST_OF_LINE)?.[0] ?? '').split(' #');
-      values[name] = filled(value.trimEnd(), context);
-      continue;
+    if (!name && quoted.line === nameAt.line) {
+      const reason = `the value of ${quoted.name} ends at its second quote, and there is more: write \\ before a quote within it`;
+      throw new EnvFileError(file, nameAt, reason);
     }
-    const inner = take(quote === '"' ? DOUBLE : SINGLE)?.[1];
-    if (inner === undefined) throw mistake(`the value of ${name} begins with a quote and has no end`);
-    quoted = { name, end: at };
-    const value = inner.replace(/\\(.)/gs, (pair, char) => (char === quote ? char : pair));
-    values[name] = quote === '"' ? filled(unescaped(value), context) : value;
+    if (!name) throw new EnvFileError(file, nameAt, 'a line has the form NAME=value');
+    const valueAt = here();
+    const quote = take(QUOTE)?.[0] ?? '';
+    const inner = quote ? take(quote === '"' ? DOUBLE : SINGLE)?.[1] : take(REST_OF_LINE)?.[0].trimEnd();
+    if (inner === undefined)
+      throw new EnvFileError(file, valueAt, `the value of ${name} begins with a quote and has no end`);
+    if (quote) quoted = { name, line };
+    const written = inner.replace(/\\(.)/gs, (pair, char) => (char === quote ? char : pair));
+    yield { name, written, quote, nameAt, valueAt };
   }
-  return values;
+}
+
+/**
+ * The value as `docker compose` reads it. Throws an `EnvFileError` for an invalid variable reference.
+ * @param values the variables defined earlier in the file
+ */
+export function composeValue(
+  { name, written, quote, valueAt }: EnvAssignment,
+  values: Values,
+  file: string,
+  remark: (text: string) => void = () => {},
+): string {
+  if (quote === "'") return written;
+  const context: Context = {
+    name,
+    values,
+    mistake: (why) => new EnvFileError(file, valueAt, why),
+    remark: (why) => remark(`${file}:${valueAt.line}: ${why}`),
+  };
+  return filled(quote ? unescaped(written) : (written.split(' #')[0] ?? '').trimEnd(), context);
 }
 
 const lineAt = (text: string, at: number): number => text.slice(0, at).split('\n').length;

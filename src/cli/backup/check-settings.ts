@@ -1,0 +1,66 @@
+import { dirname, join } from 'node:path';
+import { runProgram } from '../../base/run-program.ts';
+import { parseBackupEnv } from '../../controller/backup-env.ts';
+import { readBackupEnv } from '../../controller/backup-stores.ts';
+import { compose } from '../../model/cluster-spec/compose.ts';
+import { locate } from '../../model/cluster-spec/locate.ts';
+import { offsetAt } from '../../model/cluster-spec/place.ts';
+import type { Complaint } from '../../model/complaint.ts';
+import { isSimulated } from '../../model/provider-traits.ts';
+import type { CliContext } from '../context.ts';
+import { complaintLines, type FoundDocument } from '../files/spec-files.ts';
+
+/**
+ * Checks the repository address and the credentials file for `skep validate`, without contacting the repository. These
+ * checks are not part of the schema, because specs that earlier versions stored must still load.
+ * @param root the directory that must contain the credentials file
+ */
+export async function checkBackupSettings(
+  place: FoundDocument,
+  root: string,
+  { env, signal }: CliContext,
+): Promise<{ readonly wrong: readonly string[]; readonly odd: readonly string[] }> {
+  const { backups, provider } = place.document.spec?.spec ?? {};
+  if (!backups || !provider) return { wrong: [], odd: [] };
+  const errors: Complaint[] = [];
+  const warnings: Complaint[] = [];
+  const addressError = addressErrorOf(backups.to);
+  if (addressError) errors.push(atField(place, 'to', addressError));
+  if (isSimulated(provider)) return { wrong: complaintLines(errors), odd: [] };
+  const bytes = await readBackupEnv({ specs: root, env, run: runProgram }, place.file.path, backups.env, signal);
+  if (bytes.ok) {
+    const parsed = parseBackupEnv(bytes.value, join(dirname(place.file.shown), backups.env));
+    if (parsed.ok) warnings.push(...parsed.value.warnings);
+    else errors.push(parsed.problem);
+  } else if (bytes.problem.reason === 'outside') {
+    errors.push(atField(place, 'env', bytes.problem.message));
+  } else {
+    // A CI pipeline usually has neither the credentials nor the key to decrypt them.
+    warnings.push(atField(place, 'env', `${bytes.problem.message}. The credentials were not checked`));
+  }
+  return { wrong: complaintLines(errors), odd: complaintLines(warnings) };
+}
+
+/** Follows restic's parser, internal/backend/s3/config.go: what comes after `s3:` or `s3://` is a host. */
+function addressErrorOf(to: string): string | null {
+  const address = to.slice(to.indexOf(':') + 1);
+  const hasScheme = /^https?:\/\//.test(address);
+  const url = hasScheme ? address : `https://${address.replace(/^\/\//, '')}`;
+  if (!URL.canParse(url) || /^https?:\/\/\//.test(url)) return 'the address has no valid host name or port';
+  if (!to.startsWith('s3:')) return null;
+  const { host, pathname } = new URL(url);
+  if (address.startsWith('//') && !/[.:]/.test(host)) {
+    const path = `${host}${pathname}`.replace(/\/$/, '');
+    return `restic reads "${host}" as a host name, not as a bucket (for Amazon S3, write s3:https://s3.amazonaws.com/${path}; otherwise s3:https://HOST/BUCKET)`;
+  }
+  return /^\/[^/]/.test(pathname) ? null : 'the address has no bucket (expected s3:https://HOST/BUCKET/FOLDER)';
+}
+
+function atField({ file, document }: FoundDocument, field: string, message: string): Complaint {
+  const { documents, lines } = compose(file.text);
+  const root = documents
+    .map((one) => locate(one, () => {}))
+    .findLast(({ at }) => lines.linePos(at).line <= document.line);
+  const { line, col } = lines.linePos(root ? offsetAt(root, ['spec', 'backups', field]) : 0);
+  return { path: file.shown, line, column: col, message: `spec.backups.${field}: ${message}` };
+}
