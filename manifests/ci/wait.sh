@@ -1,13 +1,15 @@
 #!/bin/sh
-# wait.sh: waits until every cluster is Ready in just the version that is checked out here. Runs where the controller's
-# status directory can be read.
+# wait.sh: waits until the nodes and stacks of every cluster match the commit that is checked out here. Needs read access to
+# the controller's status directory.
 #
 #   SPECS    directory with the spec files, default clusters
 #   STATUS   status directory of the controller, default status
+#   FOR      Deployed (nodes and stacks, the default), Ready (nodes only) or StacksReady (stacks only)
 #   TIMEOUT  give up after this long, default 15m
 #   SKEP     the program, default skep
 #
-# Exit 0: all are Ready; 1: one is stalled or held, or time ran out; 2: bad input.
+# Exit 0: all clusters match; 1: a stack failed, a cluster is stalled or held, or the timeout expired; 2: bad input.
 set -eu
 
-exec ${SKEP:-skep} wait --file "${SPECS:-clusters}" --status "${STATUS:-status}" --timeout "${TIMEOUT:-15m}"
+exec ${SKEP:-skep} wait --file "${SPECS:-clusters}" --specs "${SPECS:-clusters}" --for "${FOR:-Deployed}" \
+  --status "${STATUS:-status}" --timeout "${TIMEOUT:-15m}"

@@ -90,6 +90,55 @@ const edit = async (change: (text: string) => string): Promise<void> => {
 const converge = () => run('skep run --once --log-level error');
 const nameOf = async () => /name: (\S+)/.exec(await readFile(path('clusters/simulated.yaml'), 'utf8'))?.[1] ?? '';
 
+const COMPOSE = 'services:\n  web:\n    image: web:$TAG\n';
+const BAD_IMAGE = `${COMPOSE}    deploy:\n      labels: { skep.simulated: no-image }\n`;
+
+async function addStack(): Promise<void> {
+  await edit((text) => `${text}  stacks:\n    - { name: shop, compose: [stacks/shop.yaml], env: stacks/shop.env }\n`);
+  await mkdir(path('clusters/stacks'));
+  await writeFile(path('clusters/stacks/shop.yaml'), COMPOSE);
+}
+
+it('wait.sh waits for the stacks of the checked-out files, and fails when their deployment fails', async () => {
+  await addStack();
+  await writeFile(path('clusters/stacks/shop.env'), 'TAG=1\n');
+  await converge();
+  expect(await run(LINES.gitlab.wait)).toMatchObject({ code: 0 });
+
+  await writeFile(path('clusters/stacks/shop.yaml'), BAD_IMAGE);
+  const early = await run(LINES.gitlab.wait, { TIMEOUT: '1s' });
+  expect(early).toMatchObject({ code: 1, stderr: expect.stringContaining('not seen this version of stack shop') });
+  await converge();
+  expect(await run(LINES.gitlab.wait)).toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining('will not be Deployed'),
+  });
+  expect(await run(LINES.gitlab.wait, { FOR: 'Ready' })).toMatchObject({ code: 0 });
+});
+
+it('wait.sh waits for the commit when the runner lacks the secrets to render a stack', async () => {
+  const commit = () =>
+    run('git add clusters .gitignore && git -c user.name=a -c user.email=a@example.com commit -qm change');
+  const onRunner = (env = {}) =>
+    run(`rm -rf runner && git clone -q . runner && cd runner && ${LINES.github.wait}`, {
+      STATUS: path('status'),
+      ...env,
+    });
+  await addStack();
+  await writeFile(path('clusters/stacks/shop.env'), 'TAG=1\n');
+  await writeFile(path('.gitignore'), '*.env\n');
+  await run('git init -q');
+  await commit();
+  await converge();
+  expect(await onRunner()).toMatchObject({ code: 0, stderr: expect.stringContaining('waiting for commit') });
+
+  await writeFile(path('clusters/stacks/shop.yaml'), BAD_IMAGE);
+  await commit();
+  expect(await onRunner({ TIMEOUT: '1s' })).toMatchObject({ code: 1, stderr: expect.stringContaining('has not seen') });
+  await converge();
+  expect(await onRunner()).toMatchObject({ code: 1, stderr: expect.stringContaining('will not be Deployed') });
+});
+
 describe.each(['github', 'gitlab'] as const)('the pipeline for %s', (where) => {
   const lines = LINES[where];
 

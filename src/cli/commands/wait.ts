@@ -1,8 +1,11 @@
+import { realpath } from 'node:fs/promises';
+import { dirname } from 'node:path';
 import { Option } from 'commander';
 import type { Paths } from '../../model/paths.ts';
 import { filesHashOf } from '../../model/stack.ts';
+import { printable } from '../../report/printable.ts';
 import { readStatus } from '../../report/status-files.ts';
-import type { AddCommand } from '../command.ts';
+import { type AddCommand, say } from '../command.ts';
 import type { CliContext } from '../context.ts';
 import { badInput, EXIT } from '../exit.ts';
 import { type PathFlags, pathsOf, withPaths } from '../files/paths.ts';
@@ -33,7 +36,9 @@ export const addWait: AddCommand = ({ program, context, action }) => {
     .argument('[name]', 'the cluster')
     .option('-f, --file <file>', 'wait for every cluster of this file, in exactly this version')
     .addOption(
-      new Option('--for <state>', 'what to wait for').choices(['Ready', 'StacksReady', 'Deleted']).default('Ready'),
+      new Option('--for <state>', 'Ready: the nodes; StacksReady: the stacks; Deployed: both')
+        .choices(['Ready', 'StacksReady', 'Deployed', 'Deleted'])
+        .default('Ready'),
     )
     .option(
       '--well-for <duration>',
@@ -76,7 +81,8 @@ async function targetFor({ document, file }: FoundDocument, flags: Flags, contex
   const specHash = document.spec === null ? null : specHashOf(document.spec);
   const { name, spec } = document;
   const target = { for: flags.for, specHash };
-  if (flags.for !== 'StacksReady' || !name || !spec) return { name: name ?? '', target };
+  const hasStacks = flags.for === 'StacksReady' || flags.for === 'Deployed';
+  if (!hasStacks || !name || !spec) return { name: name ?? '', target };
   const { lookAtStacks } = await import('../plan/look.ts');
   const looks = await lookAtStacks(
     { cluster: name, spec, path: file.path },
@@ -84,11 +90,32 @@ async function targetFor({ document, file }: FoundDocument, flags: Flags, contex
     pathsOf(flags, context).specs,
     context,
   );
-  const stacks = looks.map((look) => {
-    if (look.desired?.ok) return [look.name, filesHashOf(look.desired.value)];
-    throw badInput(`stack ${look.name}: ${look.desired?.problem}`);
-  });
-  return { name, target: { ...target, stacks: Object.fromEntries(stacks) } };
+  const stacks = Object.fromEntries(
+    looks.flatMap(({ name: stack, desired }) => (desired?.ok ? [[stack, filesHashOf(desired.value)]] : [])),
+  );
+  const [unrendered] = looks.flatMap(({ name: stack, desired }) =>
+    desired?.ok === false ? `stack ${stack}: ${desired.problem}` : [],
+  );
+  if (unrendered === undefined) return { name, target: { ...target, stacks } };
+  // CI runners usually lack the secrets, the sops key or the docker client. The commit identifies the files just as well.
+  const commit = flags.for === 'Deployed' ? await commitOf(file.path) : null;
+  if (commit === null) throw badInput(unrendered);
+  say(
+    context,
+    printable(
+      `${name}: waiting for commit ${commit.slice(0, 8)}, because a stack cannot be rendered here (${unrendered})`,
+    ),
+  );
+  return { name, target: { ...target, stacks, commit } };
+}
+
+/** The commit that is checked out where the file is. Null: the file is not in a git work tree. */
+async function commitOf(path: string): Promise<string | null> {
+  const [{ readCheckout }, { realFiles }] = await Promise.all([
+    import('../../controller/loop/git-commit.ts'),
+    import('../../controller/loop/file-access.ts'),
+  ]);
+  return (await readCheckout(realFiles, dirname(await realpath(path))))?.commit ?? null;
 }
 
 async function fileTargets(flags: Flags, context: CliContext): Promise<readonly NamedTarget[]> {

@@ -1,11 +1,14 @@
 import type { StatusFile } from '../../model/status/status.ts';
 
 export interface WaitTarget {
-  readonly for: 'Ready' | 'StacksReady' | 'Deleted';
+  /** `Deployed`: both `Ready` and `StacksReady`. */
+  readonly for: 'Ready' | 'StacksReady' | 'Deployed' | 'Deleted';
   /** Hash of the document that skep waits for; null: the version that the status names. */
   readonly specHash: string | null;
-  /** With `StacksReady`: stack → the hash of what its files declare now. */
+  /** Stack → the hash of what its files declare now. */
   readonly stacks?: Readonly<Record<string, string>>;
+  /** With `Deployed`: the commit that the controller must have reconciled, for stacks whose hash cannot be computed here. */
+  readonly commit?: string;
 }
 
 export type Judgement =
@@ -26,7 +29,20 @@ export const failed = (because: string): Judgement => ({ kind: 'failed', because
 /** What a status says about a target. Conditions are read as the kstatus library reads them. */
 export function judgeWait(file: StatusFile | null, target: WaitTarget): Judgement {
   if (target.for === 'Deleted') return judgeDeleted(file);
+  if (target.for === 'Deployed') return judgeDeployed(file, target);
   return target.for === 'Ready' ? judgeReady(file, target.specHash) : judgeStacks(file, target);
+}
+
+function judgeDeployed(file: StatusFile | null, target: WaitTarget): Judgement {
+  const { commit } = target;
+  if (file && commit !== undefined && file.status.source?.commit !== commit)
+    return unseen(`the repository (commit ${commit.slice(0, 8)})`);
+  const results = [judgeReady(file, target.specHash), judgeStacks(file, target)];
+  const result = results.find(({ kind }) => kind === 'failed') ?? results.find(({ kind }) => kind === 'waiting');
+  if (result) return result;
+  // While the provider throttles requests, the status keeps the previous stack states under the new commit.
+  const since = file?.status.staleSince;
+  return since ? waiting(`skep has not been able to observe the cluster since ${since}`) : { kind: 'done' };
 }
 
 /** The nodes need not all be ready for that. */
