@@ -118,7 +118,10 @@ describe.each(versions)('what skep %s left', (version) => {
     expect(worlds.read(desired.cluster)?.revision).toBe(kept.world.revision);
     const status = files.get(desired.cluster)?.status;
     expect(status?.phase).toBe('Ready');
-    expect(status?.conditions).toEqual(kept.status.status.conditions);
+    expect(status?.conditions).toEqual([
+      ...kept.status.status.conditions,
+      expect.objectContaining({ type: 'Healthy', status: 'True' }),
+    ]);
     expect(status?.history).toEqual(kept.status.status.history);
   });
 

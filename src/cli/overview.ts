@@ -1,5 +1,6 @@
 import { SKEP } from '../model/commands.ts';
 import { comingDeletion } from '../model/status/coming-deletion.ts';
+import { headlineProblemOf } from '../model/status/health.ts';
 import type { StatusFile } from '../model/status/status.ts';
 import { type Branch, branch, drawTree } from '../report/branch.ts';
 import { clusterLine, holdsOf } from '../report/cluster-branch.ts';
@@ -82,7 +83,11 @@ const isOfBefore = (file: StatusFile): boolean =>
 
 /** What its people have to know first. */
 const whyOf = (file: StatusFile): string | undefined =>
-  comingDeletion(file) ?? describeLostQuorum(file.status) ?? file.status.complaints[0] ?? holdsOf(file.status)[0]?.why;
+  comingDeletion(file) ??
+  describeLostQuorum(file.status) ??
+  file.status.complaints[0] ??
+  holdsOf(file.status)[0]?.why ??
+  headlineProblemOf(file.status)?.message;
 
 const withReason = (file: StatusFile, why: string | undefined): Branch => ({
   ...clusterLine(file),

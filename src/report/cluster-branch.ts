@@ -3,10 +3,12 @@ import { holdPage } from '../model/hold.ts';
 import { timeInWords } from '../model/iso-time.ts';
 import { costText } from '../model/prices.ts';
 import { isSimulated } from '../model/provider-traits.ts';
+import { summaryOf } from '../model/status/health.ts';
 import { readyIn } from '../model/status/ready-in.ts';
 import type { ClusterStatus, StatusFile } from '../model/status/status.ts';
 import { type Branch, branch } from './branch.ts';
 import { careBranches } from './care.ts';
+import { headlineOf } from './headline.ts';
 import { describeLostQuorum } from './lost-quorum.ts';
 import { poolBranches } from './pool-branches.ts';
 import { rolloutOf } from './rollout.ts';
@@ -17,7 +19,6 @@ import {
   lookOfBackup,
   lookOfJob,
   lookOfMove,
-  lookOfPhase,
   lookOfStack,
   nameList,
   plural,
@@ -30,7 +31,7 @@ export const SIMULATED = '(simulated)';
 /** One cluster with all there is to say, trouble first. `now` in ms since the epoch. Takes printable texts. */
 export function clusterBranch(file: StatusFile, now: number): Branch {
   const { status } = file;
-  const { sign, tone } = lookOfPhase(status.phase);
+  const { sign, tone } = headlineOf(status);
   if (status.phase === 'Deleted') return branch(sign, ...headOf(file), tone);
   const why = describeLostQuorum(status) ?? whyOf(status);
   const because = why === '' ? [] : [branch('', why, '', tone === 'good' ? 'dim' : tone)];
@@ -56,7 +57,8 @@ export function clusterBranch(file: StatusFile, now: number): Branch {
 
 /** `because` without the mistake or the hold that stands beside it. */
 export function whyOf(status: ClusterStatus): string {
-  const { because, complaints } = status;
+  const { complaints } = status;
+  const because = summaryOf(status);
   if (holdsOf(status).some(({ what }) => because.startsWith(`held: ${what}, because`))) return '';
   return complaints.length === 0 ? because : because.replace(`, first at ${complaints[0]}`, '');
 }
@@ -125,7 +127,7 @@ export const otherBranches = (status: ClusterStatus): Branch[] => [
 
 /** The same cluster in one line, for a list of many. */
 export function clusterLine(file: StatusFile): Branch {
-  const { sign, tone } = lookOfPhase(file.status.phase);
+  const { sign, tone } = headlineOf(file.status);
   return branch(sign, ...headOf(file), tone);
 }
 
@@ -134,7 +136,7 @@ function headOf({ metadata, status }: StatusFile): [string, string] {
   if (status.phase === 'Deleted') parts[0] = '';
   parts.push(isSimulated(status.provider) ? SIMULATED : (status.provider ?? ''));
   if (status.cost) parts.push(costText(status.cost));
-  return [`${metadata.name}  ${status.phase}`, parts.filter((part) => part !== '').join('  ')];
+  return [`${metadata.name}  ${headlineOf(status).label}`, parts.filter((part) => part !== '').join('  ')];
 }
 
 /** `3 of 5 nodes ready` */
@@ -171,9 +173,9 @@ export const jobBranches = ({ jobs = [] }: ClusterStatus, said: (at: number) => 
 
 /** What is wrong with them stands among the notices, and so do services without any. */
 export const backupBranches = ({ backups = [] }: ClusterStatus, said: (at: number) => string): Branch[] =>
-  backups.flatMap(({ service, state, because, lastGoodAt, bytes, restore }) => {
+  backups.flatMap(({ service, state, because, lastGoodAt, bytes, restore, restoreTestFailed }) => {
     if (state === 'None') return [];
-    const { sign, tone } = lookOfBackup(state);
+    const { sign, tone } = lookOfBackup(state === 'Good' && restoreTestFailed !== undefined ? 'Unproved' : state);
     const last = lastGoodAt === null ? [] : [`${said(Date.parse(lastGoodAt))}, ${bytesInWords(bytes ?? 0)}`];
     const why = state === 'Old' || state === 'Shrank' || state === 'Unproved' ? '' : because;
     const tried = restore

@@ -4,10 +4,11 @@ import { comingDeletion } from '../model/status/coming-deletion.ts';
 import type { StatusFile } from '../model/status/status.ts';
 import { type Branch, branch } from './branch.ts';
 import { clusterBranch, clusterLine, SIMULATED } from './cluster-branch.ts';
+import { headlineOf } from './headline.ts';
 import { printableDeep } from './printable.ts';
 import { type Fleet, isAlive } from './status-files.ts';
 import { ago } from './time.ts';
-import { byTrouble, lookOfPhase, nameList, plural } from './words.ts';
+import { byTrouble, nameList, plural } from './words.ts';
 
 /** When at least this many clusters are ready, they share one line. */
 const FOLD_FROM = 6;
@@ -41,15 +42,13 @@ export function fleetTree(raw: Fleet, { now, all, own = false }: TreeOptions): r
 }
 
 export const toneOf = (file: StatusFile) => {
-  const { tone } = lookOfPhase(file.status.phase);
+  const { tone } = headlineOf(file.status);
   return tone === 'good' && hasTrouble(file) ? 'warn' : tone;
 };
 
 /** Whether a cluster has something that the operator should see, even when it is Ready. */
 function hasTrouble({ status }: StatusFile): boolean {
-  return [status.complaints, status.holds, status.drift, status.strangers, status.servicesBelowStrength].some(
-    (list) => list.length > 0,
-  );
+  return [status.complaints, status.holds, status.strangers].some((list) => list.length > 0);
 }
 
 function quietBranches(files: readonly StatusFile[]): Branch[] {

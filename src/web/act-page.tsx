@@ -1,7 +1,8 @@
 import type { StatusFile } from '../model/status/status.ts';
 import { ACTS, type ActKind, beginsDeletion, isOfUse, releasedBy } from './acts.ts';
+import { badgeOfStatus } from './badge.ts';
 import { actPath, inFull } from './hold-card.tsx';
-import { Frame, PhaseMark } from './parts.tsx';
+import { Badge, Frame } from './parts.tsx';
 import { Code } from './sentence.tsx';
 import { Timed } from './time.tsx';
 
@@ -35,7 +36,7 @@ export const ActPage = ({ file, kind, change, mayAct, formKey, id, seen, refusal
         <h1>
           {act.label}: {name}
         </h1>
-        <PhaseMark phase={file.status.phase} />
+        <Badge of={badgeOfStatus(file.status)} />
       </div>
       {refusal && (
         <p class="banner warn" role="alert">

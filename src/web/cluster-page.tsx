@@ -2,6 +2,7 @@ import type { Child } from 'hono/jsx';
 import { SKEP } from '../model/commands.ts';
 import { timeInWords } from '../model/iso-time.ts';
 import { costText } from '../model/prices.ts';
+import { headlineProblemOf, summaryOf } from '../model/status/health.ts';
 import type { ClusterStatus, StatusFile } from '../model/status/status.ts';
 import { isCalm } from '../report/care.ts';
 import {
@@ -18,6 +19,7 @@ import { isNote } from '../report/shown-forecast.ts';
 import { span } from '../report/time.ts';
 import { nameList, plural } from '../report/words.ts';
 import { otherActs } from './acts.ts';
+import { badgeOfStatus } from './badge.ts';
 import { Care } from './care.tsx';
 import { ComingDeletion, ComingMark } from './coming-deletion.tsx';
 import { shortly } from './fleet-page.tsx';
@@ -25,7 +27,7 @@ import { path, wordsOf } from './history-page.tsx';
 import { ActLink, capital, HoldCard } from './hold-card.tsx';
 import type { LoggedEvent } from './needs.ts';
 import { Nodes } from './nodes.tsx';
-import { Branches, Frame, Progress, StateMark, type Viewer } from './parts.tsx';
+import { Badge, Branches, Frame, Progress, type Viewer } from './parts.tsx';
 import { Sentence } from './sentence.tsx';
 import { areAllHealthy, Services } from './services.tsx';
 import { Time, Timed } from './time.tsx';
@@ -54,10 +56,14 @@ export const ClusterPage = ({ file, events, viewer, filter, isAsked, alive, firs
   const isSaid = (head: string): boolean =>
     lostQuorum !== null ? /^(service|last problem)/.test(head) : status.holds.some(({ why }) => why.includes(head));
   const others = otherBranches(status).filter(({ head }) => !isSaid(head));
+  const badge = badgeOfStatus(status);
+  const tabSign = badge.tone === 'bad' || badge.tone === 'warn' ? `${badge.sign} ` : '';
+  const problem = headlineProblemOf(status);
+  const isInLead = problem?.reason === 'ServiceDown' || problem?.reason === 'ServiceDegraded';
   const acts = viewer.mayAct ? otherActs(status) : [];
   return (
     <Frame
-      title={status.deletesAt ? `✗ ${name} will be deleted` : `${name} ${status.phase}`}
+      title={status.deletesAt ? `✗ ${name} will be deleted` : `${tabSign}${name} ${badge.label}`}
       depth={first ? 0 : 1}
       live
       filter={filter}
@@ -74,7 +80,7 @@ export const ClusterPage = ({ file, events, viewer, filter, isAsked, alive, firs
       )}
       <div class="title">
         <h1>{name}</h1>
-        {status.deletesAt ? <ComingMark /> : <StateMark phase={status.phase} troubles={status.holds} />}
+        {status.deletesAt ? <ComingMark /> : <Badge of={badge} />}
         <span class="quiet">
           {nodesReady(status)}
           {status.provider && `, ${status.provider}`}
@@ -101,11 +107,15 @@ export const ClusterPage = ({ file, events, viewer, filter, isAsked, alive, firs
       {status.deletesAt && (
         <ComingDeletion name={name} at={status.deletesAt} why={shortly(status.because)} viewer={viewer} />
       )}
-      {lead === null && status.holds.length === 0 && !status.deletesAt && !goesWell(status) && (
-        <p class="because">
-          <Timed text={capital(shortly(status.because))} />
-        </p>
-      )}
+      {problem && status.phase !== 'Ready' && lostQuorum === null && <p class="lead">{capital(problem.message)}</p>}
+      {(lead === null || (problem && !isInLead)) &&
+        status.holds.length === 0 &&
+        !status.deletesAt &&
+        !goesWell(status) && (
+          <p class={problem && lead === null && status.phase === 'Ready' ? 'lead' : 'because'}>
+            <Timed text={capital(shortly(summaryOf(status)))} />
+          </p>
+        )}
       {status.holds.map((hold) => (
         <HoldCard name={name} hold={hold} viewer={viewer} />
       ))}
@@ -163,7 +173,10 @@ export const ClusterPage = ({ file, events, viewer, filter, isAsked, alive, firs
 
 /** Whether the line on the last backup has all there is to say. */
 const saysAll = (status: ClusterStatus): boolean =>
-  isCalm(status) && status.backups?.length === 1 && status.backups[0]?.state === 'Good';
+  isCalm(status) &&
+  status.backups?.length === 1 &&
+  status.backups[0]?.state === 'Good' &&
+  status.backups[0].restoreTestFailed === undefined;
 
 /** Each leads to all clusters that have it. */
 const Labels = ({ of }: { readonly of: Readonly<Record<string, string>> }) => {

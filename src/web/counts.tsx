@@ -1,16 +1,29 @@
 import type { IndexFile } from '../model/status/fleet-status.ts';
-import { PHASES } from '../model/status/status.ts';
-import { byTrouble, lookOfPhase, plural } from '../report/words.ts';
+import { HEALTH_REASONS } from '../model/status/health.ts';
+import { PHASES, type Phase } from '../model/status/status.ts';
+import { type Headline, headlineFor } from '../report/headline.ts';
+import { byTrouble, plural } from '../report/words.ts';
+import { badgeOfRow, QUORUM_LOST } from './badge.ts';
 
 type Row = IndexFile['clusters'][number];
 
-/** `Held` does not say that the swarm itself has stopped. */
-export const STATES = ['QuorumLost', ...PHASES] as const;
+/** A cluster with ready nodes and a problem is counted under that problem, not under Ready. */
+export const STATES = ['QuorumLost', ...HEALTH_REASONS, ...PHASES] as const;
 export type State = (typeof STATES)[number];
-export const stateOf = ({ phase, troubles = [] }: Row): State =>
-  troubles.some(({ reason }) => reason === 'QuorumLost') ? 'QuorumLost' : phase;
-const lookOf = (state: State) => (state === 'QuorumLost' ? ({ sign: '✗', tone: 'bad' } as const) : lookOfPhase(state));
-export const wordOf = (state: State): string => (state === 'QuorumLost' ? 'Quorum lost' : state);
+
+export function stateOf(row: Row): State {
+  if (badgeOfRow(row) === QUORUM_LOST) return 'QuorumLost';
+  return row.phase === 'Ready' && row.problem ? row.problem.reason : row.phase;
+}
+
+const isPhase = (state: State): state is Phase => PHASES.some((phase) => phase === state);
+
+function lookOf(state: State): Headline {
+  if (state === 'QuorumLost') return QUORUM_LOST;
+  return isPhase(state) ? headlineFor(state) : headlineFor('Ready', state);
+}
+
+export const wordOf = (state: State): string => lookOf(state).label;
 
 interface CountsQuery {
   readonly filter: string;

@@ -6,11 +6,12 @@ import { controllerTrouble, directoryTrouble } from '../report/fleet-tree.ts';
 import { describeLostQuorum } from '../report/lost-quorum.ts';
 import type { Tone } from '../report/paint.ts';
 import { renewal, rolloutOf } from '../report/rollout.ts';
-import { byTrouble, lookOfPhase, plural } from '../report/words.ts';
+import { byTrouble, plural } from '../report/words.ts';
+import { badgeOfRow } from './badge.ts';
 import { ComingDeletion, ComingMark } from './coming-deletion.tsx';
 import { Counts, type State, stateOf, wordOf } from './counts.tsx';
 import { ActLink, capital, HoldCard } from './hold-card.tsx';
-import { Branches, Frame, Progress, StateMark, type Viewer } from './parts.tsx';
+import { Badge, Branches, Frame, Progress, type Viewer } from './parts.tsx';
 import type { SearchHit } from './search.ts';
 import { Time, Timed } from './time.tsx';
 
@@ -30,9 +31,10 @@ export interface FleetLook {
 /** So many clusters that are well, or that skep is changing, are listed; more share one line. */
 const LISTED = 60;
 
-export function toneOf({ phase, troubles = [], staleSince, deletesAt }: Row): Tone {
-  if (deletesAt || troubles.some(({ reason }) => reason === 'QuorumLost')) return 'bad';
-  const { tone } = lookOfPhase(phase);
+export function toneOf(row: Row): Tone {
+  const { phase, troubles = [], staleSince, deletesAt } = row;
+  if (deletesAt) return 'bad';
+  const { tone } = badgeOfRow(row);
   // A new cluster that only waits for a person looks like one that is on its way.
   const isCalm = tone === 'good' || phase === 'Pending';
   return isCalm && (troubles.length > 0 || staleSince) ? 'warn' : tone;
@@ -79,7 +81,9 @@ export const FleetPage = ({
   const moving = rows.filter((row) => toneOf(row) === 'busy');
   const isMany = moving.length > LISTED;
   // An operator asked for it: no trouble, and a line is enough.
-  const paused = rows.filter((row) => row.phase === 'Paused' && !row.deletesAt && !row.troubles?.length);
+  const paused = rows.filter(
+    (row) => row.phase === 'Paused' && !row.deletesAt && !row.problem && !row.troubles?.length,
+  );
   const open = rows.filter((row) => !isWell(row) && !paused.includes(row) && !(isMany && moving.includes(row)));
   const gone = query.filter === '' ? [] : look.gone.filter(matches);
   const isAsked = query.all || query.phase !== null || query.filter !== '';
@@ -100,7 +104,7 @@ export const FleetPage = ({
       {look.rows.length > 0 && rows.length + gone.length === 0 && (
         <p class="empty">
           {query.phase
-            ? `No cluster is ${wordOf(query.phase)}.`
+            ? `No cluster has the status ${wordOf(query.phase)}.`
             : `No cluster has “${query.filter}”: not in its name, labels, nodes, services and images, nor in its state.`}{' '}
           <a href="./">Show all</a>
         </p>
@@ -159,7 +163,7 @@ const ClusterCard = ({
 }) => (
   <article class={`card ${toneOf(row)}`} id={`cluster-${row.name}`}>
     <div class="head">
-      {row.deletesAt ? <ComingMark /> : <StateMark phase={row.phase} troubles={row.troubles ?? []} />}
+      {row.deletesAt ? <ComingMark /> : <Badge of={badgeOfRow(row)} />}
       <h2>
         <a href={`clusters/${row.name}`}>{row.name}</a>
       </h2>
@@ -176,6 +180,7 @@ const ClusterCard = ({
       </p>
     )}
     {file && describeLostQuorum(file.status) !== null && <p>{describeLostQuorum(file.status)}</p>}
+    {row.problem && row.phase !== 'Ready' && stateOf(row) !== 'QuorumLost' && <p>{capital(row.problem.message)}</p>}
     {row.deletesAt ? (
       <ComingDeletion name={row.name} at={row.deletesAt} why={shortly(row.because)} viewer={viewer} />
     ) : file && file.status.holds.length > 0 ? (

@@ -1,9 +1,8 @@
 import { type Child, createContext, useContext } from 'hono/jsx';
-import type { Phase } from '../model/status/status.ts';
 import type { Branch } from '../report/branch.ts';
+import type { Headline } from '../report/headline.ts';
 import type { Tone } from '../report/paint.ts';
 import type { Rollout } from '../report/rollout.ts';
-import { lookOfPhase } from '../report/words.ts';
 import { Sentence } from './sentence.tsx';
 
 /** What every page needs to know of its user. */
@@ -115,30 +114,11 @@ export const Sign = ({ sign, tone }: { readonly sign: string; readonly tone: Ton
   </span>
 );
 
-export const PhaseMark = ({ phase }: { readonly phase: Phase }) => {
-  const { sign, tone } = lookOfPhase(phase);
-  return (
-    <span class={`phase ${tone}`}>
-      <span aria-hidden="true">{sign}</span> {phase}
-    </span>
-  );
-};
-
-/** The phase, or what is worse: `Held` does not say that the swarm itself has stopped. */
-export const StateMark = ({
-  phase,
-  troubles,
-}: {
-  readonly phase: Phase;
-  readonly troubles: readonly { readonly reason: string }[];
-}) =>
-  troubles.some(({ reason }) => reason === 'QuorumLost') ? (
-    <span class="phase bad">
-      <span aria-hidden="true">✗</span> Quorum lost
-    </span>
-  ) : (
-    <PhaseMark phase={phase} />
-  );
+export const Badge = ({ of: { sign, tone, label } }: { readonly of: Headline }) => (
+  <span class={`phase ${tone}`}>
+    <span aria-hidden="true">{sign}</span> {label}
+  </span>
+);
 
 /** A bar with its sentence. */
 export const Progress = ({ renewed, declared, text }: Omit<Rollout, 'changes'>) => (

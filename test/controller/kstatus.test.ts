@@ -265,7 +265,7 @@ describe('a status file, read by the rules of kstatus', () => {
       }
       await keeper.clock.step(60_000);
     }
-    expect(moved.filter((m) => !m.startsWith('SpecValid'))).toEqual([
+    expect(moved.filter((m) => !m.startsWith('SpecValid') && !m.startsWith('Healthy'))).toEqual([
       'Ready=False',
       'Reconciling=True',
       'Ready=True',

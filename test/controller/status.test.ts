@@ -240,7 +240,7 @@ it('names what somebody changed by hand though all else is as declared, with a c
   await keeper.acts.drainByHand(keeper.cluster, worker);
   await keeper.pass();
   const { because, drift } = keeper.status().status;
-  expect(because).toContain(`as declared, apart from node ${worker}: availability is drain by hand`);
+  expect(because).toContain(`node ${worker} has drifted: availability is drain by hand`);
   expect(drift[0]?.answer).toContain(`skep docker ${keeper.cluster} -- node update --availability active ${worker}`);
 });
 

@@ -236,7 +236,7 @@ describe('the page of the fleet', () => {
     for (const name of ['blog', 'wiki']) expect(page).toContain(`href="clusters/${name}"`);
     expect(page).not.toContain('clusters/shop');
     expect(page).toContain('aria-current="true"');
-    expect(await bench.text('/?phase=Held')).toContain('No cluster is Held.');
+    expect(await bench.text('/?phase=Held')).toContain('No cluster has the status Held.');
   });
 
   it('shows who asked for something, whatever steps came after, and times in the zone of the reader', async () => {

@@ -1,5 +1,6 @@
 import { isSimulated } from '../../model/provider-traits.ts';
 import { nodesReady } from '../../report/cluster-branch.ts';
+import { headlineOf } from '../../report/headline.ts';
 import { tableWidthOf } from '../../report/paint.ts';
 import { printableDeep, printableJson } from '../../report/printable.ts';
 import { readFleet } from '../../report/status-files.ts';
@@ -18,6 +19,8 @@ interface Row {
   readonly name: string;
   readonly provider: string | null;
   readonly phase: string | null;
+  /** The phase, or the worst problem: `StackFailed`. */
+  readonly status: string | null;
   readonly nodes: string | null;
   /** `path:line`; null: its document is gone. */
   readonly declared: string | null;
@@ -57,6 +60,7 @@ async function listRows({
         name,
         provider,
         phase: seen?.phase ?? null,
+        status: seen ? headlineOf(seen).code : null,
         nodes: seen ? nodesReady(seen) : null,
         declared: describePlace(place),
       },
@@ -66,18 +70,18 @@ async function listRows({
   const others = fleet.clusters
     .filter(({ metadata }) => !named.has(metadata.name as Row['name']))
     .map(({ metadata: { name }, status: { provider, phase }, status }): Row => {
-      return { name, provider, phase, nodes: nodesReady(status), declared: null };
+      return { name, provider, phase, status: headlineOf(status).code, nodes: nodesReady(status), declared: null };
     });
   return [...declared, ...others].sort((a, b) => (a.name < b.name ? -1 : 1));
 }
 
 function table(rows: readonly Row[], width: number): readonly string[] {
-  const cells = rows.map(({ name, provider, phase, nodes, declared }) => [
+  const cells = rows.map(({ name, provider, status, nodes, declared }) => [
     name,
     isSimulated(provider) ? '(simulated)' : (provider ?? '?'),
-    phase ?? 'no status',
+    status ?? 'no status',
     nodes ?? '-',
     declared ?? 'document gone',
   ]);
-  return drawTable(['NAME', 'PROVIDER', 'PHASE', 'NODES', 'DECLARED IN'], cells, width);
+  return drawTable(['NAME', 'PROVIDER', 'STATUS', 'NODES', 'DECLARED IN'], cells, width);
 }

@@ -1,6 +1,8 @@
 import { isSimulated } from '../../model/provider-traits.ts';
+import { summaryOf } from '../../model/status/health.ts';
 import type { StatusFile } from '../../model/status/status.ts';
 import { nodesReady, SIMULATED } from '../../report/cluster-branch.ts';
+import { headlineOf } from '../../report/headline.ts';
 import { printableDeep } from '../../report/printable.ts';
 import type { Fleet } from '../../report/status-files.ts';
 
@@ -31,8 +33,9 @@ function clusterChanges(before: StatusFile | null, after: StatusFile, nodes: boo
 function clusterText({ status }: StatusFile): string {
   const mark = isSimulated(status.provider) ? ` ${SIMULATED}` : '';
   if (status.phase === 'Deleted') return `${mark}  Deleted`;
-  const because = status.because === '' ? '' : `: ${status.because.replace(/; looks again .*$/, '')}`;
-  return `${mark}  ${status.phase}  ${nodesReady(status)}${because}`;
+  const summary = summaryOf(status).replace(/; looks again .*$/, '');
+  const because = summary === '' ? '' : `: ${summary}`;
+  return `${mark}  ${headlineOf(status).label}  ${nodesReady(status)}${because}`;
 }
 
 function nodeChanges(before: StatusFile, after: StatusFile): string[] {

@@ -2,14 +2,16 @@ import { SKEP } from '../../model/commands.ts';
 import { holdPage } from '../../model/hold.ts';
 import { fromIsoTime, timeInWords } from '../../model/iso-time.ts';
 import { areTheirs, isSimulated, TRAITS } from '../../model/provider-traits.ts';
+import { healthProblemsOf } from '../../model/status/health.ts';
 import type { StatusFile } from '../../model/status/status.ts';
 import { holdsOf, nodesReady, SIMULATED, whyOf } from '../../report/cluster-branch.ts';
+import { headlineOf } from '../../report/headline.ts';
 import { describeLostQuorum } from '../../report/lost-quorum.ts';
 import type { Paint, Tone } from '../../report/paint.ts';
 import { printableDeep } from '../../report/printable.ts';
 import { isNote } from '../../report/shown-forecast.ts';
 import { ago, span } from '../../report/time.ts';
-import { describeDrift, lookOfNode, lookOfPhase, nameList } from '../../report/words.ts';
+import { describeDrift, lookOfNode, nameList } from '../../report/words.ts';
 import { wrap } from '../../report/wrap.ts';
 import { describeEstimate } from './forecast-notes.ts';
 
@@ -59,12 +61,10 @@ const section = (title: string, texts: readonly string[]): Line[] =>
 
 function how({ metadata, status }: StatusFile, { alive }: ExplainFacts): Line[] {
   const mark = isSimulated(status.provider) ? ` ${SIMULATED}` : '';
-  const isUnwell = (status.stacks ?? []).some(({ state }) => state !== 'Healthy');
+  const { label, tone } = headlineOf(status);
+  const state = label === status.phase ? ` is ${label}` : `: ${label}`;
   const why = describeLostQuorum(status) ?? whyOf(status);
-  const lines = [
-    line(`${metadata.name}${mark} is ${status.phase}, ${nodesReady(status)}.`, lookOfPhase(status.phase).tone),
-    line(isUnwell ? why.replace(/^everything is/, 'its nodes are') : why),
-  ];
+  const lines = [line(`${metadata.name}${mark}${state}, ${nodesReady(status)}.`, tone), line(why)];
   if (!alive)
     lines.push(line('No controller is running: skep changes nothing, and this is the last known state.', 'warn'));
   return lines.filter(({ text }) => text !== '');
@@ -89,6 +89,7 @@ function wrong({ status }: StatusFile): string[] {
     ...(status.stacks ?? []).flatMap(({ name, state, because }) =>
       state === 'Healthy' ? [] : [`stack ${name} is ${state}: ${because}`],
     ),
+    ...healthProblemsOf({ ...status, stacks: [], servicesBelowStrength: [], drift: [] }).map(({ message }) => message),
     ...status.drift.map(describeDrift),
     ...status.strangers.map(({ what, why }) => `not skep's, and left alone: ${what} (${why})`),
     ...(status.lastProblem && describeLostQuorum(status) === null ? [`the last problem: ${status.lastProblem}`] : []),

@@ -1,6 +1,8 @@
 import { isSimulated } from '../../model/provider-traits.ts';
+import { summaryOf } from '../../model/status/health.ts';
 import type { StatusFile } from '../../model/status/status.ts';
 import { nodesReady, SIMULATED } from '../../report/cluster-branch.ts';
+import { headlineOf } from '../../report/headline.ts';
 import { printableDeep } from '../../report/printable.ts';
 import { drawTable } from './table.ts';
 
@@ -13,7 +15,7 @@ export function wideTables(files: readonly StatusFile[], width: number): readonl
 
 function wideTable({ metadata, status }: StatusFile, width: number): string[] {
   const mark = isSimulated(status.provider) ? `  ${SIMULATED}` : `  ${status.provider ?? ''}`;
-  const title = `${metadata.name}  ${status.phase}  ${nodesReady(status)}${mark}`;
+  const title = `${metadata.name}  ${headlineOf(status).label}  ${nodesReady(status)}${mark}`;
   const rows = status.nodes.map((node) => [
     node.name,
     node.pool,
@@ -25,5 +27,5 @@ function wideTable({ metadata, status }: StatusFile, width: number): string[] {
     String(node.tasks),
     node.message ?? '',
   ]);
-  return [title, status.because, ...drawTable(HEADER, rows, width)];
+  return [title, summaryOf(status), ...drawTable(HEADER, rows, width)];
 }

@@ -3,9 +3,8 @@ import { describeError, type EventSink } from '../../base/events.ts';
 import { describeComplaint } from '../../model/complaint.ts';
 import type { ClusterName } from '../../model/ids.ts';
 import type { IndexFile, SourceFile } from '../../model/status/fleet-status.ts';
-import { readyIn } from '../../model/status/ready-in.ts';
+import { indexRowOf } from '../../model/status/index-row.ts';
 import type { StatusFile } from '../../model/status/status.ts';
-import { troublesOf } from '../../model/status/troubles.ts';
 import type { StatusStore } from '../store/status-files.ts';
 import type { Knowledge } from './knowledge.ts';
 import { createNudge } from './nudge.ts';
@@ -72,38 +71,12 @@ interface Member {
   readonly heldDeletions: SourceFile['heldDeletions'];
 }
 
-function memberOf({ metadata: { name }, status }: StatusFile): Member {
-  const signs = status.nodes.flatMap(({ name: node, signs = [] }) => signs.map((sign) => ({ node, sign })));
-  const lost = (status.unreached ?? []).flatMap(({ nodes, kind }) => nodes.map((node) => ({ node, kind })));
-  const data = (status.backups ?? []).flatMap(({ service, lastGoodAt, restore }) =>
-    lastGoodAt === null && !restore
-      ? []
-      : [{ service, ...(lastGoodAt !== null && { lastGoodAt }), ...(restore && { restoredAt: restore.at }) }],
-  );
-  const networkFaults = [...new Map(lost.map((one) => [`${one.kind} ${one.node}`, one])).values()];
-  return {
-    row: {
-      name,
-      phase: status.phase,
-      provider: status.provider,
-      simulated: status.simulated === true,
-      declared: status.pools.reduce((sum, pool) => sum + pool.declared, 0),
-      ready: readyIn(status.pools),
-      because: status.because,
-      outdated: status.pools.reduce((sum, pool) => sum + pool.outdated, 0),
-      margin: status.managers?.margin ?? null,
-      troubles: [...troublesOf(status)],
-      ...(signs.length > 0 ? { signs } : {}),
-      ...(networkFaults.length > 0 ? { networkFaults } : {}),
-      ...(data.length > 0 ? { data } : {}),
-      ...(status.deletesAt ? { deletesAt: status.deletesAt } : {}),
-      ...(status.staleSince ? { staleSince: status.staleSince } : {}),
-    },
-    heldDeletions: status.holds
-      .filter(({ reason }) => reason === HELD)
-      .map(({ why, release }) => ({ name, why, release })),
-  };
-}
+const memberOf = (file: StatusFile): Member => ({
+  row: indexRowOf(file),
+  heldDeletions: file.status.holds
+    .filter(({ reason }) => reason === HELD)
+    .map(({ why, release }) => ({ name: file.metadata.name, why, release })),
+});
 
 function sourceOf(directory: string, view: SourceView, heldDeletions: SourceFile['heldDeletions']): SourceFile {
   return {

@@ -1,13 +1,15 @@
 import { fromIsoTime, isoTime, timeInWords } from '../../model/iso-time.ts';
+import { describeHealth, type HealthProblem } from '../../model/status/health.ts';
 import type { ClusterStatus, Condition } from '../../model/status/status.ts';
 import { readinessOf } from './stacks.ts';
 import type { StatusInput } from './status-input.ts';
 import type { Verdict } from './verdict.ts';
 
-/** `Ready` and `SpecValid` are always there. The others are there only while they are True, as kstatus expects. */
+/** `Ready`, `SpecValid` and `Healthy` are always present. `Reconciling` and `Stalled` are present only while True, as kstatus expects. */
 export function conditionsOf(
   verdict: Verdict,
   stacks: NonNullable<ClusterStatus['stacks']>,
+  problems: readonly HealthProblem[],
   ask: StatusInput,
 ): Condition[] {
   const { reason, message } = verdict;
@@ -20,7 +22,20 @@ export function conditionsOf(
   list.push(dated({ type: 'SpecValid', ...(invalid ? { status: 'False', reason, message } : good) }, ask));
   const readiness = readinessOf(stacks);
   if (readiness) list.push(dated(readiness, ask));
+  list.push(dated(healthyCondition(verdict, problems), ask));
   return list;
+}
+
+/** True only when the nodes are ready and no stack, service, backup or job has a problem. */
+function healthyCondition(
+  { phase, reason, message }: Verdict,
+  problems: readonly HealthProblem[],
+): Omit<Condition, 'lastTransitionTime'> {
+  const type = 'Healthy';
+  if (phase === 'Orphaned' || reason === 'LookFailed') return { type, status: 'Unknown', reason, message };
+  if (phase !== 'Ready') return { type, status: 'False', reason, message };
+  const [worst] = problems;
+  return { type, status: worst ? 'False' : 'True', reason: worst?.reason ?? reason, message: describeHealth(problems) };
 }
 
 /**

@@ -1,5 +1,5 @@
 import { fromIsoTime, isoTime } from '../../model/iso-time.ts';
-import type { ClusterStatus } from '../../model/status/status.ts';
+import type { ClusterStatus, Condition } from '../../model/status/status.ts';
 import { nextLook } from './conditions.ts';
 import type { StatusInput } from './status-input.ts';
 
@@ -24,5 +24,11 @@ export function standing(ask: StatusInput): Standing | null {
   const known = conditions.find(({ type }) => type === 'Ready')?.message ?? phase;
   const [who = 'skep was asked to send fewer requests'] = problems.flatMap((p) => ('what' in p && p.what) || []);
   const because = `${known}, as last seen; waits, since ${who}; looks again ${nextLook(ask)}.`;
-  return { phase, because, conditions, holds, drift, staleSince };
+  return { phase, because, conditions: conditions.map(unverified), holds, drift, staleSince };
+
+  function unverified(condition: Condition): Condition {
+    if (condition.type !== 'Healthy' || condition.status !== 'True') return condition;
+    const message = 'the provider is throttling requests, so the cluster was not observed';
+    return { ...condition, status: 'Unknown', reason: 'Throttled', message, lastTransitionTime: isoTime(observed.now) };
+  }
 }

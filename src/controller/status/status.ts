@@ -7,6 +7,7 @@ import { costOf } from '../../model/prices.ts';
 import { describeProblem } from '../../model/problem.ts';
 import { isSimulated } from '../../model/provider-traits.ts';
 import { diskWordsIn } from '../../model/status/disk-words.ts';
+import { healthProblemsOf } from '../../model/status/health.ts';
 import { keepInfrastructure } from '../../model/status/kept-infrastructure.ts';
 import type { ClusterStatus, StatusFile } from '../../model/status/status.ts';
 import { describeDoing, describeStep, type Step } from '../../model/step.ts';
@@ -34,10 +35,13 @@ const SHOWN_STEPS = 200;
 /** Makes the status after a pass from what was declared, seen, planned and answered, and from the status before. */
 export function makeStatus(ask: StatusInput): StatusFile {
   const { declared, observed, record, desired, before } = ask;
-  const verdict = judge(ask, before?.status ?? null);
   const stacks = stacksOf(ask);
   const backups = backupsOf(ask);
   const jobs = jobsOf(ask);
+  const seen = seenOf(desired, observed, before?.status ?? null);
+  const drifted = drift(ask);
+  const problems = healthProblemsOf({ ...seen, stacks, backups, jobs, drift: drifted });
+  const verdict = judge(ask, before?.status ?? null, problems);
   const notices = [
     ...noticesOf(observed, desired, record),
     ...withoutStore(observed, desired),
@@ -70,15 +74,15 @@ export function makeStatus(ask: StatusInput): StatusFile {
       ...(isSimulated(provider) ? { simulated: true as const } : {}),
       phase: verdict.phase,
       because: becauseOf(verdict, ask),
-      conditions: conditionsOf(verdict, stacks, ask),
+      conditions: conditionsOf(verdict, stacks, problems, ask),
       holds: holdsOf(ask),
       warnings: [...(desired?.warnings ?? [])],
       ...(notices.length > 0 ? { notices } : {}),
       complaints: declared.kind === 'broken' ? declared.complaints.map(describeComplaint) : [],
-      ...withSizes(seenOf(desired, observed, before?.status ?? null), ask.plan.sizes),
+      ...withSizes(seen, ask.plan.sizes),
       ...costSeen(ask),
       endpoints: endpointsOf(desired, observed),
-      drift: drift(ask),
+      drift: drifted,
       ...(stacks.length > 0 ? { stacks } : {}),
       ...(jobs.length > 0 ? { jobs } : {}),
       ...(backups.length > 0 ? { backups } : {}),

@@ -8,6 +8,7 @@ import { describeProblem, type Problem } from '../../model/problem.ts';
 import { areTheirs, traitsOf } from '../../model/provider-traits.ts';
 import type { ClusterRecord } from '../../model/record.ts';
 import { DOCUMENT_MISSING, GIVEN_BACK } from '../../model/status/coming-deletion.ts';
+import { describeHealth, type HealthProblem } from '../../model/status/health.ts';
 import type { ClusterStatus, Phase } from '../../model/status/status.ts';
 import { describeDoing, describeStep, type Step } from '../../model/step.ts';
 import { PAUSED_WHOLE } from '../plan/lifecycle/spec-in-force.ts';
@@ -38,7 +39,8 @@ export interface Told {
 type Before = Pick<ClusterStatus, 'phase' | 'observedGeneration'> &
   Partial<Pick<ClusterStatus, 'provider' | 'conditions' | 'deletesAt' | 'pools'>>;
 
-export function judge(told: Told, before: Before | null): Verdict {
+/** @param problems affect only the message: the phase describes nodes */
+export function judge(told: Told, before: Before | null, problems: readonly HealthProblem[] = []): Verdict {
   const { declared, plan, record, observed } = told;
   const broken = declared.kind === 'broken' ? declared.complaints : [];
   // Without the record skep knows nothing about the cluster. The status must not make it look new or deleted.
@@ -87,8 +89,7 @@ export function judge(told: Told, before: Before | null): Verdict {
   const isPutOff = ({ problem }: Told['failed'][number]): boolean =>
     before?.phase === 'Ready' && problem.kind === 'throttled';
   if (plan.asDeclared && told.failed.every((f) => isPutOff(f) || isAside(f.step))) {
-    const byHand = plan.drift.map(({ what, difference }) => `${what}: ${difference}`);
-    const known = byHand.length > 0 ? `as declared, apart from ${listed(byHand)}` : 'everything is as declared';
+    const known = describeHealth(problems);
     const lost = outage(plan.unreached);
     if (lost) return lost;
     const now = told.failed.length === 0 ? null : doing(told);

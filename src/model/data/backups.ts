@@ -141,6 +141,8 @@ export interface BackupState {
   readonly bytes: number | null;
   /** When a backup was last restored to try it, and what was in it. Null: never. */
   readonly proof: (Proof & { readonly at: number }) | null;
+  /** Why the latest restore test failed. Absent: it passed, or none ran. */
+  readonly restoreTestFailed?: string;
   /** When those were begun that `skep restore` takes, newest first. */
   readonly restorable: readonly number[];
   /** When that one was begun that was restored last. Null: none was. */

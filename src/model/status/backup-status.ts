@@ -19,6 +19,10 @@ export const backupSchema = z.strictObject({
     })
     .optional()
     .describe('When a backup was last restored to try it; missing: never'),
+  restoreTestFailed: z
+    .string()
+    .optional()
+    .describe('Why the latest restore test failed; missing: it passed, or none ran'),
   restorable: z
     .array(z.string())
     .optional()

@@ -2,6 +2,7 @@ import { z } from 'zod';
 import { SIGNS } from '../hosts/signs.ts';
 import { PROVIDER_KINDS } from '../ids.ts';
 import { NETWORK_FAULTS } from '../network.ts';
+import { HEALTH_REASONS } from './health.ts';
 import { PHASES } from './status.ts';
 import { time } from './time.ts';
 
@@ -23,6 +24,13 @@ export const indexFileSchema = z.strictObject({
         declared: z.int().describe('Nodes wanted'),
         ready: z.int().describe('Nodes that are ready'),
         because: z.string().describe('As in its own status'),
+        problem: z
+          .strictObject({
+            reason: z.enum(HEALTH_REASONS).describe('See docs/reference/status.md'),
+            message: z.string().describe('What is affected, and why'),
+          })
+          .optional()
+          .describe('The worst problem that the phase does not show; missing: none'),
         outdated: z.int().optional().describe('Nodes made from other values than are declared now'),
         margin: z
           .int()

@@ -27,8 +27,10 @@ export type Phase = (typeof PHASES)[number];
 
 const condition = z.strictObject({
   type: z
-    .enum(['Ready', 'Reconciling', 'Stalled', 'RollingOut', 'Remediating', 'SpecValid', 'StacksReady'])
-    .describe('Reconciling and Stalled are there only while True, StacksReady only with stacks'),
+    .enum(['Ready', 'Reconciling', 'Stalled', 'RollingOut', 'Remediating', 'SpecValid', 'StacksReady', 'Healthy'])
+    .describe(
+      'Ready covers nodes; Healthy also covers stacks, services, backups and jobs. Reconciling and Stalled are present only while True, StacksReady only with stacks',
+    ),
   status: z.enum(['True', 'False', 'Unknown']).describe('Whether it holds'),
   reason: z.string().describe('CamelCase, for programs'),
   message: z.string().describe('A sentence, for people'),

@@ -30,7 +30,9 @@ it('a stack that is not well has its cure, and not everything is as declared', (
   ];
   const sick = aStatus('demo', { because: 'everything is as declared.', stacks });
   const text = explainText(sick, { now: Date.parse(at), alive: true }, 200, noPaint).join('\n');
-  expect(text).toContain('its nodes are as declared.');
+  expect(text).toContain(
+    'demo: Stack held, 3 of 3 nodes ready.\nstack hand is held: others deployed it (and 1 more problem).',
+  );
   expect(text).toContain('  * agree to what stack hand waits for: skep confirm demo --change a1b2');
   expect(text).toContain('  * try stack shop once more: skep retry demo');
 });

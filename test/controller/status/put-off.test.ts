@@ -32,7 +32,10 @@ describe('a look that is only told to wait', () => {
       await keeper.clock.step(waited);
       expect(await keeper.pass()).toMatchObject({ failed: true, nextMs: 5_000, rest: null });
       const { status } = keeper.status();
-      expect([status.phase, status.conditions]).toEqual([phase, conditions]);
+      expect([status.phase, status.conditions]).toEqual([
+        phase,
+        [...conditions.slice(0, -1), expect.objectContaining({ type: 'Healthy', status: 'Unknown' })],
+      ]);
       expect(status.because).toMatch(
         /^everything is as declared, as last seen; waits, .* fewer requests; looks again at /,
       );

@@ -4,9 +4,8 @@ import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
 import type { EventCode } from '../../../src/base/events.ts';
 import type { PendingIntent } from '../../../src/controller/store/inbox.ts';
-import type { IndexFile } from '../../../src/model/status/fleet-status.ts';
+import { indexRowOf } from '../../../src/model/status/index-row.ts';
 import type { StatusFile } from '../../../src/model/status/status.ts';
-import { troublesOf } from '../../../src/model/status/troubles.ts';
 import { createApp } from '../../../src/web/app.ts';
 import type { LoggedEvent, WebNeeds } from '../../../src/web/needs.ts';
 import type { OtherEnd } from '../../../src/web/other-end.ts';
@@ -88,7 +87,7 @@ export async function createWebBench(over: Partial<WebNeeds> = {}): Promise<WebB
     ...{ dir, clock, needs, left, told, events, ask },
     async show(...files) {
       for (const file of files) await putStatus(dir, file);
-      const clusters = files.map(rowOf);
+      const clusters = files.map(indexRowOf);
       await put(dir, 'status/index.json', { apiVersion: 'skep/v1alpha1', kind: 'FleetIndex', clusters });
       await clock.step(10_000);
       await putController(dir, { beatAt: new Date(clock.now()).toISOString() });
@@ -96,15 +95,3 @@ export async function createWebBench(over: Partial<WebNeeds> = {}): Promise<WebB
     text: async (path, wish) => (await ask(path, wish)).text(),
   };
 }
-
-const rowOf = ({ metadata: { name }, status }: StatusFile): IndexFile['clusters'][number] => ({
-  name,
-  phase: status.phase,
-  provider: status.provider,
-  simulated: status.simulated === true,
-  declared: status.pools.reduce((sum, pool) => sum + pool.declared, 0),
-  ready: status.pools.reduce((sum, pool) => sum + pool.ready, 0),
-  because: status.because,
-  troubles: [...troublesOf(status)],
-  ...(status.deletesAt && { deletesAt: status.deletesAt }),
-});

@@ -54,6 +54,7 @@ export function stateOf(
     proof: note.proof ?? null,
     restorable,
     restored: note.aside?.from ?? null,
+    ...(unproved && { restoreTestFailed: unproved.why }),
   };
   const what = work?.service === name && !work.isOver && !isUnderWay(move) ? RUNS[work.act.kind] : undefined;
   // An attempt that hangs must not hide that, and each new one must not end the notice.

@@ -1,0 +1,140 @@
+import type { ClusterStatus } from './status.ts';
+
+/**
+ * The phase and the `Ready` condition describe nodes only. This module derives the health of what runs on them: stacks,
+ * services, backups and jobs. It reads only the status, so it also evaluates files that an earlier version wrote.
+ */
+
+/** Severity by reason, worst first. `progress` is expected to end without operator action. */
+export const HEALTH_SEVERITY = {
+  StackFailed: 'error',
+  StackRolledBack: 'error',
+  ServiceDown: 'error',
+  BackupOverdue: 'error',
+  AwaitingRestore: 'warning',
+  StackHeld: 'warning',
+  StackDrifted: 'warning',
+  StackDegraded: 'warning',
+  ServiceDegraded: 'warning',
+  BackupFailed: 'warning',
+  RestoreTestFailed: 'warning',
+  BackupShrank: 'warning',
+  JobFailed: 'warning',
+  JobMissed: 'warning',
+  Drifted: 'warning',
+  StackDeploying: 'progress',
+  StackWaiting: 'progress',
+  StackRemoving: 'progress',
+} as const;
+
+export type HealthReason = keyof typeof HEALTH_SEVERITY;
+export const HEALTH_REASONS = Object.keys(HEALTH_SEVERITY) as [HealthReason, ...HealthReason[]];
+
+export interface HealthProblem {
+  readonly reason: HealthReason;
+  /** Names its subject, so it can be shown alone. */
+  readonly message: string;
+}
+
+type Workloads = Pick<ClusterStatus, 'stacks' | 'servicesBelowStrength' | 'backups' | 'jobs' | 'drift'>;
+type Stack = NonNullable<Workloads['stacks']>[number];
+type Backup = NonNullable<Workloads['backups']>[number];
+
+/** Everything besides the phase that is not as declared, worst first. */
+export function healthProblemsOf(status: Workloads): readonly HealthProblem[] {
+  const { stacks = [], backups = [], jobs = [], drift } = status;
+  const problems = [
+    ...stacks.flatMap(stackProblems),
+    ...serviceProblems(status),
+    ...backups.flatMap(backupProblems),
+    ...jobs.flatMap(({ service, state, because }) => {
+      if (state === 'Failed') return problem('JobFailed', `job ${service} failed`, because);
+      return state === 'Missed' ? problem('JobMissed', `job ${service} missed a run`, because) : [];
+    }),
+    ...drift.flatMap(({ what, difference }) => problem('Drifted', `${what} has drifted`, difference)),
+  ];
+  return problems.sort((a, b) => HEALTH_REASONS.indexOf(a.reason) - HEALTH_REASONS.indexOf(b.reason));
+}
+
+const problem = (reason: HealthReason, what: string, why = ''): HealthProblem[] => [
+  { reason, message: why === '' ? what : `${what}: ${why}` },
+];
+
+const STACK_PROBLEMS: Readonly<Record<Exclude<Stack['state'], 'Healthy'>, readonly [HealthReason, string]>> = {
+  Failed: ['StackFailed', 'failed'],
+  RolledBack: ['StackRolledBack', 'was rolled back'],
+  Held: ['StackHeld', 'is held'],
+  Drifted: ['StackDrifted', 'has drifted'],
+  Degraded: ['StackDegraded', 'is degraded'],
+  Deploying: ['StackDeploying', 'is being deployed'],
+  Waiting: ['StackWaiting', 'is waiting'],
+  Removing: ['StackRemoving', 'is being removed'],
+};
+
+function stackProblems({ name, state, because }: Stack): HealthProblem[] {
+  if (state === 'Healthy') return [];
+  // A state from a newer version is never assumed to be healthy.
+  const [reason, what] = STACK_PROBLEMS[state] ?? ['StackDegraded', `is ${state}`];
+  return problem(reason, `stack ${name} ${what}`, because);
+}
+
+function serviceProblems({ servicesBelowStrength, stacks = [] }: Workloads): HealthProblem[] {
+  // Missing tasks are expected while a stack is deployed or removed, and the stack is reported instead.
+  const changing = stacks.filter(({ state }) => state === 'Deploying' || state === 'Removing');
+  return servicesBelowStrength.flatMap(({ name, running, declared }) => {
+    if (changing.some((stack) => name.startsWith(`${stack.name}_`))) return [];
+    const tasks = `${running} of ${declared} tasks running`;
+    return running === 0
+      ? problem('ServiceDown', `service ${name} is down`, tasks)
+      : problem('ServiceDegraded', `service ${name} is degraded`, tasks);
+  });
+}
+
+function backupProblems({ service, state, because, restoreTestFailed }: Backup): HealthProblem[] {
+  const restoreTest = (why: string) => problem('RestoreTestFailed', `the restore test of ${service} failed`, why);
+  switch (state as string) {
+    case 'None':
+      return [];
+    case 'Good':
+    case 'Waiting':
+    case 'Running':
+      return restoreTestFailed === undefined ? [] : restoreTest(restoreTestFailed);
+    case 'Unproved':
+      return restoreTest(because);
+    case 'Old':
+      return problem('BackupOverdue', `the backup of ${service} is overdue`, because);
+    case 'Shrank':
+      return problem('BackupShrank', `the latest backup of ${service} is much smaller than the previous one`, because);
+    case 'AwaitingRestore':
+      return problem('AwaitingRestore', `service ${service} is waiting for its data to be restored`, because);
+    default:
+      return problem('BackupFailed', `the backup of ${service} failed`, because);
+  }
+}
+
+/** The sentence for a cluster whose nodes are ready. */
+export function describeHealth([worst, ...others]: readonly HealthProblem[]): string {
+  if (!worst) return 'everything is as declared';
+  if (others.length === 0) return worst.message;
+  return `${worst.message} (and ${others.length} more ${others.length === 1 ? 'problem' : 'problems'})`;
+}
+
+/** Phases in which skep does not manage the workloads. */
+const UNMANAGED: readonly ClusterStatus['phase'][] = ['Pending', 'Deleting', 'Deleted', 'Orphaned'];
+
+/**
+ * The problem that belongs in the headline. Any phase other than Ready already shows that the cluster is not as declared,
+ * so only an error is added to it.
+ */
+export function headlineProblemOf(status: Workloads & Pick<ClusterStatus, 'phase'>): HealthProblem | undefined {
+  if (UNMANAGED.includes(status.phase)) return undefined;
+  const [worst] = healthProblemsOf(status);
+  return worst && (status.phase === 'Ready' || HEALTH_SEVERITY[worst.reason] === 'error') ? worst : undefined;
+}
+
+/** `because`, corrected for files of earlier versions, which reported "everything is as declared" for ready nodes alone. */
+export function summaryOf(status: ClusterStatus): string {
+  if (status.phase !== 'Ready' || status.conditions.some(({ type }) => type === 'Healthy')) return status.because;
+  const problems = healthProblemsOf(status);
+  return problems.length === 0 ? status.because : `${describeHealth(problems)}.`;
+}

@@ -1,0 +1,36 @@
+import type { IndexFile } from './fleet-status.ts';
+import { headlineProblemOf, summaryOf } from './health.ts';
+import { readyIn } from './ready-in.ts';
+import type { StatusFile } from './status.ts';
+import { troublesOf } from './troubles.ts';
+
+/** The entry of a cluster in `index.json`. */
+export function indexRowOf({ metadata: { name }, status }: StatusFile): IndexFile['clusters'][number] {
+  const signs = status.nodes.flatMap(({ name: node, signs = [] }) => signs.map((sign) => ({ node, sign })));
+  const lost = (status.unreached ?? []).flatMap(({ nodes, kind }) => nodes.map((node) => ({ node, kind })));
+  const data = (status.backups ?? []).flatMap(({ service, lastGoodAt, restore }) =>
+    lastGoodAt === null && !restore
+      ? []
+      : [{ service, ...(lastGoodAt !== null && { lastGoodAt }), ...(restore && { restoredAt: restore.at }) }],
+  );
+  const networkFaults = [...new Map(lost.map((one) => [`${one.kind} ${one.node}`, one])).values()];
+  const problem = headlineProblemOf(status);
+  return {
+    name,
+    phase: status.phase,
+    provider: status.provider,
+    simulated: status.simulated === true,
+    declared: status.pools.reduce((sum, pool) => sum + pool.declared, 0),
+    ready: readyIn(status.pools),
+    because: summaryOf(status),
+    ...(problem && { problem }),
+    outdated: status.pools.reduce((sum, pool) => sum + pool.outdated, 0),
+    margin: status.managers?.margin ?? null,
+    troubles: [...troublesOf(status)],
+    ...(signs.length > 0 ? { signs } : {}),
+    ...(networkFaults.length > 0 ? { networkFaults } : {}),
+    ...(data.length > 0 ? { data } : {}),
+    ...(status.deletesAt ? { deletesAt: status.deletesAt } : {}),
+    ...(status.staleSince ? { staleSince: status.staleSince } : {}),
+  };
+}

@@ -1,0 +1,33 @@
+import { HEALTH_SEVERITY, type HealthReason, headlineProblemOf } from '../model/status/health.ts';
+import type { ClusterStatus, Phase } from '../model/status/status.ts';
+import type { Tone } from './paint.ts';
+import { lookOfPhase } from './words.ts';
+
+/** The state of a cluster in a word or two. Every command and the web page show this instead of the bare phase. */
+export interface Headline {
+  /** Without spaces, for table columns: `Ready`, `StackFailed`, `Paused,ServiceDown`. */
+  readonly code: string;
+  /** For prose: `Ready`, `Stack failed`, `Paused, service down`. */
+  readonly label: string;
+  readonly sign: string;
+  readonly tone: Tone;
+}
+
+const SEVERITY_STYLE = {
+  error: { sign: '✗', tone: 'bad' },
+  warning: { sign: '!', tone: 'warn' },
+  progress: { sign: '◐', tone: 'busy' },
+} as const;
+
+export function headlineFor(phase: Phase, reason?: HealthReason): Headline {
+  if (reason === undefined) return { code: phase, label: phase, ...lookOfPhase(phase) };
+  // The index of a newer version may contain reasons that this version does not know.
+  const style = SEVERITY_STYLE[HEALTH_SEVERITY[reason] ?? 'warning'];
+  const words = reason.replace(/\B[A-Z]/g, (letter) => ` ${letter.toLowerCase()}`);
+  return phase === 'Ready'
+    ? { code: reason, label: words, ...style }
+    : { code: `${phase},${reason}`, label: `${phase}, ${words.toLowerCase()}`, ...style };
+}
+
+export const headlineOf = (status: ClusterStatus): Headline =>
+  headlineFor(status.phase, headlineProblemOf(status)?.reason);
