@@ -20,7 +20,7 @@ export async function buildProvider(kind: ProviderKind, needs: ProviderNeeds, lo
       const { createAwsProvider } = await import('../providers/aws/provider.ts');
       const writer = needs.version.split('.').slice(0, 2).join('.');
       const { table = 'skep', specs, variable } = needs;
-      return createAwsProvider({ owner, clock, random, writer, table, specs, variable });
+      return createAwsProvider({ owner, clock, random, failpoint, writer, table, specs, variable });
     }
     case 'cloud': {
       const [{ createCloudProvider }, { openHostTexts }] = await Promise.all([

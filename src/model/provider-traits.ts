@@ -125,7 +125,7 @@ const aws: ProviderTraits = {
         ],
   reachesDisks: false,
   seesDisks: false,
-  backsUp: false,
+  backsUp: true,
   isExamined: false,
   onMachine: (machine, command) => `docker ${command} on ${machine}`,
   newerImage: (name, { then, now }) => ({

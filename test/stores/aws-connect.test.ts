@@ -113,6 +113,18 @@ describe('a cluster on AWS is reached over ssh', () => {
     });
   });
 
+  it('for backups, and a failed login names spec.aws.access.ssh', async () => {
+    const worker = aMember(OTHER, { hostname: OTHER, address: '127.0.0.78' });
+    await keep({ identityFile: server.key, proxyCommand: proxied() }, [manager(LEADER, ADDRESS, true), worker]);
+    expect(await provider.data?.look({ cluster }, OTHER as MachineId, signal)).toMatchObject({
+      ok: false,
+      problem: {
+        kind: 'unreachable',
+        detail: expect.stringMatching(/^cannot connect over SSH \(spec.aws.access.ssh\)/),
+      },
+    });
+  });
+
   it('says of each manager why it is not', async () => {
     await keep({ identityFile: server.key, proxyCommand: proxied('127.0.0.78') }, [manager(LEADER, ADDRESS, true)]);
     await expect(ask()).rejects.toThrow('no manager can be reached');

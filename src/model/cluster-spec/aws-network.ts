@@ -86,20 +86,22 @@ export const awsAccessSchema = z.strictObject({
         .regex(/^[A-Za-z_][\w.-]{0,31}$/, 'the name of a user')
         .nullable()
         .default(null)
-        .describe("User name with which skep connect and skep docker log in to managers. Default: ssh's own"),
+        .describe("User name with which skep logs in to the instances. Default: ssh's own"),
       identityFile: oneLine("a file's name")
         .nullable()
         .default(null)
-        .describe("Private key, where skep connect runs; ~ is the home there. Default: ssh's own, and its agent's"),
+        .describe(
+          "Private key file on the machine where skep runs; ~ is the home directory there. Default: ssh's own, and its agent's",
+        ),
       proxyCommand: oneLine('a command')
         .nullable()
         .default(null)
         .describe(
-          'Command by which ssh reaches a manager, run by your shell. %h: instance, %n: private address, %p: port',
+          'Command by which ssh reaches an instance, run by your shell. %h: instance, %n: private address, %p: port',
         ),
     })
     .prefault({})
-    .describe('How operators reach managers with ssh'),
+    .describe('How skep reaches the instances over SSH. Required for spec.backups'),
 });
 
 interface Reach {

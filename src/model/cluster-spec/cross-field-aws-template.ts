@@ -13,7 +13,6 @@ const OF_OURS = [
   'enableCloudWatchLogs',
   'network',
   'balancer',
-  'access',
   'templateVersion',
   'nodePolicies',
 ];
@@ -36,6 +35,7 @@ export function complainOfTemplate(root: Located, complainAt: ComplainAt): void 
   complainOfSource(root, complainAt);
   for (const path of [
     ...OF_OURS.map((key): Path => [...AWS, key]),
+    [...AWS, 'access', 'ssh', 'from'],
     ['spec', 'engine', 'config'],
     ...machinePaths(root),
   ])

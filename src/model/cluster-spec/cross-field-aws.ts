@@ -13,6 +13,7 @@ const BLOCK: Path = ['spec', 'aws'];
 /** How many bytes the settings for CloudWatch logs add to daemon.json at most. */
 const LOGS_BYTES = 200;
 const NETWORK: Path = [...BLOCK, 'network'];
+const BACKUPS: Path = ['spec', 'backups'];
 const POLICIES: Path = [...BLOCK, 'nodePolicies'];
 
 export function complainOfAws(root: Located, complainAt: ComplainAt): void {
@@ -21,6 +22,8 @@ export function complainOfAws(root: Located, complainAt: ComplainAt): void {
   const [externalId] = textsAt(root, [...BLOCK, 'externalId']);
   if (externalId && textsAt(root, [...BLOCK, 'roleArn']).length === 0)
     complainAt(externalId.path, 'is said to a role (allowed: with roleArn)');
+  if (partAt(root, BACKUPS) !== null && partAt(root, [...BLOCK, 'access', 'ssh']) === null)
+    complainAt(BACKUPS, 'requires spec.aws.access.ssh, because skep runs backups on the instances over SSH');
   complainOfTags(root, complainAt);
   complainOfTemplate(root, complainAt);
   if (partAt(root, [...BLOCK, 'template']) !== null) return; // the template makes everything else

@@ -21,11 +21,6 @@ export function complainAcrossFields(root: Located, complainAt: ComplainAt): voi
   const provider = PROVIDER_KINDS.find((kind) => kind === written);
   if (provider) OF_PROVIDER[provider](root, complainAt);
   if (provider) complainOfCare(root, provider, complainAt);
-  if (provider && !TRAITS[provider].backsUp && partAt(root, ['spec', 'backups']) !== null)
-    complainAt(
-      ['spec', 'backups'],
-      `needs the engine of each node, ${NO_ENGINES[provider]} (allowed: on local, hosts, cloud and simulated)`,
-    );
   complainOfRepeats(root, complainAt);
   complainOfAddressPools(root, complainAt);
   complainOfPublish(root, complainAt);
@@ -34,11 +29,6 @@ export function complainAcrossFields(root: Located, complainAt: ComplainAt): voi
   complainOfStuckRollouts(root, complainAt);
   complainOfStacks(root, complainAt);
 }
-
-const NO_ENGINES: Readonly<Partial<Record<ProviderKind, string>>> = {
-  aws: 'and skep reaches only managers there',
-  simulated: 'and there is none',
-};
 
 function complainOfCare(root: Located, provider: ProviderKind, complainAt: ComplainAt): void {
   const replaced = `machines on ${provider} are replaced`;

@@ -1,9 +1,11 @@
+import type { Failpoint } from '../../base/failpoint.ts';
 import { ok } from '../../base/result.ts';
 import type { Stranger } from '../../model/observed.ts';
 import type { Provider } from '../provider.ts';
 import { createTunnels } from '../remote/ssh/tunnels.ts';
 import { type AccountOptions, createAccount } from './account.ts';
 import { createAccounts } from './accounts.ts';
+import { createDataOverSsh } from './data-over-ssh.ts';
 import { dialManager, dialNode } from './dial-manager.ts';
 import { TAG } from './names.ts';
 import { createTableRecords } from './table/records.ts';
@@ -12,7 +14,7 @@ import { createTableRecords } from './table/records.ts';
  * Keeps clusters in the account and region that the SDK finds by its own rules, and in those whose role a document
  * names. The table of the first account holds the records of all.
  */
-export function createAwsProvider(options: AccountOptions): Provider {
+export function createAwsProvider(options: AccountOptions & { readonly failpoint?: Failpoint }): Provider {
   const { owner } = options;
   const own = createAccount(options, null);
   const records = createTableRecords(own.table, owner);
@@ -25,11 +27,14 @@ export function createAwsProvider(options: AccountOptions): Provider {
   const { lastView } = accounts.routed(({ lastView }) => ({ lastView }));
   const tunnels = createTunnels(options.clock);
   const ways = { records, lastView, tunnels, specs: options.specs };
+  const reach: Provider['reach'] = (...args) => dialNode(ways, ...args);
+  const overSsh = createDataOverSsh(reach, options.clock, options.failpoint ?? (() => {}));
 
   return {
     kind: 'aws',
     infrastructure: { ...accounts.routed(({ infrastructure }) => infrastructure), hints: accounts.hints },
-    swarm: accounts.routed(({ swarm }) => swarm),
+    swarm: { ...accounts.routed(({ swarm }) => swarm), place: overSsh.place },
+    data: overSsh.data,
     records,
     async strangers(signal) {
       const list = await records.list(signal);
@@ -46,8 +51,9 @@ export function createAwsProvider(options: AccountOptions): Provider {
       return ok(left);
     },
     dial: (cluster, signal) => dialManager(ways, cluster, signal),
-    reach: (...args) => dialNode(ways, ...args),
+    reach,
     async close() {
+      overSsh.close();
       await tunnels.close();
       for (const account of accounts.all()) account.close();
     },

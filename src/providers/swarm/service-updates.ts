@@ -24,7 +24,9 @@ const NEWEST_KNOWN_API = '1.56';
 export function createServiceUpdates({
   engineOf,
   failpoint,
-}: SwarmOptions): Required<Pick<Swarm, 'constrain' | 'place' | 'rebalance' | 'runJob'>> {
+}: Pick<SwarmOptions, 'engineOf' | 'failpoint'>): Required<
+  Pick<Swarm, 'constrain' | 'place' | 'rebalance' | 'runJob'>
+> {
   /**
    * An update replaces the service's whole spec, so the present spec is read first, at the version that the planner
    * saw. The credentials for its image stay those of the present spec (`registryAuthFrom`). Docker keeps the spec from

@@ -34,6 +34,11 @@ describe('a document with a template of its own', () => {
     expect(parse(own('url: https://s3.eu-west-3.amazonaws.com/ours/Docker.tmpl')).said).toBe('');
   });
 
+  it('may specify how skep logs in, which backups require', () => {
+    const backups = '  backups: {to: "s3:s3.amazonaws.com/backups", env: backup.env}\n';
+    expect(parse(own('file: a', POOLS, '    access: {ssh: {user: admin}}\n'), backups).said).toBe('');
+  });
+
   it.each([
     ['without a source', own(''), '', /neither file nor url/],
     ['with two', own('file: a\n      url: https://b/c'), '', /both file and url/],
@@ -59,6 +64,12 @@ describe('a document with a template of its own', () => {
       /made by the template/,
     ],
     ['that names a version of skep’s', own('file: a', POOLS, '    templateVersion: 1\n'), '', /made by the template/],
+    [
+      'that opens port 22',
+      own('file: a', POOLS, '    access: {ssh: {from: [10.0.0.0/8]}}\n'),
+      '',
+      /made by the template/,
+    ],
     ['that configures engines', own(), '  engine: {config: {debug: true}}\n', /made by the template/],
   ])('%s is refused', (_, aws, spec, why) => {
     expect(parse(aws, spec).said).toMatch(why);

@@ -236,6 +236,12 @@ describe('a document for aws', () => {
       expect(changed('region: eu-west-3', `region: eu-west-3\n    ${more}`)).not.toBe(web?.machineHash);
   });
 
+  it('accepts spec.backups only with access.ssh', () => {
+    const backups = `${POOLS}\n  backups: {to: "s3:s3.amazonaws.com/backups", env: backup.env}`;
+    expect(parse(backups).said).toContain('requires spec.aws.access.ssh');
+    expect(parse(backups, `${AWS}\n    access: {ssh: {user: admin}}`).said).toBe('');
+  });
+
   it('tells the swarm which nodes are spot instances', () => {
     const [, web, big] = good().pools;
     if (!web || !big) throw new Error('no pools');
