@@ -23,7 +23,7 @@ spec:
     templateVersion: 2
     image: {id: ami-0123456789abcdef0, rootDevice: /dev/sda1} # of Ubuntu; most others boot from /dev/xvda, the default
     agent:
-      source: https://example.com/skep-agent-0.6.0-linux-x64.tgz
+      source: https://example.com/skep-agent-0.7.0-linux-x64.tgz
       sha256: "0000000000000000000000000000000000000000000000000000000000000000"
     tags: {cost-centre: "4711"}
     network:
