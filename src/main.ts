@@ -7,7 +7,7 @@ import { systemClock } from './base/clock.ts';
 import { armFailpoints, noFailpoint } from './base/failpoint.ts';
 import { systemRandom } from './base/random.ts';
 import type { CliContext } from './cli/context.ts';
-import { EXIT } from './cli/exit.ts';
+import { EXIT, Interrupted } from './cli/exit.ts';
 import { runCli } from './cli/run-cli.ts';
 import { LEASE_TIMES, type LeaseTimes } from './controller/loop/lease-times.ts';
 import { askPerson } from './main/ask-person.ts';
@@ -37,8 +37,12 @@ export async function main(argv: readonly string[], overrides: Overrides = {}): 
   const stop = new AbortController();
   // Every sleeper and request under way listens to it.
   setMaxListeners(0, stop.signal);
-  const ends = ['SIGINT', 'SIGTERM', ...(OF_A_TERMINAL.includes(argv[0] ?? '') ? ['SIGHUP'] : [])];
-  for (const name of ends) process.once(name, () => stop.abort());
+  const ends: readonly NodeJS.Signals[] = [
+    'SIGINT',
+    'SIGTERM',
+    ...(OF_A_TERMINAL.includes(argv[0] ?? '') ? ['SIGHUP' as const] : []),
+  ];
+  for (const name of ends) process.once(name, () => stop.abort(new Interrupted(name)));
   const failpoint = overrides.failpoints ? armFailpoints(overrides.failpoints, dieAt) : noFailpoint;
   const { env } = process;
   const stdout = resultOutput(process.stdout);

@@ -1,3 +1,5 @@
+import { constants } from 'node:os';
+
 /** What the shell gets. `plan --detailed-exitcode` uses 3 for changes pending, where terraform uses 2. */
 export const EXIT = { asWanted: 0, trouble: 1, badInput: 2, pending: 3 } as const;
 
@@ -19,3 +21,15 @@ export class Refusal extends Error {
 }
 
 export const badInput = (message: string): Refusal => new Refusal(message, EXIT.badInput);
+
+/** The reason of `CliContext.signal`: the signal that skep received. */
+export class Interrupted extends Error {
+  /** 128 plus the signal's number, as shells report it. */
+  readonly exitCode: number;
+
+  constructor(signal: NodeJS.Signals) {
+    super(`Interrupted by ${signal}`);
+    this.name = 'AbortError';
+    this.exitCode = 128 + constants.signals[signal];
+  }
+}

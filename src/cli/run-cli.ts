@@ -36,6 +36,7 @@ import { addValidate } from './commands/validate.ts';
 import { addWait } from './commands/wait.ts';
 import type { CliContext } from './context.ts';
 import { EXIT, exitCodesOf, Refusal } from './exit.ts';
+import { separateCommand } from './separate-command.ts';
 
 const COMMANDS: readonly AddCommand[] = [
   addRun,
@@ -97,7 +98,7 @@ export async function runCli(argv: readonly string[], context: CliContext): Prom
       print(context, groupedHelp(program));
       return EXIT.asWanted;
     }
-    await program.parseAsync([...argv], { from: 'user' });
+    await program.parseAsync(separateCommand(argv, program), { from: 'user' });
     return exitCode;
   } catch (error) {
     return exitCodeOf(error, context);
@@ -136,7 +137,10 @@ function exitCodeOf(error: unknown, { stderr, signal }: CliContext): number {
     for (const line of error.message.split('\n')) stderr.write(`${printable(line)}\n`);
     return error.exitCode;
   }
-  if (signal.aborted) return EXIT.trouble;
+  if (signal.aborted) {
+    stderr.write('Interrupted before the command finished.\n');
+    return EXIT.trouble;
+  }
   const system = error as NodeJS.ErrnoException;
   if (typeof system.code === 'string' && system.syscall !== undefined) {
     stderr.write(`${printable(system.message)}\n`);

@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Result } from '../base/result.ts';
 import { describeProblem, type Problem } from '../model/problem.ts';
+import { ConnectionLost } from './connection-lost.ts';
 
 export type Dial = (signal: AbortSignal) => Promise<Result<NodeJS.ReadWriteStream, Problem>>;
 
@@ -14,15 +15,23 @@ export interface ManagerSocket {
   close(): Promise<void>;
 }
 
+export interface SocketOptions {
+  /** What a client hears before the reason when nobody can be dialled. */
+  readonly trouble?: string;
+  /** Receives the first bytes that the client sends on each connection. */
+  readonly onRequest?: (head: Buffer) => void;
+  /** Called when the transport of a connection fails, before the client notices. */
+  readonly onLost?: (error: ConnectionLost) => void;
+}
+
 /**
  * A unix socket that only its owner can reach (0600 in a directory of 0700). Each connection is dialled when it comes, so
  * that it leads to a manager that answers at that moment. Without a client nothing is open.
- * @param trouble what a client hears before the reason when nobody can be dialled
  */
 export async function openManagerSocket(
   dial: Dial,
   signal: AbortSignal,
-  trouble = 'no manager can be reached',
+  options: SocketOptions = {},
 ): Promise<ManagerSocket> {
   const directory = await mkdtemp(join(tmpdir(), 'skep-'));
   const path = join(directory, 'docker.sock');
@@ -33,7 +42,7 @@ export async function openManagerSocket(
     sockets.add(socket);
     socket.on('close', () => sockets.delete(socket));
     socket.on('error', () => socket.destroy());
-    carry(socket, dial, trouble, both).catch(() => socket.destroy());
+    carry(socket, dial, options, both).catch(() => socket.destroy());
   });
   async function close(): Promise<void> {
     over.abort();
@@ -54,12 +63,18 @@ export async function openManagerSocket(
   return { path, close };
 }
 
-async function carry(socket: Socket, dial: Dial, trouble: string, signal: AbortSignal): Promise<void> {
+async function carry(socket: Socket, dial: Dial, options: SocketOptions, signal: AbortSignal): Promise<void> {
+  const { trouble = 'no manager can be reached', onRequest, onLost } = options;
   const answer = await dial(signal);
   if (!answer.ok) return refuse(socket, `${trouble}: ${describeProblem(answer.problem)}`);
   const stream = answer.value;
   if (socket.destroyed) return end(stream);
-  stream.on('error', () => socket.destroy());
+  if (!stream.readable) return refuse(socket, `${trouble}: the connection was closed`);
+  stream.on('error', (error) => {
+    if (error instanceof ConnectionLost) onLost?.(error);
+    socket.destroy();
+  });
+  if (onRequest) socket.once('data', onRequest);
   stream.on('close', () => socket.destroySoon()); // what has arrived is still written
   socket.on('close', () => end(stream));
   socket.pipe(stream);

@@ -1,4 +1,5 @@
 import { HERE } from '../../model/commands.ts';
+import type { ClusterName } from '../../model/ids.ts';
 import { type AddCommand, print, say } from '../command.ts';
 import type { CliContext } from '../context.ts';
 import { EXIT } from '../exit.ts';
@@ -13,28 +14,37 @@ export const addConnect: AddCommand = ({ program, context, action }) => {
     .argument('<name>', 'the cluster');
   withPaths(command, 'specs', 'status', 'state').action(
     action(async (name: string, flags: PathFlags) => {
-      const [{ openCluster }, { contextName, createContext, removeContext }] = await Promise.all([
+      const [{ openProvider }, { openManagerSocket }] = await Promise.all([
         import('../swarm/open-cluster.ts'),
-        import('../swarm/docker-context.ts'),
+        import('../../docker/manager-socket.ts'),
       ]);
       const paths = pathsOf(flags, context);
-      const socket = await openCluster(name, paths, context);
+      const { provider } = await openProvider(name, paths, context);
       try {
-        await createContext(name, socket.path, context);
-        try {
-          print(context, [HERE.listNodes(contextName(name)), `or: export DOCKER_HOST=unix://${socket.path}`]);
-          say(context, 'Open until you press Ctrl-C.');
-          if (await untilDeleted(name, paths.status, context)) say(context, `${name} was deleted.`);
-        } finally {
-          await removeContext(name, context);
-        }
+        const socket = await openManagerSocket((signal) => provider.dial(name as ClusterName, signal), context.signal, {
+          onLost: ({ message }) =>
+            say(context, `Lost a connection to ${name}: ${message}. The output of a docker command may be incomplete.`),
+        });
+        await offerContext(name, socket.path, paths.status, context).finally(socket.close);
       } finally {
-        await socket.close();
+        await provider.close();
       }
       return EXIT.asWanted;
     }),
   );
 };
+
+async function offerContext(name: string, socket: string, statusDir: string, context: CliContext): Promise<void> {
+  const { contextName, createContext, removeContext } = await import('../swarm/docker-context.ts');
+  await createContext(name, socket, context);
+  try {
+    print(context, [HERE.listNodes(contextName(name)), `or: export DOCKER_HOST=unix://${socket}`]);
+    say(context, 'Open until you press Ctrl-C.');
+    if (await untilDeleted(name, statusDir, context)) say(context, `${name} was deleted.`);
+  } finally {
+    await removeContext(name, context);
+  }
+}
 
 /** True when the cluster is deleted, since its context must not outlive it. False when the command is interrupted. */
 async function untilDeleted(name: string, statusDir: string, { clock, signal }: CliContext): Promise<boolean> {

@@ -1,3 +1,4 @@
+import type { ClusterName } from '../../model/ids.ts';
 import type { AddCommand } from '../command.ts';
 import { type PathFlags, pathsOf, withPaths } from '../files/paths.ts';
 
@@ -5,22 +6,19 @@ export const addDocker: AddCommand = ({ program, context, action }) => {
   const command = program
     .command('docker')
     .description(
-      "Run docker on any manager of a cluster that answers, e.g. skep docker demo -- node ls. Exits with docker's code.",
+      "Run a docker command against a reachable manager, e.g. skep docker demo -- node ls. Exits with docker's exit code, or non-zero if the connection is lost.",
     )
     .argument('<name>', 'the cluster')
-    .argument('[args...]', 'the docker command, after --');
+    .argument('[args...]', 'the docker command and its arguments, after --');
   withPaths(command, 'specs', 'status', 'state').action(
     action(async (name: string, args: readonly string[], flags: PathFlags) => {
-      const [{ openCluster }, { runDocker }] = await Promise.all([
+      const [{ openProvider }, { runDocker }] = await Promise.all([
         import('../swarm/open-cluster.ts'),
         import('../swarm/run-docker.ts'),
       ]);
-      const socket = await openCluster(name, pathsOf(flags, context), context);
-      try {
-        return await runDocker(socket.path, args, context);
-      } finally {
-        await socket.close();
-      }
+      const { provider } = await openProvider(name, pathsOf(flags, context), context);
+      const dial = (signal: AbortSignal) => provider.dial(name as ClusterName, signal);
+      return runDocker({ name, dial }, args, context).finally(() => provider.close());
     }),
   );
 };

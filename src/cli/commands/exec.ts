@@ -1,5 +1,5 @@
 import { SKEP } from '../../model/commands.ts';
-import type { AddCommand } from '../command.ts';
+import { type AddCommand, say } from '../command.ts';
 import { badInput } from '../exit.ts';
 import { type PathFlags, pathsOf, withPaths } from '../files/paths.ts';
 import { dockerFlags, each } from '../tasks/docker-flags.ts';
@@ -15,32 +15,43 @@ export const addExec: AddCommand = ({ program, context, action }) => {
   const command = program
     .command('exec')
     .description(
-      "Run a command in a task, wherever it runs, as docker exec does, e.g. skep exec demo shop_db -- psql. Exits with the command's code.",
+      "Run a command in a task on any node, like docker exec, e.g. skep exec demo shop_db -- psql. Exits with the command's exit code, or non-zero if the connection is lost.",
     )
     .argument('<name>', 'the cluster')
     .argument('<task>', 'a service, or one of its tasks: shop_web.2')
-    .argument('[command...]', 'what runs there, after --')
+    .argument('[command...]', "the command and its arguments; skep's own options go before it")
     .option('--node <name>', 'only a task on this node')
-    .option('-i, --interactive', 'pass stdin on; the default without -t and -d')
-    .option('-t, --tty', 'give it a terminal; the default in a terminal without -i and -d')
-    .option('-d, --detach', 'leave it to itself')
-    .option('--detach-keys <keys>', 'keys that leave it')
+    .option('-i, --interactive', 'attach stdin; the default without -t and -d')
+    .option('-t, --tty', 'allocate a terminal; the default in a terminal without -i and -d')
+    .option('-d, --detach', 'run the command in the background')
+    .option('--detach-keys <keys>', 'key sequence for detaching')
     .option('-e, --env <NAME=value>', 'set a variable; may be repeated', each)
     .option('--env-file <file>', 'read variables from a file; may be repeated', each)
-    .option('--privileged', 'give it extended privileges')
+    .option('--privileged', 'give the command extended privileges')
     .option('-u, --user <name>', 'user, as name|uid[:group|gid]')
-    .option('-w, --workdir <dir>', 'directory there');
+    .option('-w, --workdir <dir>', 'working directory in the container');
   withPaths(command, 'specs', 'status', 'state').action(
     action(async (name: string, task: string, words: readonly string[], flags: Flags) => {
-      if (words.length === 0) throw badInput(`What is to run there? ${SKEP.exec(name, task, 'sh')} begins a shell.`);
-      const { onTask } = await import('../tasks/on-task.ts');
+      if (words.length === 0) throw badInput(`No command was given. To open a shell: ${SKEP.exec(name, task, 'sh')}`);
+      const [{ openProvider }, { findTask }, { runDockerOnNode }] = await Promise.all([
+        import('../swarm/open-cluster.ts'),
+        import('../tasks/find-task.ts'),
+        import('../tasks/docker-on-node.ts'),
+      ]);
       const { isTyped, stdout } = context;
       const isPlain = !flags.interactive && !flags.tty && !flags.detach;
       const usual = isPlain ? ['--interactive', ...(isTyped && stdout.isTTY ? ['--tty'] : [])] : [];
       const ours = ['--node', '--specs', '--status', '--state'];
       const how = [...usual, ...dockerFlags(command, ours)];
-      const wanted = { task, node: flags.node, mayHaveEnded: false };
-      return onTask(name, wanted, (id) => ['exec', ...how, id, ...words], pathsOf(flags, context), context);
+      const opened = await openProvider(name, pathsOf(flags, context), context);
+      try {
+        const { machine, container } = await findTask({ task, node: flags.node }, opened, context);
+        const replicas = opened.file.status.services?.find((service) => service.name === task)?.running ?? 0;
+        if (replicas > 1 && context.stderr.isTTY) say(context, `Using task ${container} on ${machine}.`);
+        return await runDockerOnNode(opened, machine, ['exec', ...how, container, ...words], context);
+      } finally {
+        await opened.provider.close();
+      }
     }),
   );
 };

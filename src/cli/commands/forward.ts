@@ -23,7 +23,7 @@ export const addForward: AddCommand = ({ program, context, action }) => {
       ]);
       const pairs = ports.map(parsePair);
       const opened = await openProvider(name, pathsOf(flags, context), context);
-      const wanted = { task, node: flags.node, mayHaveEnded: false };
+      const wanted = { task, node: flags.node };
       const dial = createTaskDial(name as ClusterName, wanted, opened, context);
       const close = [dial.close];
       try {

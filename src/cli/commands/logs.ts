@@ -2,27 +2,40 @@ import type { AddCommand } from '../command.ts';
 import { type PathFlags, pathsOf, withPaths } from '../files/paths.ts';
 import { dockerFlags } from '../tasks/docker-flags.ts';
 
+interface Flags extends PathFlags {
+  readonly node?: string;
+  readonly previous?: true;
+  readonly follow?: true;
+}
+
 export const addLogs: AddCommand = ({ program, context, action }) => {
   const command = program
     .command('logs')
     .description(
-      'Show what a task has logged, wherever it runs or ran, as docker logs does, e.g. skep logs demo shop_web --follow',
+      'Show the logs of all replicas of a service, or of one task, like docker logs, e.g. skep logs demo shop_web --follow. If several tasks match, each line starts with its task and node.',
     )
     .argument('<name>', 'the cluster')
     .argument('<task>', 'a service, or one of its tasks: shop_web.2')
-    .option('--node <name>', 'only a task on this node')
+    .option('--node <name>', 'only tasks on this node')
+    .option('-p, --previous', 'show the last task of each replica that exited, even if a new one is running')
     .option('--details', 'show extra details that the logging driver keeps')
-    .option('-f, --follow', 'go on with what comes')
-    .option('--since <time>', 'only what came after a time, e.g. 2026-12-21T13:23:37Z, or 42m ago')
-    .option('-n, --tail <lines>', 'only the last lines')
-    .option('-t, --timestamps', 'say when each line came')
-    .option('--until <time>', 'only what came before a time');
+    .option('-f, --follow', 'keep printing new output until the tasks exit')
+    .option('--since <time>', 'only lines after this time, e.g. 2026-12-21T13:23:37Z, or 42m ago')
+    .option('-n, --tail <lines>', 'only the last lines of each task')
+    .option('-t, --timestamps', 'show timestamps')
+    .option('--until <time>', 'only lines before this time');
   withPaths(command, 'specs', 'status', 'state').action(
-    action(async (name: string, task: string, flags: PathFlags & { readonly node?: string }) => {
-      const { onTask } = await import('../tasks/on-task.ts');
-      const how = dockerFlags(command, ['--node', '--specs', '--status', '--state']);
-      const wanted = { task, node: flags.node, mayHaveEnded: true };
-      return onTask(name, wanted, (id) => ['logs', ...how, id], pathsOf(flags, context), context);
+    action(async (name: string, task: string, flags: Flags) => {
+      const [{ openProvider }, { showLogs }] = await Promise.all([
+        import('../swarm/open-cluster.ts'),
+        import('../tasks/show-logs.ts'),
+      ]);
+      const { node, previous = false, follow = false } = flags;
+      const options = dockerFlags(command, ['--node', '--previous', '--specs', '--status', '--state']);
+      const opened = await openProvider(name, pathsOf(flags, context), context);
+      return showLogs({ task, node, previous, follow, options }, opened, context).finally(() =>
+        opened.provider.close(),
+      );
     }),
   );
 };

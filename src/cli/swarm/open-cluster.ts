@@ -1,5 +1,3 @@
-import { type ManagerSocket, openManagerSocket } from '../../docker/manager-socket.ts';
-import type { ClusterName } from '../../model/ids.ts';
 import type { Paths } from '../../model/paths.ts';
 import { isSimulated } from '../../model/provider-traits.ts';
 import type { StatusFile } from '../../model/status/status.ts';
@@ -9,12 +7,13 @@ import type { CliContext } from '../context.ts';
 import { badInput, Refusal } from '../exit.ts';
 import { ownerOf } from '../files/owner.ts';
 
+export interface OpenCluster {
+  readonly provider: Provider;
+  readonly file: StatusFile;
+}
+
 /** The provider of a cluster that is real, with the cluster's status, which names it and its owner. The caller closes the provider. */
-export async function openProvider(
-  name: string,
-  paths: Paths,
-  context: CliContext,
-): Promise<{ readonly provider: Provider; readonly file: StatusFile }> {
+export async function openProvider(name: string, paths: Paths, context: CliContext): Promise<OpenCluster> {
   const status = await readStatus(paths.status, name);
   if (status === null)
     throw badInput(`no status of ${name} in ${paths.status}: is it declared, and did a controller run?`);
@@ -22,22 +21,4 @@ export async function openProvider(
   if (isSimulated(kind)) throw new Refusal(`${name} is simulated: there is no engine to talk to.`);
   if (kind === null || phase === 'Deleted') throw new Refusal(`${name} does not exist (${phase}).`);
   return { provider: await context.provider(kind, await ownerOf(status, paths, context), paths), file: status };
-}
-
-/** A socket that leads to a cluster's swarm. `close` closes the socket and the provider. */
-export async function openCluster(name: string, paths: Paths, context: CliContext): Promise<ManagerSocket> {
-  const { provider } = await openProvider(name, paths, context);
-  try {
-    const socket = await openManagerSocket((signal) => provider.dial(name as ClusterName, signal), context.signal);
-    return {
-      path: socket.path,
-      close: async () => {
-        await socket.close();
-        await provider.close();
-      },
-    };
-  } catch (error) {
-    await provider.close();
-    throw error;
-  }
 }

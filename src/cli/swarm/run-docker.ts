@@ -1,21 +1,93 @@
 import { constants } from 'node:os';
+import type { Duplex, Readable } from 'node:stream';
+import type { Result } from '../../base/result.ts';
 import { towards } from '../../docker/client-env.ts';
+import { openManagerSocket } from '../../docker/manager-socket.ts';
+import type { Problem } from '../../model/problem.ts';
 import type { CliContext } from '../context.ts';
-import { Refusal } from '../exit.ts';
+import { EXIT, Interrupted, Refusal } from '../exit.ts';
+import { attachedExecOf, verifyExecExited } from './verify-exec.ts';
 
-/** Runs the docker client against `socket` with our stdio. Answers its exit code; 128 and the signal's number when killed. */
-export function runDocker(
+export interface DockerTarget {
+  /** The node or cluster, for messages. */
+  readonly name: string;
+  readonly dial: (signal: AbortSignal) => Promise<Result<Duplex, Problem>>;
+  /** See `SocketOptions`. */
+  readonly trouble?: string;
+}
+
+/**
+ * Runs the docker client against an engine and returns its exit code. The client exits with 0 when a stream is cut or when it is
+ * signalled, so this rejects with a `Refusal` in those cases.
+ * @param prefix is written before each line of output. Without it, the client inherits skep's stdio
+ */
+export async function runDocker(
+  target: DockerTarget,
+  args: readonly string[],
+  context: CliContext,
+  prefix?: string,
+): Promise<number> {
+  const { signal } = context;
+  const lost: Error[] = [];
+  const execs: string[] = [];
+  // Never aborted: on a signal, the client is stopped before its connections are closed.
+  const socket = await openManagerSocket(target.dial, new AbortController().signal, {
+    ...(target.trouble !== undefined && { trouble: target.trouble }),
+    onLost: (error) => lost.push(error),
+    onRequest: (head) => execs.push(...attachedExecOf(head)),
+  });
+  try {
+    const code = signal.aborted ? EXIT.trouble : await spawnClient(socket.path, args, context, prefix);
+    if (signal.aborted) throw interruption(signal.reason);
+    if (lost[0])
+      throw new Refusal(
+        `Lost the connection to ${target.name}: ${lost[0].message}. The output is incomplete, and the command may still be running there.`,
+        code || EXIT.trouble,
+      );
+    if (code === 0) for (const id of execs) await verifyExecExited(id, target, context);
+    return code;
+  } finally {
+    await socket.close();
+  }
+}
+
+function interruption(reason: unknown): Refusal {
+  const { message, exitCode } = reason instanceof Interrupted ? reason : new Interrupted('SIGINT');
+  return new Refusal(`${message}. The output may be incomplete.`, exitCode);
+}
+
+/** Returns the client's exit code, or 128 plus the number of the signal that killed it. */
+function spawnClient(
   socket: string,
   args: readonly string[],
-  { spawn, env, signal }: CliContext,
+  { spawn, env, signal, stdout, stderr }: CliContext,
+  prefix: string | undefined,
 ): Promise<number> {
-  const child = spawn('docker', [...args], { stdio: 'inherit', env: towards(socket, env) });
+  const stdio = prefix === undefined ? 'inherit' : 'pipe';
+  const child = spawn('docker', [...args], { stdio, env: towards(socket, env) });
+  if (prefix !== undefined) {
+    copyLines(child.stdout, prefix, stdout.write);
+    copyLines(child.stderr, prefix, stderr.write);
+  }
+  const ends = AbortSignal.any([signal, stdout.gone]);
   const stop = () => void child.kill('SIGTERM');
-  signal.addEventListener('abort', stop, { once: true });
+  ends.addEventListener('abort', stop, { once: true });
   return new Promise<number>((resolve, reject) => {
     child.on('error', (error: NodeJS.ErrnoException) => reject(clientTrouble(error)));
     child.on('close', (code, killedBy) => resolve(code ?? 128 + (killedBy === null ? 0 : constants.signals[killedBy])));
-  }).finally(() => signal.removeEventListener('abort', stop));
+  }).finally(() => ends.removeEventListener('abort', stop));
+}
+
+/** Writes whole lines only, so that the lines of concurrent clients do not mix. */
+function copyLines(from: Readable | null, prefix: string, write: (text: string) => void): void {
+  let rest = '';
+  from?.setEncoding('utf8').on('data', (text: string) => {
+    const lines = text.split('\n');
+    lines[0] = rest + lines[0];
+    rest = lines.pop() ?? '';
+    if (lines.length > 0) write(lines.map((line) => `${prefix}${line}\n`).join(''));
+  });
+  from?.on('end', () => rest !== '' && write(`${prefix}${rest}\n`));
 }
 
 export function clientTrouble(error: NodeJS.ErrnoException): Error {

@@ -2,12 +2,12 @@ import type { Duplex } from 'node:stream';
 import type { Engine } from '../../docker/engine.ts';
 import type { ClusterName } from '../../model/ids.ts';
 import { detailOf } from '../../model/problem.ts';
-import type { StatusFile } from '../../model/status/status.ts';
-import type { Provider } from '../../providers/provider.ts';
 import type { CliContext } from '../context.ts';
+import type { OpenCluster } from '../swarm/open-cluster.ts';
 import { dialInside } from './dial-inside.ts';
-import { engineOf, type FoundTask, findTask, type WantedTask } from './find-task.ts';
+import { type FoundTask, findTask } from './find-task.ts';
 import { addressOf, INSIDE } from './task-address.ts';
+import { engineOf, type WantedTask } from './task-containers.ts';
 
 export interface TaskDial {
   /** Where the task is now. */
@@ -21,7 +21,7 @@ export interface TaskDial {
 export function createTaskDial(
   cluster: ClusterName,
   wanted: WantedTask,
-  opened: { readonly provider: Provider; readonly file: StatusFile },
+  opened: OpenCluster,
   context: CliContext,
 ): TaskDial {
   const { provider } = opened;

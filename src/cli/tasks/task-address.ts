@@ -1,6 +1,6 @@
 import { type Engine, segment } from '../../docker/engine.ts';
 import { isStatus } from '../../docker/problems.ts';
-import { LIMIT_MS } from './find-task.ts';
+import { LIMIT_MS } from './task-containers.ts';
 
 interface Container {
   readonly Id: string;

@@ -40,7 +40,7 @@ export async function dialManager(
   const troubles: string[] = [];
   for (const manager of managersIn(members)) {
     const way = wayOf(manager);
-    const opened = await answer(what, signal, () => tunnels.connect(way, signal));
+    const opened = await answer(what, signal, () => tunnels.connect(way, signal, { verifyEnd: true }));
     if (opened.ok) return opened;
     troubles.push(`${manager.id}: ${detailOf(opened.problem)}`);
   }
@@ -59,7 +59,9 @@ export async function dialNode(
   if (!node) return fail({ kind: 'unreachable', what: machine, detail: 'the swarm last reported no such node' });
   const { tunnels } = options;
   return answer(machine, signal, () =>
-    port === null ? tunnels.connect(wayOf(node), signal) : tunnels.connectTo(wayOf(node), port, signal),
+    port === null
+      ? tunnels.connect(wayOf(node), signal, { verifyEnd: true })
+      : tunnels.connectTo(wayOf(node), port, signal),
   );
 }
 

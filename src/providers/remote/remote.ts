@@ -148,7 +148,7 @@ export function createRemote(options: RemoteOptions) {
     if (place === null) return fail({ kind: 'unreachable', what: machine, detail: places.words.lacks(machine) });
     const way = wayTo(place);
     return answer(machine, signal, () =>
-      port === null ? tunnels.connect(way, signal) : tunnels.connectTo(way, port, signal),
+      port === null ? tunnels.connect(way, signal, { verifyEnd: true }) : tunnels.connectTo(way, port, signal),
     );
   };
 
@@ -165,7 +165,7 @@ export function createRemote(options: RemoteOptions) {
     const all = places.of(cluster).map(({ line }) => line.name as MachineId);
     const manager = await hedge(clock, all, PATIENCE_MS, ask, signal);
     const place = manager.ok ? places.find(cluster, manager.value) : null;
-    if (place) return answer(what, signal, () => tunnels.connect(wayTo(place), signal));
+    if (place) return answer(what, signal, () => tunnels.connect(wayTo(place), signal, { verifyEnd: true }));
     const detail =
       all.length === 0 ? 'skep does not know where its hosts are' : `none of ${all.join(', ')} says it is one`;
     return fail({ kind: 'unreachable', what, detail });

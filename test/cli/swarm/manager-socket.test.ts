@@ -130,6 +130,14 @@ describe('skep docker', () => {
     expect(bench.closed).toEqual(['local owner']);
   });
 
+  it("passes on docker's options without --, and still accepts trailing path options", async () => {
+    const bench = await benchWithDocker(nobody);
+    expect(await bench.run('docker', 'demo', 'run', 'img', 'df', '-h')).toBe(0);
+    expect(await bench.run('docker', 'demo', 'node', 'ls', '--status', 'status')).toBe(0);
+    expect(await bench.run('docker', 'demo', 'run', 'img', 'df', '-h', '--status', 'status')).toBe(2);
+    expect(await bench.calls()).toMatch(/^run img df -h host=.*\nnode ls host=.*\n$/);
+  });
+
   it('refuses a simulated cluster and one that nobody knows', async () => {
     const bench = await benchWithDocker(nobody);
     await putStatus(bench.dir, aStatus('sim', { provider: 'simulated', simulated: true }));

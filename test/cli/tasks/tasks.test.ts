@@ -1,100 +1,18 @@
 import { spawn } from 'node:child_process';
-import { chmod, mkdir, readFile, symlink, writeFile } from 'node:fs/promises';
+import { symlink } from 'node:fs/promises';
 import { createServer, request } from 'node:http';
-import { type AddressInfo, connect, createServer as createPort } from 'node:net';
+import { type AddressInfo, createServer as createPort } from 'node:net';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { fail, ok } from '../../../src/base/result.ts';
+import { Interrupted } from '../../../src/cli/exit.ts';
 import { CARRY } from '../../../src/cli/tasks/dial-inside.ts';
 import { SKEP } from '../../../src/model/commands.ts';
-import type { Provider } from '../../../src/providers/provider.ts';
 import { Services } from '../../../src/web/services.tsx';
 import { obey } from '../../support/obey.ts';
 import { createBench } from '../support/cli-context.ts';
-import { aNode, aStatus, putStatus } from '../support/status-builder.ts';
-
-interface Task {
-  readonly name: string;
-  readonly ended?: true;
-  readonly created?: number;
-}
-
-/** What was said to it, and at which of the engines. It ends with 7. */
-const CLIENT = `#!/bin/sh
-echo "$@" >>"$NOTES/calls"
-exit 7
-`;
-
-const idOf = ({ name }: Task): string => `id-of-${name}`;
-
-/** The engine of a node, with these containers. */
-async function anEngine(at: string, tasks: readonly Task[]): Promise<void> {
-  const server = createServer((asked, answer) => {
-    const { pathname, searchParams } = new URL(asked.url ?? '', 'http://engine');
-    const say = (body: unknown): void =>
-      void answer.setHeader('content-type', 'application/json').end(JSON.stringify(body));
-    if (pathname.endsWith('/_ping')) return void answer.setHeader('Api-Version', '1.51').end('OK');
-    if (pathname.endsWith('/networks/docker_gwbridge'))
-      return say({ Containers: Object.fromEntries(tasks.map((t) => [idOf(t), { IPv4Address: '172.18.0.3/16' }])) });
-    const [, name] = /\/containers\/(.+)\/json$/.exec(pathname) ?? [];
-    const found = tasks.find((task) => task.name === name);
-    if (found)
-      return say({
-        Id: idOf(found),
-        State: { Running: !found.ended },
-        HostConfig: { NetworkMode: 'appnet' },
-        NetworkSettings: { Networks: {} },
-      });
-    const [label = ''] = (JSON.parse(searchParams.get('filters') ?? '{}') as { label?: string[] }).label ?? [];
-    const service = label.replace('com.docker.swarm.service.name=', '');
-    const own = tasks.filter((task) => task.name.startsWith(`${service}.`));
-    return say(
-      own.map(({ name: is, ended, created = 0 }) => ({
-        Names: [`/${is}`],
-        State: ended ? 'exited' : 'running',
-        Created: created,
-      })),
-    );
-  });
-  await new Promise<void>((resolve) => server.listen(at, resolve));
-  onTestFinished(() => void server.close());
-}
-
-/** Nodes with their tasks. Null: its engine does not answer. The status says where `shop_web` runs. */
-async function aCluster(
-  nodes: Readonly<Record<string, readonly Task[] | null>>,
-  runsOn: readonly string[] = [],
-  down: readonly string[] = [],
-) {
-  const bench = await createBench();
-  const bin = join(bench.dir, 'bin');
-  await mkdir(bin);
-  await writeFile(join(bin, 'docker'), CLIENT);
-  await chmod(join(bin, 'docker'), 0o755);
-  for (const [name, tasks] of Object.entries(nodes)) if (tasks) await anEngine(join(bench.dir, name), tasks);
-  const seen = Object.keys(nodes).map((name) =>
-    aNode(name, {
-      ...(runsOn.includes(name) && { services: { shop_web: 1 } }),
-      ...(down.includes(name) && { state: 'down' }),
-    }),
-  );
-  const services = [{ name: 'shop_web', running: 1, declared: 1 }];
-  await putStatus(bench.dir, aStatus('demo', { nodes: seen, services }));
-  const reached: string[] = [];
-  const provider = async () =>
-    ({
-      async reach(_, machine, port) {
-        reached.push(port ? `${machine} ${port.address}:${port.port}` : machine);
-        if (nodes[machine] === null) return fail({ kind: 'unreachable', what: machine, detail: 'Connection refused' });
-        const stream = connect(port ? { host: '127.0.0.1', port: port.port } : { path: join(bench.dir, machine) });
-        return new Promise((resolve) => stream.once('connect', () => resolve(ok(stream))));
-      },
-      close: async () => {},
-    }) as Partial<Provider> as Provider;
-  Object.assign(bench.context, { provider, env: { PATH: `${bin}:${process.env.PATH}`, NOTES: bench.dir } });
-  return { ...bench, reached, calls: () => readFile(join(bench.dir, 'calls'), 'utf8') };
-}
+import { aNode, aStatus } from '../support/status-builder.ts';
+import { aCluster } from './a-cluster.ts';
 
 describe('skep exec', () => {
   it("runs docker's own exec at the node that has the task, and exits with its code", async () => {
@@ -125,7 +43,7 @@ describe('skep exec', () => {
 
   it('finds a task that has moved since the last look, by its number too', async () => {
     const moved = {
-      w1: [{ name: 'shop_web.1.old', ended: true }],
+      w1: [{ name: 'shop_web.1.old', state: 'exited' }],
       w2: [{ name: 'shop_web.12.x' }, { name: 'shop_web.1.new' }],
     } as const;
     const bench = await aCluster(moved, ['w1']);
@@ -142,32 +60,77 @@ describe('skep exec', () => {
     const said = bench.stderr.text();
     expect(said).toContain('did you mean shop_web?');
     expect(said).toContain('demo has no node w9: w1, w2');
-    expect(said).toContain('No task of shop_web runs. w2 does not answer: Connection refused.');
-  });
-});
-
-describe('skep logs', () => {
-  it('shows the last task when none runs, and one that runs before any that ended', async () => {
-    const ended = { name: 'shop_web.1.a', ended: true, created: 1 } as const;
-    const later = { name: 'shop_web.1.b', ended: true, created: 2 } as const;
-    const bench = await aCluster({ w1: [ended], w2: [later], w3: [{ name: 'shop_web.2.c' }] }, ['w1']);
-    await bench.run('logs', 'demo', 'shop_web.1', '--follow', '-n', '5', '--since', '42m');
-    await bench.run('logs', 'demo', 'shop_web');
-    await bench.run('logs', 'demo', 'shop_web', '--node', 'w1');
-    expect(await bench.calls()).toBe(
-      'logs --follow --since=42m --tail=5 shop_web.1.b\nlogs shop_web.2.c\nlogs shop_web.1.a\n',
-    );
+    expect(said).toContain('1 node could not be queried.\nw2 does not answer: Connection refused');
   });
 
-  it('reads from a node that the swarm calls down, unless its task has a successor', async () => {
-    const alone = await aCluster({ w1: [{ name: 'shop_web.1.old' }], w2: [] }, ['w1'], ['w1']);
-    await alone.run('logs', 'demo', 'shop_web');
-    expect(await alone.calls()).toBe('logs shop_web.1.old\n');
-    const both = { w1: [{ name: 'shop_web.1.old' }], w2: [{ name: 'shop_web.1.new' }] };
-    const bench = await aCluster(both, ['w1', 'w2'], ['w1']);
-    await bench.run('logs', 'demo', 'shop_web');
-    await bench.run('logs', 'demo', 'shop_web', '--node', 'w1');
-    expect(await bench.calls()).toBe('logs shop_web.1.new\nlogs shop_web.1.old\n');
+  it('reports that no task runs only if every node responded', async () => {
+    const empty = await aCluster({ w1: [], w2: [{ name: 'shop_web.1.a', state: 'exited' }] });
+    expect(await empty.run('exec', 'demo', 'shop_web', '--', 'ls')).toBe(1);
+    expect(empty.stderr.text()).toContain('shop_web has no running task.');
+    const slow = await aCluster({ w1: 'hangs', w2: 'hangs' });
+    const running = slow.run('exec', 'demo', 'shop_web', '--', 'ls');
+    await expect.poll(() => slow.reached).toHaveLength(2);
+    await slow.clock.step(20_000);
+    expect(await running).toBe(1);
+    expect(slow.stderr.text()).toMatch(/^Cannot determine where shop_web runs: 2 nodes could not be queried/);
+  });
+
+  it('tells a person which of several replicas it chose', async () => {
+    const bench = await aCluster({ w1: [{ name: 'shop_web.1.a' }], w2: [{ name: 'shop_web.2.b' }] }, ['w1', 'w2']);
+    await bench.run('exec', 'demo', 'shop_web', 'ls');
+    expect(bench.stderr.text()).toBe('');
+    Object.assign(bench.stderr, { isTTY: true });
+    await bench.run('exec', 'demo', 'shop_web', 'ls');
+    expect(bench.stderr.text()).toBe('Using task shop_web.1.a on w1.\n');
+  });
+
+  it.each([
+    ['demo shop_web psql -d shop', '--interactive', 'psql -d shop'],
+    ['demo shop_web sed -i s/a/b/ f', '--interactive', 'sed -i s/a/b/ f'],
+    ['demo shop_web df -h', '--interactive', 'df -h'],
+    ['demo shop_web psql --version', '--interactive', 'psql --version'],
+    ['demo shop_web git log -- file', '--interactive', 'git log -- file'],
+    ['-iu root demo --node w1 shop_web -w /srv ls -t', '--interactive --user=root --workdir=/srv', 'ls -t'],
+    ['-uroot --node=w1 -d demo shop_web ls -i', '--detach --user=root', 'ls -i'],
+    ['demo shop_web -- app --node w9 --state x', '--interactive', 'app --node w9 --state x'],
+  ])('stops parsing options at the name of the command: %s', async (line, options, command) => {
+    const bench = await aCluster({ w1: [{ name: 'shop_web.1.abc' }] });
+    expect(await bench.run('exec', ...line.split(' '))).toBe(7);
+    expect(await bench.calls()).toBe(`exec ${options} shop_web.1.abc ${command}\n`);
+  });
+
+  it.each(['--node w1', '--node=w1', '--specs x', '--status x', '--state x'])(
+    'refuses a trailing %s without --, and contacts no node',
+    async (option) => {
+      const bench = await aCluster({ w1: [{ name: 'shop_web.1.abc' }] });
+      expect(await bench.run('exec', 'demo', 'shop_web', 'psql', ...option.split(' '))).toBe(2);
+      expect(bench.stderr.text()).toContain('is ambiguous after "psql"');
+      expect(bench.stderr.text()).toContain('skep exec [options] <name> <task> -- [command...]');
+      expect(bench.reached).toEqual([]);
+    },
+  );
+
+  it('fails when it is interrupted, although the client exits with 0', async () => {
+    const bench = await aCluster({ w1: [{ name: 'shop_web.1.abc' }] });
+    await bench.clientRuns('trap "exit 0" TERM; echo waiting >>"$NOTES/calls"; while :; do sleep 0.05; done');
+    const running = bench.run('exec', 'demo', 'shop_web', 'sh');
+    await expect.poll(() => bench.calls().catch(() => '')).toContain('waiting');
+    bench.stop.abort(new Interrupted('SIGTERM'));
+    expect(await running).toBe(143);
+    expect(bench.stderr.text()).toBe('Interrupted by SIGTERM. The output may be incomplete.\n');
+  });
+
+  it.each([
+    ['running', 1, 'The stream from w1 closed before the command exited'],
+    ['unknown', 1, 'Cannot verify that the command finished'],
+    ['finished', 0, ''],
+  ])('checks the exec instance after the client exits with 0: %s', async (id, code, message) => {
+    const bench = await aCluster({ w1: [{ name: 'shop_web.1.abc' }] });
+    const attach = `require('http').request({ socketPath: process.env.DOCKER_HOST.slice(7), method: 'POST',
+      path: '/v1.51/exec/${id}/start', headers: { Upgrade: 'tcp' } }, () => process.exit(0)).end()`;
+    await bench.clientRuns(`exec "${process.execPath}" -e "${attach}"`);
+    expect(await bench.run('exec', 'demo', 'shop_web', 'sh')).toBe(code);
+    expect(bench.stderr.text()).toContain(message);
   });
 });
 

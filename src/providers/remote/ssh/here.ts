@@ -24,8 +24,8 @@ export function withHere(tunnels: Tunnels, here: string, socket: string, clock: 
   return {
     ...tunnels,
     meet: async (way, signal) => (isHere(way) ? way : tunnels.meet(way, signal)),
-    async connect(way, signal) {
-      if (!isHere(way)) return tunnels.connect(way, signal);
+    async connect(way, signal, how) {
+      if (!isHere(way)) return tunnels.connect(way, signal, how);
       const stream = connect(socket);
       await once(stream, 'connect', { signal });
       return stream;

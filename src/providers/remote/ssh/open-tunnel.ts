@@ -30,7 +30,7 @@ export interface Tunnel extends Login {
   /** The host's own address by which ssh came in. */
   readonly address: string;
   /** Asks the host for a new greeting. */
-  greet(signal: AbortSignal): Promise<Greeting>;
+  greet(signal: AbortSignal, limitMs?: number): Promise<Greeting>;
 }
 
 const WHY = {
@@ -103,9 +103,9 @@ export async function openTunnel(
     const greeting = await withLimit(clock, LIMIT_MS, signal, next);
     const { engine, user } = greeting;
     if (engine !== 'yes' && engine !== 'off' && !way.mayUseClient) throw new NoEngine(engine, user);
-    const greet = (inner: AbortSignal): Promise<Greeting> => {
+    const greet = (inner: AbortSignal, limitMs = GREET_LIMIT_MS): Promise<Greeting> => {
       stdin.write('\n');
-      return withLimit(clock, GREET_LIMIT_MS, inner, next);
+      return withLimit(clock, limitMs, inner, next);
     };
     const listens = async (): Promise<boolean> => (await greet(signal)).engine === 'yes';
     return {

@@ -11,17 +11,23 @@ import { readScript, runScript, type ScriptOptions } from './run-script.ts';
 import { shownKey } from './shown-key.ts';
 import type { SshTarget } from './ssh-args.ts';
 import { unlessAborted } from './unless-aborted.ts';
+import { withVerifiedEnd } from './verified-stream.ts';
 
 /**
  * How many tunnels skep opens at the same time. A key exchange takes 0.15 s of a core, and an sshd with its default
  * settings drops logins beyond ten at a time.
  */
 const AT_ONCE = 10;
+/** Time limit for the probe at the end of a stream. Longer than ssh needs to give up on an unresponsive host. */
+const PROBE_LIMIT_MS = 30_000;
 
 /** One ssh process for each host, opened when it is first needed, and kept. */
 export interface Tunnels {
-  /** Opens a new connection to the host's engine. Rejects with a sentence for people. */
-  connect(way: SshTarget, signal: AbortSignal): Promise<Duplex>;
+  /**
+   * Opens a new connection to the host's engine. Rejects with a sentence for people.
+   * @param options `verifyEnd`: for streams whose truncation the reader cannot detect; see `withVerifiedEnd`
+   */
+  connect(way: SshTarget, signal: AbortSignal, options?: { readonly verifyEnd: true }): Promise<Duplex>;
   /** Opens a connection from the host to an address that it reaches. Rejects when skep cannot log in; later the stream fails. */
   connectTo(
     way: SshTarget,
@@ -125,14 +131,15 @@ export function createTunnels(clock: Clock, spawn?: Spawn): Tunnels {
       return unlessAborted(meeting, signal);
     },
     shownKey: (way, signal) => gate(() => shown(way, signal), signal),
-    async connect(way, signal) {
+    async connect(way, signal, options) {
       const tunnel = await unlessAborted(tunnelOf(way), signal);
       const opening = tunnel.connect();
       opening.then(
         (stream) => void (signal.aborted && stream.destroy()),
         () => {}, // reported below
       );
-      return unlessAborted(opening, signal);
+      const stream = await unlessAborted(opening, signal);
+      return options?.verifyEnd ? withVerifiedEnd(stream, () => tunnel.greet(closing.signal, PROBE_LIMIT_MS)) : stream;
     },
     connectTo: async (way, to, signal) => portBySsh((await unlessAborted(tunnelOf(way), signal)).control, to, spawn),
     addressOf: async (way, signal) => (await unlessAborted(tunnelOf(way), signal)).address,

@@ -1,0 +1,30 @@
+import type { ClusterName, MachineId } from '../../model/ids.ts';
+import type { CliContext } from '../context.ts';
+import type { OpenCluster } from '../swarm/open-cluster.ts';
+import { runDocker } from '../swarm/run-docker.ts';
+
+/** The client needs one connection for requests and one for the streams. They are opened while it starts. */
+const CONNECTIONS = 2;
+
+/**
+ * Runs the docker client against the engine of one node, so that flags, terminals and exit codes are docker's own.
+ * @param prefix see `runDocker`
+ */
+export async function runDockerOnNode(
+  { provider, file }: OpenCluster,
+  machine: MachineId,
+  args: readonly string[],
+  context: CliContext,
+  prefix?: string,
+): Promise<number> {
+  // Never aborted: on a signal, the client is stopped before its connections are closed.
+  const { signal } = new AbortController();
+  const reach = () => provider.reach(file.metadata.name as ClusterName, machine, null, signal);
+  const early = Array.from({ length: CONNECTIONS }, reach);
+  const target = { name: machine, dial: () => early.shift() ?? reach(), trouble: `${machine} cannot be reached` };
+  try {
+    return await runDocker(target, args, context, prefix);
+  } finally {
+    for (const unused of await Promise.all(early)) if (unused.ok) unused.value.destroy();
+  }
+}

@@ -1,0 +1,57 @@
+import { describeProblem } from '../../model/problem.ts';
+import { printable } from '../../report/printable.ts';
+import { say } from '../command.ts';
+import type { CliContext } from '../context.ts';
+import { EXIT, Refusal } from '../exit.ts';
+import type { OpenCluster } from '../swarm/open-cluster.ts';
+import { runDockerOnNode } from './docker-on-node.ts';
+import { findLogs, type WantedLogs } from './find-logs.ts';
+import type { TaskContainer } from './task-containers.ts';
+
+export interface LogsRequest extends WantedLogs {
+  readonly follow: boolean;
+  /** The options of `docker logs`. */
+  readonly options: readonly string[];
+}
+
+/** Prints the logs of all matching tasks. The exit code is 0 only if none is missing or truncated. */
+export async function showLogs(request: LogsRequest, opened: OpenCluster, context: CliContext): Promise<number> {
+  const { tasks, unreachable } = await findLogs(request, opened, context);
+  for (const problem of unreachable)
+    say(context, printable(`The logs of ${request.task} may be incomplete: ${describeProblem(problem)}`));
+  const width = Math.max(...tasks.map((task) => labelOf(task).length));
+
+  async function show(task: TaskContainer): Promise<number> {
+    const { machine, container } = task;
+    const args = ['logs', ...request.options, container];
+    if (tasks.length === 1) return runDockerOnNode(opened, machine, args, context);
+    if (context.stdout.gone.aborted) return EXIT.asWanted;
+    const prefix = `${labelOf(task).padEnd(width)} | `;
+    const code = await runDockerOnNode(opened, machine, args, context, prefix).catch((error: unknown) => {
+      if (!(error instanceof Refusal) || context.signal.aborted) throw error;
+      // The other tasks are still shown.
+      say(context, printable(`${prefix}${error.message}`));
+      return error.exitCode;
+    });
+    return context.stdout.gone.aborted ? EXIT.asWanted : code;
+  }
+
+  const codes = request.follow ? await allOf(tasks.map(show)) : await inTurn(tasks, show);
+  return codes.find((code) => code !== EXIT.asWanted) ?? (unreachable.length > 0 ? EXIT.trouble : EXIT.asWanted);
+}
+
+/** The form that `docker service logs` uses: `shop_web.2.` and 12 characters of the task ID, then the node. */
+const labelOf = ({ container, machine }: TaskContainer): string =>
+  `${container.replace(/(\.[^.]{12})[^.]*$/, '$1')}@${machine}`;
+
+/** Like `Promise.all`, but waits until every client has stopped before it rejects. */
+async function allOf(running: readonly Promise<number>[]): Promise<readonly number[]> {
+  await Promise.allSettled(running);
+  return Promise.all(running);
+}
+
+async function inTurn<T>(items: readonly T[], run: (item: T) => Promise<number>): Promise<readonly number[]> {
+  const codes: number[] = [];
+  for (const item of items) codes.push(await run(item));
+  return codes;
+}

@@ -1,0 +1,116 @@
+import type { Clock } from '../../base/clock.ts';
+import { ok, type Result } from '../../base/result.ts';
+import { createEngine, type Engine } from '../../docker/engine.ts';
+import { answer } from '../../docker/problems.ts';
+import { nearest } from '../../model/cluster-spec/suggest.ts';
+import { SKEP } from '../../model/commands.ts';
+import type { ClusterName, MachineId } from '../../model/ids.ts';
+import { describeProblem, detailOf, type Problem } from '../../model/problem.ts';
+import type { NodeStatus } from '../../model/status/node-status.ts';
+import type { StatusFile } from '../../model/status/status.ts';
+import type { Provider } from '../../providers/provider.ts';
+import { badInput, Refusal } from '../exit.ts';
+import type { OpenCluster } from '../swarm/open-cluster.ts';
+
+/** Time limit for an ssh login and one request. A node that takes longer counts as unreachable. */
+export const LIMIT_MS = 20_000;
+
+export interface WantedTask {
+  /** A service, a replica (`shop_web.2`), or a task's full name. */
+  readonly task: string;
+  /** Only tasks on this node. */
+  readonly node?: string | undefined;
+}
+
+export interface TaskContainer {
+  readonly machine: MachineId;
+  /** The name that `docker ps` shows: the service, the slot (or a global service's node ID) and the task ID, joined by dots. */
+  readonly container: string;
+  /** `other`: the container has not started, or is being removed. It has no logs. */
+  readonly state: 'running' | 'exited' | 'other';
+  /** Seconds since the epoch. */
+  readonly created: number;
+}
+
+const STATES: Readonly<Record<string, TaskContainer['state']>> = {
+  running: 'running',
+  paused: 'running',
+  exited: 'exited',
+};
+
+export const serviceOf = ({ task }: WantedTask): string => task.split('.')[0] ?? '';
+
+/** The nodes on which the wanted task may be. */
+export function nodesFor({ node }: WantedTask, { metadata, status: { nodes } }: StatusFile): readonly NodeStatus[] {
+  const asked = node === undefined ? nodes : nodes.filter(({ name }) => name === node);
+  if (asked.length > 0) return asked;
+  if (node === undefined) throw new Refusal(`${metadata.name} has no nodes.`);
+  throw badInput(`${metadata.name} has no node ${node}: ${nodes.map(({ name }) => name).join(', ')}`);
+}
+
+/**
+ * Lists the matching containers of one node, newest first. Asks the node's own engine and no manager, so this works while the swarm
+ * has no leader and on a node that the swarm reports as down.
+ */
+export async function listContainers(
+  wanted: WantedTask,
+  { name }: NodeStatus,
+  { provider, file }: OpenCluster,
+  { clock, signal }: { readonly clock: Clock; readonly signal: AbortSignal },
+): Promise<Result<readonly TaskContainer[], Problem>> {
+  const machine = name as MachineId;
+  const engine = engineOf(provider, file.metadata.name as ClusterName, machine, clock);
+  const query = { all: true, filters: { label: [`com.docker.swarm.service.name=${serviceOf(wanted)}`] } };
+  const list = () =>
+    engine.call<readonly { Names: readonly string[]; State: string; Created: number }[]>(
+      { method: 'GET', path: '/containers/json', query },
+      signal,
+    );
+  const rows = await answer(name, signal, list).finally(engine.close);
+  if (!rows.ok) return rows;
+  const all = rows.value.map(({ Names: [first = ''], State, Created: created }) => {
+    return { machine, container: first.replace(/^\//, ''), state: STATES[State] ?? 'other', created };
+  });
+  return ok(all.filter(({ container }) => `${container}.`.startsWith(`${wanted.task}.`)));
+}
+
+/** The engine of one machine. The caller closes it. */
+export const engineOf = (provider: Provider, cluster: ClusterName, machine: MachineId, clock: Clock): Engine =>
+  createEngine({
+    clock,
+    keep: 1,
+    limitMs: LIMIT_MS,
+    async connect(signal) {
+      const stream = await provider.reach(cluster, machine, null, signal);
+      if (stream.ok) return stream.value;
+      throw new Error(detailOf(stream.problem));
+    },
+  });
+
+/**
+ * The error for a search without a result. It claims that there is no such task only if every node responded.
+ * @param kind of the task that was looked for, such as `running`
+ */
+export function taskNotFound(
+  wanted: WantedTask,
+  kind: string,
+  { metadata, status }: StatusFile,
+  unreachable: readonly Problem[],
+): Refusal {
+  const service = serviceOf(wanted);
+  const known = (status.services ?? []).map(({ name }) => name);
+  const problems = unreachable.map((problem) => `\n${describeProblem(problem)}`).join('');
+  // The status lists no services while no manager responds.
+  if (!known.includes(service) && (known.length > 0 || unreachable.length === 0)) {
+    const meant = nearest(service, known);
+    const others = meant ? `did you mean ${meant}?` : `there are ${known.join(', ') || 'none'}.`;
+    return badInput(`${metadata.name} has no service ${service}: ${others}${problems}`);
+  }
+  if (unreachable.length > 0) {
+    const nodes = unreachable.length === 1 ? '1 node' : `${unreachable.length} nodes`;
+    return new Refusal(`Cannot determine where ${wanted.task} runs: ${nodes} could not be queried.${problems}`);
+  }
+  const where = wanted.node === undefined ? '' : ` on ${wanted.node}`;
+  const why = SKEP.docker(metadata.name, `service ps --no-trunc ${service}`);
+  return new Refusal(`${wanted.task} has no ${kind} task${where}. To see why, run: ${why}`);
+}
