@@ -80,7 +80,7 @@ describe('the backup of a database', () => {
     const began = "select count(*) from pg_database where datname = 'app_skep_new'";
     await eventually('it began', 20_000, async () => (await sql('template1', began)) === '1');
     await bench.docker('kill', 'pg');
-    expect(await bench.ended()).toMatchObject({ isCut: true, problem: expect.stringContaining('the task ended') });
+    expect(await bench.ended()).toMatchObject({ isCut: true, problem: expect.stringContaining('task exited') });
     await bench.docker('start', 'pg');
     await eventually('it answers', 60_000, async () => (await sql('template1', 'select 1')) === '1');
     expect((await bench.work('pg', restore)).problem).toBeNull();

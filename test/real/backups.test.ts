@@ -67,7 +67,7 @@ describe('backups on an engine', () => {
     // PostgreSQL takes a process that ends there for a crash, and throws everybody out.
     expect(await docker('exec', 'cut_db', 'ps')).not.toContain('restic');
     await docker('kill', 'cut_db');
-    expect((await bench.ended()).problem).toMatch('the task ended');
+    expect((await bench.ended()).problem).toMatch('task exited');
     expect(await bench.restic('snapshots', '--json', '--host', 'bad_db', '--host', 'cut_db')).toBe('[]');
   });
 

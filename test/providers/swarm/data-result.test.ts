@@ -1,6 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { resultOf } from '../../../src/providers/swarm/data/result.ts';
-import { SILENCE, troubleIn, whyGivenUp } from '../../../src/providers/swarm/data/store-answers.ts';
+import { resultOf, runningStateOf } from '../../../src/providers/swarm/data/result.ts';
 
 /** What restic 0.18 printed. */
 const CANCELED = JSON.stringify({
@@ -31,28 +30,28 @@ describe('the end of work on data', () => {
       'a full disk of the store, which answers only that something went wrong',
       1,
       `${retry(500, '46.9s', 'Internal Server Error')}\nSave(<data/2f33aacf71>) failed: unexpected HTTP response (500): 500 Internal Server Error\n${unsaved('500): 500 Internal Server Error')}`,
-      'the store answers 500 Internal Server Error: is its disk full?',
+      'the repository rejected an upload (HTTP 500 Internal Server Error). Check whether its disk is full',
     ],
     [
       "a full disk of restic's own server",
       1,
       unsaved('507): 507 Insufficient Storage'),
-      'the store is full: it answers 507 Insufficient Storage',
+      expect.stringMatching(/^the repository's disk is full \(HTTP 507/),
     ],
     [
       'a wrong password',
       12,
       '{"message_type":"exit_error","code":12,"message":"Fatal: wrong password or no key found"}',
-      'wrong password or no key found',
+      expect.stringMatching(/^wrong password: RESTIC_PASSWORD/),
     ],
-    ['a task that ended', 137, '', 'the task ended, or its container was removed, before all was copied'],
+    ['a task that ended', 137, '', expect.stringContaining('task exited')],
   ])('tells the cause: %s', (_, code, said, problem) => {
     expect(resultOf(code, '', said)).toEqual({ problem, ...(code === 137 && { isCut: true }) });
   });
 
   // Else a service would start on a restore that is half in its place.
   it.each([
-    ['its machine lost its power', 255, '', 'its node stopped'],
+    ['its machine lost its power', 255, '', 'the node or its Docker engine stopped'],
     ['its controller ended too soon', 75, 'skep ended', 'skep ended'],
   ])('is a reason to begin again when %s', (_, code, said, problem) => {
     expect(resultOf(code, '', said)).toEqual({ problem, isCut: true });
@@ -61,25 +60,25 @@ describe('the end of work on data', () => {
 
 describe('work on data that goes on', () => {
   it.each([
-    ['its store has been full for a while', retry(507, '22.6s', 'Insufficient Storage'), /^the store is full/],
+    ['its store has been full for a while', retry(507, '22.6s', 'Insufficient Storage'), /disk is full/],
     [
       'its store does not answer',
       'Save(<lock/1f>) returned error, retrying after 1m3.1s: dial tcp: i/o timeout',
-      /^dial/,
+      /^cannot connect to the repository \(dial tcp: i\/o timeout\)/,
     ],
     [
       'its store of S3 fails',
       'Save(<data/66>) returned error, retrying after 12.3s: client.PutObject: Internal Error',
-      /disk full/,
+      /disk is full/,
     ],
-    ['its store is silent, of which restic says nothing', `${SILENCE.lasts} 1\n`, /^the store does not answer$/],
+    ['its store is silent, of which restic says nothing', 'skep-unreachable: 1\n', /^the repository does not respond/],
   ])('tells that %s', (_, last, why) => {
-    expect(troubleIn(last)).toMatch(why);
+    expect(runningStateOf(last).trouble).toMatch(why);
   });
 
   it('is given up after ten minutes of silence', () => {
-    const whys = [9, 10].map((minutes) => whyGivenUp(`${SILENCE.lasts} ${minutes}\n`));
-    expect(whys).toEqual([null, 'the store has not answered for 10 minutes']);
+    const whys = [9, 10].map((minutes) => runningStateOf(`skep-unreachable: ${minutes}\n`).result);
+    expect(whys).toEqual([null, { problem: 'the repository has not responded for 10 minutes', isCut: true }]);
   });
 
   it.each([
@@ -87,6 +86,6 @@ describe('work on data that goes on', () => {
     'Save(<data/2f>) operation successful after 9 retries',
     '',
   ])('tells nothing of what soon goes well: %s', (last) => {
-    expect(troubleIn(last)).toBeNull();
+    expect(runningStateOf(last)).toEqual({ result: null });
   });
 });

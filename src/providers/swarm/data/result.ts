@@ -1,23 +1,32 @@
 import { z } from 'zod';
 import { oneLine } from '../../../docker/problems.ts';
-import type { DataResult, Proof } from '../../../model/data/data-work.ts';
-import { BACKUP_WAYS, type Snapshot } from '../../../model/data/snapshot.ts';
-import { inPlainWords, SILENCE } from './store-answers.ts';
+import type { DataHelper, DataResult } from '../../../model/data/data-work.ts';
+import { explainError, persistentErrorIn, reasonToAbandon } from './restic-errors.ts';
+import { backupsAmong, resticSnapshotsSchema } from './snapshots.ts';
 
-/** What restic prints with `--json`, as far as skep reads it. */
-const resticSnapshotSchema = z.object({
-  id: z.string(),
-  time: z.string(),
-  hostname: z.string(),
-  tags: z.array(z.string()).nullish(),
-  summary: z.object({ total_bytes_processed: z.number() }).nullish(),
-});
+/** Parses the output of the data container: restic's JSON messages, and what the functions of common.sh print. */
+
 const summarySchema = z.object({
   message_type: z.literal('summary'),
   snapshot_id: z.string(),
   total_bytes_processed: z.number(),
 });
-const proofSchema = z.object({ message_type: z.literal('proof'), of: z.enum(['rows', 'files']), count: z.int() });
+const proofSchema = z.object({
+  of: z.enum(['rows', 'files']),
+  count: z.int(),
+  tables: z.record(z.string(), z.number()).exactOptional(),
+});
+/** The fields of `DataResult` that a script can set with `report`. */
+const reportSchema = z.object({
+  message_type: z.literal('skep'),
+  isCut: z.literal(true).exactOptional(),
+  isUnchanged: z.literal(true).exactOptional(),
+  usedLegacyPassword: z.literal(true).exactOptional(),
+  databaseFiles: z.array(z.object({ engine: z.string(), path: z.string() })).exactOptional(),
+  caveat: z.string().exactOptional(),
+  replaced: z.array(z.string()).exactOptional(),
+  proof: proofSchema.exactOptional(),
+});
 const errorSchema = z.union([
   z.object({ message_type: z.literal('exit_error'), message: z.string() }).transform(({ message }) => message),
   z
@@ -25,64 +34,97 @@ const errorSchema = z.union([
     .transform(({ error }) => error.message),
 ]);
 
-/** SIGKILL: its task has ended, or somebody removed it. */
-const KILLED = 137;
-/** What Docker says of a container that ran when its machine or its engine was lost. */
-const LOST = 255;
-/** skep ended before the container had its input. EX_TEMPFAIL of sysexits.h. */
-export const UNTOLD = 75;
+const PROGRESS = 'skep-progress: ';
+/** SIGKILL and SIGTERM: the service's task exited, or the container was stopped. */
+const KILLED = [137, 143];
+/** Docker reports this for a container that was running when its node or its engine went down. */
+const NODE_STOPPED = 255;
+/** start.sh received no input. */
+const NO_INPUT = 75;
+/** Consequences of an error, which restic prints after the error itself. */
+const CONSEQUENCE =
+  /^Warning: |context canceled|signal terminated|^Terminated$|^There were \d+ errors|^at least one source file|the `unlock` command/;
 
-/** Reads how the container ended. Pure. */
+/** The result of a container that has exited. Pure. */
 export function resultOf(code: number, stdout: string, stderr: string): DataResult {
-  const said: string[] = [];
-  let proof: Proof | null = null;
-  let made: DataResult['copied'] | null = null;
-  let backups: readonly Snapshot[] | null = null;
-  for (const line of `${stdout}\n${stderr}`.split('\n')) {
-    const told = parsed(line);
-    const list = z.array(resticSnapshotSchema).safeParse(told);
-    if (list.success) backups = list.data.flatMap(backupOf).sort((one, other) => one.at - other.at);
-    const summary = summarySchema.safeParse(told);
-    if (summary.success) made = { id: summary.data.snapshot_id, bytes: summary.data.total_bytes_processed };
-    const counted = proofSchema.safeParse(told);
-    if (counted.success) proof = { of: counted.data.of, count: counted.data.count };
-    const error = errorSchema.safeParse(told);
-    if (error.success) said.push(inPlainWords(error.data));
-    if (told === null && !['', SILENCE.isOver].includes(line.trim())) said.push(inPlainWords(line.trim()));
+  const messages = jsonLines(`${stdout}\n${stderr}`);
+  const listed = matching(messages, resticSnapshotsSchema).at(-1);
+  const backups = listed && backupsAmong(listed);
+  const { isCut, ...reported } = reportedFields(messages);
+  const common = { ...reported, ...(backups && { backups }) };
+  if (code !== 0) {
+    const isInterrupted = isCut || [...KILLED, NODE_STOPPED, NO_INPUT].includes(code);
+    return { problem: failureOf(code, `${stdout}\n${stderr}`), ...(isInterrupted && { isCut: true }), ...common };
   }
-  const isCut = [KILLED, LOST, UNTOLD].includes(code);
-  if (code !== 0) return { problem: whyFailed(code, said), ...(isCut && { isCut }), ...(backups && { backups }) };
-  const own = backups?.find(({ id }) => id === made?.id);
+  const summary = matching(messages, summarySchema).at(-1);
+  const made = backups?.find(({ id }) => id === summary?.snapshot_id);
+  const proof = matching(messages, proofSchema).at(-1);
   return {
     problem: null,
-    ...(own && { made: own }),
-    ...(made && !backups && { copied: made }),
     ...(proof && { proof }),
-    ...(backups && { backups }),
+    ...common,
+    ...(made && { made }),
+    ...(summary && !backups && { copied: { id: summary.snapshot_id, bytes: summary.total_bytes_processed } }),
   };
 }
 
-function whyFailed(code: number, said: readonly string[]): string {
-  if (code === KILLED) return 'the task ended, or its container was removed, before all was copied';
-  if (code === LOST && said.length === 0) return 'its node stopped';
-  // The database's own words come last, and tell more than what restic says about them.
-  const last = said.findLast((line) => !/^Warning: |context canceled|signal terminated/.test(line)) ?? said.at(-1);
-  return last ? oneLine(last.replace(/^Fatal: /, '')) : `restic ended with code ${code}`;
+/** The state of a running container, from the last lines of its standard error. Pure. */
+export function runningStateOf(stderr: string): Omit<DataHelper, 'id'> {
+  const lines = stderr.trimEnd().split('\n');
+  const last = lines.at(-1) ?? '';
+  const problem = reasonToAbandon(last);
+  if (problem !== null) return { result: { problem, isCut: true } };
+  const trouble = persistentErrorIn(last);
+  const progress = lines.findLast((line) => line.startsWith(PROGRESS))?.slice(PROGRESS.length);
+  return { result: null, ...(trouble !== null && { trouble }), ...(progress !== undefined && { progress }) };
 }
 
-function parsed(line: string): unknown {
-  if (!/^\s*[[{]/.test(line)) return null;
+/** Why a script exited with this code. */
+export function failureOf(code: number, output: string): string {
+  if (KILLED.includes(code)) return "the service's task exited or the data container was stopped before it finished";
+  const errors = output.split('\n').flatMap((line) => {
+    const message = parseJson(line);
+    const text = message === undefined ? line.trim() : errorSchema.safeParse(message).data;
+    return text && !text.startsWith(PROGRESS) ? [text] : [];
+  });
+  if (code === NODE_STOPPED && errors.length === 0) return 'the node or its Docker engine stopped';
+  const causes = errors.filter((error) => !CONSEQUENCE.test(error));
+  const last = (causes.length > 0 ? causes : errors).map(explainError).findLast((error) => error !== null);
+  return last ? oneLine(last) : `the data container exited with code ${code}`;
+}
+
+/** The lines of the output that are JSON objects or arrays. */
+export const jsonLines = (output: string): readonly unknown[] =>
+  output
+    .split('\n')
+    .map(parseJson)
+    .filter((message) => message !== undefined);
+
+/** The messages that have the shape of the schema. */
+export const matching = <T>(messages: readonly unknown[], schema: z.ZodType<T>): readonly T[] =>
+  messages.flatMap((message) => {
+    const parsed = schema.safeParse(message);
+    return parsed.success ? [parsed.data] : [];
+  });
+
+function reportedFields(messages: readonly unknown[]): Omit<DataResult, 'problem'> {
+  let fields: Omit<DataResult, 'problem'> = {};
+  for (const { message_type: _, caveat, replaced, databaseFiles, ...others } of matching(messages, reportSchema))
+    fields = {
+      ...fields,
+      ...others,
+      ...(caveat && { caveat: fields.caveat ? `${fields.caveat} ${caveat}` : caveat }),
+      ...(replaced && { replaced: [...(fields.replaced ?? []), ...replaced] }),
+      ...(databaseFiles && { databaseFiles: [...(fields.databaseFiles ?? []), ...databaseFiles] }),
+    };
+  return fields;
+}
+
+function parseJson(line: string): unknown {
+  if (!/^\s*[[{]/.test(line)) return undefined;
   try {
     return JSON.parse(line);
   } catch {
-    return null;
+    return undefined;
   }
-}
-
-/** Others may keep their backups in the same store. */
-function backupOf({ id, time, hostname, tags, summary }: z.output<typeof resticSnapshotSchema>): readonly Snapshot[] {
-  const way = BACKUP_WAYS.find((one) => tags?.includes(`way=${one}`));
-  if (!way) return [];
-  const marks = (tags ?? []).filter((tag) => !/^(cluster|way)=/.test(tag));
-  return [{ id, service: hostname, at: Date.parse(time), bytes: summary?.total_bytes_processed ?? 0, way, marks }];
 }

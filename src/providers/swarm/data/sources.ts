@@ -1,36 +1,60 @@
 import type { Engine } from '../../../docker/engine.ts';
-import type { DataAct } from '../../../model/data/data-work.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
+import type { Mount } from './job.ts';
 import { SERVICE } from './task-container.ts';
 
-/** Volumes and folders of a node on which work is done by their names, not through the task that has them. */
+/** A source is a volume name or the absolute path of a bind mount. */
+export const isBind = (source: string): boolean => source.startsWith('/');
 
-/** What the work on them mounts. Below `/data` all have the same paths on each node. */
-export const mountsFor = (sources: readonly string[]): readonly object[] =>
+/** The path of a source in the data container, and so in snapshots. It is the same on every node. */
+export const pathOf = (source: string): string => (isBind(source) ? `/data${source}` : `/data/${source}`);
+
+export const mountsFor = (sources: readonly string[]): readonly Mount[] =>
   sources.map((source) => ({
-    Type: source.startsWith('/') ? 'bind' : 'volume',
+    Type: isBind(source) ? 'bind' : 'volume',
     Source: source,
     Target: pathOf(source),
     ReadOnly: false,
   }));
 
-export const pathOf = (source: string): string => (source.startsWith('/') ? `/data${source}` : `/data/${source}`);
+/** Becomes `DataResult.isInUse`. */
+export class SourceInUse extends Error {}
 
-/** Those that nobody may use during the work. */
-export function freedFor(act: DataAct): readonly string[] {
-  if (!('sources' in act) || (act.kind === 'copy' && act.round !== 'last')) return [];
-  return act.sources ?? [];
-}
-
-interface Row {
+interface ListedContainer {
+  readonly Id: string;
   readonly Names: readonly string[] | null;
   readonly Labels: Readonly<Record<string, string>> | null;
   readonly Mounts: readonly { readonly Name?: string; readonly Source?: string }[] | null;
 }
 
+export interface SourceUser {
+  readonly id: string;
+  readonly name: string;
+  readonly service: string | null;
+  readonly source: string;
+}
+
+/** The running and paused containers that mount a source or a path below it, except skep's data containers. */
+export async function usersOf(
+  engine: Engine,
+  sources: readonly string[],
+  signal: AbortSignal,
+): Promise<readonly SourceUser[]> {
+  const running = await engine.call<readonly ListedContainer[]>({ method: 'GET', path: '/containers/json' }, signal);
+  return running.flatMap(({ Id, Names, Labels, Mounts }) => {
+    const source = sources.find((one) =>
+      Mounts?.some(({ Name, Source }) =>
+        isBind(one) ? `${Source}/`.startsWith(one.replace(/\/*$/, '/')) : Name === one,
+      ),
+    );
+    if (source === undefined || Labels?.[LABEL.kind] === 'data') return [];
+    return [{ id: Id, name: (Names?.[0] ?? Id).replace('/', ''), service: Labels?.[SERVICE] ?? null, source }];
+  });
+}
+
 /**
- * Rejects with a sentence for people when a container that runs has one of them.
- * @param except a service whose tasks may have them
+ * Rejects with `SourceInUse` if a container uses one of the sources.
+ * @param except a service whose tasks may use them
  */
 export async function expectUnused(
   engine: Engine,
@@ -38,11 +62,6 @@ export async function expectUnused(
   except: string | null,
   signal: AbortSignal,
 ): Promise<void> {
-  if (sources.length === 0) return;
-  const running = await engine.call<readonly Row[]>({ method: 'GET', path: '/containers/json' }, signal);
-  for (const { Names, Labels, Mounts } of running) {
-    if (Labels?.[LABEL.kind] === 'data' || Labels?.[SERVICE] === except) continue;
-    const used = sources.find((one) => Mounts?.some(({ Name, Source }) => Name === one || Source === one));
-    if (used !== undefined) throw new Error(`${(Names?.[0] ?? 'a container').replace('/', '')} still uses ${used}`);
-  }
+  const user = (await usersOf(engine, sources, signal)).find(({ service }) => except === null || service !== except);
+  if (user) throw new SourceInUse(`${user.name} still uses ${user.source}`);
 }

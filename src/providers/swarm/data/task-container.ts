@@ -1,5 +1,6 @@
 import type { Engine } from '../../../docker/engine.ts';
 import { isLocalFolder } from '../../../model/swarm/local-thing.ts';
+import type { Mount } from './job.ts';
 
 /** The container of a service's task on one node, as far as its data is concerned. */
 export interface TaskContainer {
@@ -10,7 +11,7 @@ export interface TaskContainer {
   /** `NAME=value`. */
   readonly env: readonly string[];
   /** Its volumes and folders below `/data`, which a helper may only read. */
-  readonly mounts: readonly object[];
+  readonly mounts: readonly Mount[];
 }
 
 interface Inspected {
@@ -35,7 +36,7 @@ export async function findTask(engine: Engine, service: string, signal: AbortSig
   const [first] = await engine.call<readonly { readonly Id: string }[]>({ method: 'GET', path, query }, signal);
   if (!first) throw new Error(`no task of ${service} runs there now`);
   const task = await engine.call<Inspected>({ method: 'GET', path: `/containers/${first.Id}/json` }, signal);
-  const mounts = task.Mounts.flatMap(({ Type, Name, Source, RW }) => {
+  const mounts = task.Mounts.flatMap(({ Type, Name, Source, RW }): readonly Mount[] => {
     const common = { ReadOnly: true };
     if (Type === 'volume' && Name) return [{ ...common, Type, Source: Name, Target: `/data/${Name}` }];
     if (Type === 'bind' && RW && isLocalFolder(Source)) return [{ ...common, Type, Source, Target: `/data${Source}` }];

@@ -72,18 +72,6 @@ const SPARE_S = 600;
 const changeTimes = (path: string): string =>
   `find ${path} -type f -newer ${path}/.skep_copying -exec sh -c 'for f; do chmod "$(stat -c %a "$f")" "$f"; done' sh {} + || exit`;
 
-/** What comes before a backup, and what restic is to take. */
-export interface CopiedFiles {
-  readonly before: string;
-  readonly what: string;
-}
-
-/** @param sources of a service that stands still, after a first copy was made while it ran. Left out: all that its task has */
-export const filesOf = (sources?: readonly string[]): CopiedFiles => ({
-  before: each(sources ?? [], (path) => `${changeTimes(path)}\nrm -f ${path}/.skep_copying`),
-  what: `--exclude '.skep_*' ${sources?.map((source) => quoted(pathOf(source))).join(' ') ?? '/data'}`,
-});
-
 export function copyScript({ sources, round }: Copy, service: string, tag: string): string {
   const mark = (path: string): string => `touch -d "@$(($(date +%s) - ${SPARE_S}))" ${path}/.skep_copying || exit`;
   const before = round === 'first' ? each(sources, mark) : round === 'last' ? each(sources, changeTimes) : '';

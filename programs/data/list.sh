@@ -1,0 +1,9 @@
+# Lists the snapshots of the cluster $SKEP_CLUSTER. Takes no lock. Prints nothing if no repository exists.
+. "${0%/*}/common.sh"
+. "${0%/*}/repository.sh"
+
+if connect; then
+  timeout 300 restic --json --quiet --no-cache --no-lock snapshots --tag "cluster=$SKEP_CLUSTER"
+else
+  report hasRepository false
+fi

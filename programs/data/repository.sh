@@ -1,0 +1,140 @@
+# Access to the restic repository. Source common.sh first.
+#
+# Variables: RESTIC_REPOSITORY and its credentials, SKEP_LEGACY_PASSWORD (optional), SKEP_CLUSTER, SKEP_SERVICE.
+
+# restic's exit codes.
+INCOMPLETE=3 NO_REPOSITORY=10 LOCKED=11 WRONG_PASSWORD=12
+
+# restic treats a lock as stale 30 minutes after its last refresh.
+MAX_LOCK_WAIT_SECONDS=2100
+
+# restic retries a rejected key or an unreachable address for 15 minutes, so the first request has a timeout.
+read_config() {
+  timeout "${SKEP_CONNECT_SECONDS:-60}" restic --json --quiet --no-cache --no-lock cat config >/dev/null 2>"$TMPDIR/connect-errors"
+}
+
+# connect: selects the password that opens the repository. Returns 1 if no repository exists, and exits on other errors.
+connect() {
+  local code
+  read_config
+  code=$?
+  if [ $code = $WRONG_PASSWORD ] && [ -n "${SKEP_LEGACY_PASSWORD-}" ]; then
+    export RESTIC_PASSWORD="$SKEP_LEGACY_PASSWORD"
+    read_config
+    code=$?
+    [ $code != 0 ] || report usedLegacyPassword true
+  fi
+  [ $code != 0 ] || return 0
+  [ $code != $NO_REPOSITORY ] || return 1
+  # restic prints nothing about a server that accepts the connection and never responds.
+  echo 'skep-unreachable: 1' >&2
+  cat "$TMPDIR/connect-errors" >&2
+  exit 1
+}
+
+# open_repository [create]: call this before any other use of the repository.
+open_repository() {
+  [ -z "${is_open-}" ] || return 0
+  if ! connect; then
+    [ "${1-}" = create ] || fail 'no restic repository exists at the backup address. Check spec.backups.to'
+    restic --json --quiet --no-cache init >/dev/null || exit
+  fi
+  is_open=1
+  watch_repository >/dev/null &
+}
+
+is_unreachable() {
+  timeout -s KILL 60 restic --quiet --no-cache --no-lock cat config
+  [ $? = 137 ]
+} 2>/dev/null
+
+# restic prints nothing while an S3 server is unresponsive, so probe the repository once a minute.
+watch_repository() {
+  local minutes
+  while sleep 60; do
+    minutes=0
+    while is_unreachable; do
+      minutes=$((minutes + 1))
+      echo "skep-unreachable: $minutes" >&2
+    done
+    [ $minutes = 0 ] || echo 'skep-unreachable: 0' >&2
+  done
+}
+
+# restic_write ARGS...: runs a restic command that needs a lock, and waits while another process holds a conflicting one.
+#
+# Each container has a unique host name, so "restic unlock" removes only locks that nobody has refreshed for 30 minutes.
+# restic locks the repository before it reads any input, so repeating the command is safe.
+restic_write() {
+  local code deadline=$(($(date +%s) + MAX_LOCK_WAIT_SECONDS)) pause=0
+  while :; do
+    restic --json --quiet --no-cache "$@"
+    code=$?
+    [ $code = $LOCKED ] && [ "$(date +%s)" -lt $deadline ] || return $code
+    progress 'waiting for a repository lock that another process holds'
+    sleep $pause
+    pause=$((pause < 20 ? pause + 2 : 20))
+    restic --quiet --no-cache unlock >/dev/null 2>&1
+  done
+}
+
+# restic_read ARGS...: runs a restic command that only reads, such as restore or dump.
+#
+# A lock stops a concurrent prune from moving the data. If the repository is locked already, perhaps by a server that
+# no longer exists, the command runs without one: restic verifies all that it reads, so at worst the command fails.
+restic_read() {
+  local code
+  restic --quiet --no-cache "$@"
+  code=$?
+  [ $code = $LOCKED ] || return $code
+  restic --quiet --no-cache --no-lock "$@"
+}
+
+# Prints the service's snapshots, for DataResult.backups.
+list_snapshots() {
+  restic --json --quiet --no-cache --no-lock snapshots --host "$SKEP_SERVICE" --tag "cluster=$SKEP_CLUSTER"
+}
+
+# forget_snapshots ID...: fails unless all are gone. restic 0.18 exits with 0 when the repository refuses a removal.
+forget_snapshots() {
+  local id ids
+  restic_write forget "$@" >/dev/null
+  ids=$(restic --quiet --no-cache --no-lock list snapshots) || return
+  for id; do
+    case $ids in *"$id"*) return 1 ;; esac
+  done
+}
+
+# Whether restic's only errors were files that the service deleted between the directory listing and the read.
+only_vanished_files() {
+  grep -q '"message_type":"error"' "$1" &&
+    ! grep '"message_type":"error"' "$1" | grep -qv ': no such file or directory"}'
+}
+
+# Removes a snapshot that lacks files. If the repository refuses, a marker snapshot records that it is incomplete.
+reject_snapshot() {
+  # Do not wait for a lock: the snapshot looks like a good backup until this function returns.
+  (MAX_LOCK_WAIT_SECONDS=0 && forget_snapshots "$1") 2>/dev/null && return
+  restic_write backup --host "$SKEP_SERVICE" --tag "cluster=$SKEP_CLUSTER" --tag "incomplete=$1" \
+    --stdin-filename incomplete --stdin-from-command -- echo "$1" >/dev/null
+}
+
+# create_snapshot ARGS...: runs "restic backup ARGS..." for this service and cluster, and sets snapshot_id.
+# Prints restic's summary. If it fails, no snapshot that looks complete remains.
+create_snapshot() {
+  local code
+  {
+    restic_write backup --no-scan --host "$SKEP_SERVICE" --tag "cluster=$SKEP_CLUSTER" "$@" 2>&1 >"$TMPDIR/summary"
+    echo $? >"$TMPDIR/code"
+  } | tee "$TMPDIR/backup-errors" >&2
+  code=$(cat "$TMPDIR/code")
+  snapshot_id=$(sed -n 's/.*"snapshot_id":"\([0-9a-f]*\)".*/\1/p' "$TMPDIR/summary")
+  if [ "$code" = $INCOMPLETE ] && only_vanished_files "$TMPDIR/backup-errors"; then code=0; fi
+  if [ "$code" = 0 ]; then
+    cat "$TMPDIR/summary"
+  elif [ -n "$snapshot_id" ]; then
+    reject_snapshot "$snapshot_id"
+    list_snapshots
+  fi
+  return "$code"
+}

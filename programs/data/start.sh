@@ -1,0 +1,27 @@
+# Entrypoint of skep's data containers. Runs the script $SKEP_SCRIPT from this directory.
+#
+# Variables arrive on standard input as "export" lines, so secrets never appear in a command line, a file or "docker inspect".
+
+# The first line holds the remains of the attach request's body.
+read -r _
+eval "$(cat)"
+if [ -z "${SKEP_SCRIPT-}" ]; then
+  echo 'the controller stopped before it had sent the parameters to the data container' >&2
+  exit 75 # EX_TEMPFAIL
+fi
+renice -n 10 $$ >/dev/null 2>&1
+
+# The kernel kills all processes of the container when this one exits. Give restic time to remove its repository lock.
+stop() {
+  trap '' TERM
+  kill -TERM 0
+  for _ in 1 2 3 4 5 6 7 8 9 10; do
+    grep -qsx restic /proc/[0-9]*/comm || break
+    sleep 0.2
+  done
+  exit "$1"
+}
+trap 'stop 143' TERM
+
+sh "${0%/*}/$SKEP_SCRIPT" &
+wait $! || stop $?

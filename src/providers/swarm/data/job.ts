@@ -1,0 +1,54 @@
+import type { Engine } from '../../../docker/engine.ts';
+import type { ClusterName } from '../../../model/ids.ts';
+import type { BackupStore } from '../../provider.ts';
+
+/** A mount in the format of the Docker API. */
+export interface Mount {
+  readonly Type: string;
+  /** Missing: an anonymous volume, which is removed with the container. */
+  readonly Source?: string;
+  readonly Target: string;
+  readonly ReadOnly?: boolean;
+  readonly VolumeOptions?: Readonly<Record<string, unknown>>;
+}
+
+/** A script to run in a container of the restic image, and what the script needs. */
+export interface Job {
+  /** A file name in programs/data. */
+  readonly script: string;
+  /** Sent over standard input and exported, so they may contain secrets. */
+  readonly variables?: Readonly<Record<string, string>>;
+  readonly mounts?: readonly Mount[];
+  /** Overrides fields of the container's HostConfig. */
+  readonly hostConfig?: Readonly<Record<string, unknown>>;
+  /** The container gets no network and no repository credentials. */
+  readonly isOffline?: true;
+  /** The script does not start while a container uses one of these sources, unless it is a task of the service `except`. */
+  readonly exclusive?: { readonly sources: readonly string[]; readonly except?: string };
+  /** The text of `script`, for scripts that are still generated. */
+  readonly generated?: string;
+}
+
+/** Where a container runs. */
+export interface NodeContext {
+  /** The engine of the node that has the data. */
+  readonly engine: Engine;
+  readonly cluster: ClusterName;
+  readonly store: BackupStore;
+  readonly signal: AbortSignal;
+}
+
+/** What is available while the job for an act is prepared. */
+export interface JobContext extends NodeContext {
+  /** The engine of a manager, which has the service's spec. */
+  readonly manager: Engine;
+  readonly service: string;
+}
+
+/** A list as a variable, for `for_each` in common.sh. */
+export function asLines(items: readonly string[]): string {
+  const invalid = items.find((item) => item.includes('\n'));
+  if (invalid !== undefined)
+    throw new Error(`${JSON.stringify(invalid)} contains a line break, which is not supported`);
+  return items.join('\n');
+}

@@ -1,0 +1,37 @@
+import { z } from 'zod';
+import type { Listing } from '../../../model/data/data-work.ts';
+import { BACKUP_WAYS, type BackupWay, type Snapshot, TAG } from '../../../model/data/snapshot.ts';
+
+/** The output of `restic snapshots --json`. */
+export const resticSnapshotsSchema = z.array(
+  z.object({
+    id: z.string(),
+    time: z.string(),
+    hostname: z.string(),
+    tags: z.array(z.string()).nullish(),
+    summary: z.object({ total_bytes_processed: z.number() }).nullish(),
+  }),
+);
+
+/** On a marker snapshot: the ID of an incomplete snapshot that the repository refused to remove. See repository.sh. */
+const MARKS_INCOMPLETE = 'incomplete=';
+/** Tags that only the provider reads. */
+const INTERNAL_TAG = /^(cluster|way|mount)=/;
+
+/** The value of restic's `--tag` for a backup. `create_snapshot` adds the cluster. */
+export const backupTags = (act: { readonly way: BackupWay; readonly marks?: readonly string[] }): string =>
+  [`way=${act.way}`, ...(act.marks ?? [])].join(',');
+
+/** The backups among restic's snapshots, oldest first. A repository may also hold snapshots that skep did not create. */
+export function backupsAmong(snapshots: z.output<typeof resticSnapshotsSchema>): Listing['snapshots'] {
+  const allTags = new Set(snapshots.flatMap(({ tags }) => tags ?? []));
+  return snapshots
+    .flatMap(({ id, time, hostname, tags, summary }): readonly Snapshot[] => {
+      const way = BACKUP_WAYS.find((one) => tags?.includes(`way=${one}`));
+      if (!way) return [];
+      const marks = (tags ?? []).filter((tag) => !INTERNAL_TAG.test(tag));
+      if (allTags.has(`${MARKS_INCOMPLETE}${id}`)) marks.push(TAG.incomplete);
+      return [{ id, service: hostname, at: Date.parse(time), bytes: summary?.total_bytes_processed ?? 0, way, marks }];
+    })
+    .sort((a, b) => a.at - b.at);
+}
