@@ -83,12 +83,19 @@ function judgeServices(one: StackSituation, note: StackRecord): StackPlan {
   const cleaned = last?.kind === 'clean-deployment' && last.hash === desired.hash ? last : null;
   if (cleaned?.problem === null) return { ...healthy, note: { ...note, isClean: true } };
   const dueMs = cleaned ? pauseOf(look.name, desired.hash, at) : 0;
-  if (doing !== null || dueMs > 0) return { ...healthy, recheckMs: doing ? UNDER_WAY_MS : dueMs };
   const services = seen.filter((service) => !all.includes(service)).map(({ name }) => name);
+  const state = services.length > 0 ? awaitingRemoval(services, cleaned?.problem) : healthy;
+  if (doing !== null || dueMs > 0) return { ...state, recheckMs: doing ? UNDER_WAY_MS : dueMs };
   const why = services.length > 0 ? `its files no longer have ${services.join(', ')}` : 'it is healthy';
   const step = { kind: 'clean-deployment', stack: look.name, hash: desired.hash, services, why } as const;
-  return { ...healthy, recheckMs: UNDER_WAY_MS, steps: [step], isAgain: cleaned !== null };
+  return { ...state, recheckMs: UNDER_WAY_MS, steps: [step], isAgain: cleaned !== null };
 }
+
+/** A stack is not Healthy while it has services that its files no longer declare. */
+const awaitingRemoval = (services: readonly string[], problem?: string): StackPlan =>
+  problem === undefined
+    ? { state: 'Deploying', because: `removing ${services.join(', ')}, which the compose files no longer declare` }
+    : { state: 'Degraded', because: `could not remove ${services.join(', ')}: ${problem}` };
 
 /**
  * Why Docker took services back to the version before, by their names. Empty: none of its tasks had failed, so somebody asked for it. Docker forgets that when anybody updates the
