@@ -33,7 +33,8 @@ export const GROUPS: Readonly<Record<string, Readonly<Record<string, string>>>> 
   'When it burns': {
     doctor: 'what is wrong with this host or with servers',
     backup: 'save the keys and the state of a swarm, or the data of a service',
-    restore: 'give a database what a backup has',
+    backups: 'list the backups of services',
+    restore: "restore a service's database or files from a backup",
     recover: 'bring back a swarm that lost most managers',
   },
 };

@@ -4,6 +4,7 @@ import { type AddCommand, type CommandSetup, print } from './command.ts';
 import { addAdopt } from './commands/adopt.ts';
 import { addAgent } from './commands/agent.ts';
 import { addBackup } from './commands/backup.ts';
+import { addBackups } from './commands/backups.ts';
 import { addCloudFormation } from './commands/cloudformation.ts';
 import { addConnect } from './commands/connect.ts';
 import { addCreate } from './commands/create.ts';
@@ -66,6 +67,7 @@ const COMMANDS: readonly AddCommand[] = [
   addConnect,
   addDoctor,
   addBackup,
+  addBackups,
   addRestore,
   addMove,
   addRecover,

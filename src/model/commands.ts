@@ -49,6 +49,9 @@ export const SKEP = {
   backUp: (cluster: string, service: string) => `skep backup ${cluster} ${service}`,
   /** Without a service: all services that await a restore. */
   restore: (cluster: string, service?: string) => `skep restore ${cluster}${service ? ` ${service}` : ''}`,
+  restoreLostNode: (cluster: string, node: string) => `skep restore ${cluster} --lost-node ${node}`,
+  startEmpty: (cluster: string, service: string) => `skep restore ${cluster} ${service} --empty`,
+  listBackups: (cluster: string, service?: string) => line('skep backups', cluster, service),
   undoRestore: (cluster: string, service: string) => `skep restore ${cluster} ${service} --undo`,
   /** @param change the change of a held step; without it the deletion of the cluster is confirmed */
   confirm: (cluster: string, change?: string) => line('skep confirm', cluster, option('--change', change)),

@@ -1,35 +1,31 @@
 import { SKEP } from '../../model/commands.ts';
-import { readStatus } from '../../report/status-files.ts';
+import type { Paths } from '../../model/paths.ts';
 import { agree } from '../agree.ts';
-import { print } from '../command.ts';
 import type { CliContext } from '../context.ts';
-import { badInput, EXIT } from '../exit.ts';
-import type { pathsOf } from '../files/paths.ts';
+import { Refusal } from '../exit.ts';
+import { statusForRequest, submitRequests } from './requests.ts';
+import { findServiceBackup } from './service-backup.ts';
+import type { WaitFlags } from './wait-flags.ts';
 
-/** Asks the controller for a backup of one service, which is then good whatever its size is. */
+/** Backs up one service now. A requested backup counts as good whatever its size. */
 export async function saveService(
   name: string,
   service: string,
-  said: string | undefined,
-  paths: ReturnType<typeof pathsOf>,
+  flags: WaitFlags & { readonly yesIKnow?: string },
+  paths: Paths,
   context: CliContext,
 ): Promise<number> {
-  const { askController, expectKnown } = await import('../intents/ask-controller.ts');
-  await expectKnown(name, paths);
-  const backups = (await readStatus(paths.status, name))?.status.backups;
-  if (!backups)
-    throw badInput(`${name} backs up no services: its document has no spec.backups, or skep has not read it yet`);
-  const known = backups.filter(({ state }) => state !== 'None');
-  const one = known.find((other) => other.service === service);
-  if (!one) {
-    const allowed = known.map((other) => other.service).join(', ') || 'none';
-    throw badInput(`${name} backs up no service ${service} (allowed: ${allowed})`);
+  const { state, because } = findServiceBackup(await statusForRequest(name, flags, paths, context), service);
+  if (state === 'AwaitingRestore')
+    throw new Refusal(
+      `${service} has no data to back up: it is waiting for a restore. Run: ${SKEP.restore(name, service)}`,
+    );
+  if (state === 'Shrank') {
+    const steps = [
+      `Back up ${service} again, and accept the result as good although the last backup was much smaller than the one before (${because})`,
+      'Resume removing old backups according to the retention policy',
+    ];
+    await agree({ name, steps, said: flags.yesIKnow }, context);
   }
-  if (one.state === 'Shrank') {
-    const steps = [`back up ${service} again, and take that for good: ${one.because.replace(/: skep .*/, '')}`];
-    await agree({ name, steps: [...steps, 'from then on skep removes old backups again'], said }, context);
-  }
-  await askController(name, { kind: 'save', reason: null, until: null, service }, paths, context);
-  print(context, `${name}: backup of ${service} requested. How it goes: ${SKEP.status(name)}`);
-  return EXIT.asWanted;
+  return submitRequests(name, [{ kind: 'save', service }], flags, paths, context);
 }

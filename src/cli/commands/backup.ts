@@ -1,11 +1,12 @@
 import { resolve } from 'node:path';
 import { isSimulated } from '../../model/provider-traits.ts';
 import { agree } from '../agree.ts';
+import { type WaitFlags, withWaitOptions } from '../backup/wait-flags.ts';
 import { type AddCommand, print } from '../command.ts';
 import { badInput, EXIT, Refusal } from '../exit.ts';
 import { type PathFlags, pathsOf, withPaths } from '../files/paths.ts';
 
-interface Flags extends PathFlags {
+interface Flags extends PathFlags, WaitFlags {
   readonly keyFile?: string;
   readonly output?: string;
   readonly yesIKnow?: string;
@@ -15,7 +16,7 @@ export const addBackup: AddCommand = ({ program, context, action }) => {
   const command = program
     .command('backup')
     .description(
-      "Write an encrypted backup of a swarm. skep stops the engine of a manager that does not lead, reads its swarm state and starts it again. The backup holds the swarm's keys and secrets. With a service: back up its data now, to the store of the document.",
+      "Write an encrypted backup of a swarm. skep stops the engine of a manager that does not lead, reads its swarm state and starts it again. The backup holds the swarm's keys and secrets. With a service: back up the service's data to the repository now, and wait for the result.",
     )
     .argument('<name>', 'the cluster')
     .argument('[service]', 'a service whose data is backed up, such as shop_db')
@@ -28,12 +29,13 @@ export const addBackup: AddCommand = ({ program, context, action }) => {
       '--yes-i-know <name>',
       'for scripts: the name again, to agree that the only manager stops for some seconds, or that a backup is much smaller',
     );
-  withPaths(command, 'specs', 'status', 'state').action(
+  withPaths(withWaitOptions(command), 'specs', 'status', 'state').action(
     action(async (name: string, service: string | undefined, flags: Flags) => {
       if (service !== undefined) {
         const { saveService } = await import('../backup/save-service.ts');
-        return saveService(name, service, flags.yesIKnow, pathsOf(flags, context), context);
+        return saveService(name, service, flags, pathsOf(flags, context), context);
       }
+      if (flags.timeout !== undefined || !flags.wait) throw badInput('--timeout and --no-wait require a service');
       const { keyFile } = flags;
       if (keyFile === undefined) throw badInput("required option '--key-file <file>' not specified");
       const [{ withCluster }, { chooseManager, mustReach }, { readKey }, { takeBackup }, { isoTime }] =

@@ -14,12 +14,18 @@ export type Ask = Omit<Intent, 'id' | 'by' | 'at'>;
 
 /** Leaves an intent in the controller's inbox, and warns when no controller is running. Answers the intent's id. */
 export async function askController(name: string, ask: Ask, paths: Paths, context: CliContext): Promise<string> {
+  const id = await queueIntent(name, ask, paths, context);
+  await warnIfNobodyActs(paths.status, context);
+  return id;
+}
+
+/** Leaves an intent in the controller's inbox, and returns its ID. */
+export async function queueIntent(name: string, ask: Ask, paths: Paths, context: CliContext): Promise<string> {
   const { random, clock, env } = context;
   const by = env.SUDO_USER || env.USER || env.LOGNAME || 'an unnamed operator';
   const intent: Intent = { id: random.id(16), by, at: clock.now(), ...ask };
   const pending = { cluster: name as ClusterName, intent };
   await withInbox(name, paths, context, (directory, disk) => leaveIntent(directory, pending, disk));
-  await warnIfNobodyActs(paths.status, context);
   return intent.id;
 }
 

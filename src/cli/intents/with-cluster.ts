@@ -31,19 +31,23 @@ export interface ClusterView {
   readonly swarm: Observed['swarm'];
 }
 
-/** Opens the provider that the cluster's status names, and closes it after `use`. Refuses when no controller is running, because only a controller can do what is asked. */
-export async function withCluster(
+/**
+ * Opens the provider that the cluster's status names, and closes it after `use`. Refuses when no controller is running,
+ * because only a controller can do what is asked. A command that changes nothing passes `isReadOnly`, and needs none.
+ */
+export async function withCluster<T>(
   name: string,
   paths: Paths,
   context: CliContext,
-  use: (opened: Opened) => Promise<number>,
-): Promise<number> {
+  use: (opened: Opened) => Promise<T>,
+  { isReadOnly = false } = {},
+): Promise<T> {
   const status = await readStatus(paths.status, name);
   if (status === null)
     throw badInput(`no status of ${name} in ${paths.status}: is it declared, and did a controller run?`);
   const { provider: kind } = status.status;
   if (kind === null) throw new Refusal(`${name} does not exist (${status.status.phase}).`);
-  if (!isAlive(await readController(paths.status), context.clock.now())) {
+  if (!isReadOnly && !isAlive(await readController(paths.status), context.clock.now())) {
     throw new Refusal(
       `No controller is running here, and only a controller may change a cluster. Start one: ${SKEP.run()}`,
     );

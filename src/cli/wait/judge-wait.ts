@@ -1,4 +1,5 @@
 import type { StatusFile } from '../../model/status/status.ts';
+import { unrequestedRestores } from './awaited-restores.ts';
 
 export interface WaitTarget {
   /** `Deployed`: both `Ready` and `StacksReady`. */
@@ -29,6 +30,14 @@ export const failed = (because: string): Judgement => ({ kind: 'failed', because
 /** What a status says about a target. Conditions are read as the kstatus library reads them. */
 export function judgeWait(file: StatusFile | null, target: WaitTarget): Judgement {
   if (target.for === 'Deleted') return judgeDeleted(file);
+  const judgement = judgeRunning(file, target);
+  // An outdated status proves nothing: the new spec may set restoreBeforeStart to false.
+  if (file === null || (judgement.kind === 'waiting' && judgement.isUnseen)) return judgement;
+  const blocked = unrequestedRestores(file);
+  return blocked === null ? judgement : failed(blocked);
+}
+
+function judgeRunning(file: StatusFile | null, target: WaitTarget): Judgement {
   if (target.for === 'Deployed') return judgeDeployed(file, target);
   return target.for === 'Ready' ? judgeReady(file, target.specHash) : judgeStacks(file, target);
 }

@@ -1,121 +1,173 @@
-import { readdir, readFile } from 'node:fs/promises';
-import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { backupNotices } from '../../../src/controller/status/backups.ts';
 import { SKEP } from '../../../src/model/commands.ts';
-import type { StatusFile } from '../../../src/model/status/status.ts';
 import { obey } from '../../support/obey.ts';
-import { createBench } from '../support/cli-context.ts';
-import { aStatus, putStatus } from '../support/status-builder.ts';
+import { aBackup, aRequest, aSnapshot, backupPlace, JAN_2, JAN_3 } from '../support/backup-place.ts';
+import { aNode } from '../support/status-builder.ts';
 
-type Backup = NonNullable<StatusFile['status']['backups']>[number];
+const waiting = (service: string, over: Parameters<typeof aBackup>[1] = {}) =>
+  aBackup(service, { state: 'AwaitingRestore', node: undefined, ...over });
 
-async function aPlace(over: Partial<Backup> = {}, answer: string | null = 'yes') {
-  const bench = await createBench({ ask: async () => answer });
-  const times = ['2026-01-03T02:00:00.000Z', '2026-01-02T02:00:00.000Z'];
-  const db = {
-    service: 'shop_db',
-    state: 'Good',
-    because: '',
-    lastGoodAt: times[0] ?? null,
-    bytes: 7,
-    restorable: times,
-  };
-  await putStatus(bench.dir, aStatus('prod', { backups: [{ ...db, ...over } as Backup] }));
-  const intents = async () => {
-    const folder = join(bench.dir, '.skep/intents');
-    const names = await readdir(folder).catch(() => []);
-    return Promise.all(names.map(async (name) => JSON.parse(await readFile(join(folder, name), 'utf8')).intent));
-  };
-  return { ...bench, intents };
-}
-
-describe('skep restore', () => {
-  it('shows what is lost, asks, and leaves the newest backup to the controller', async () => {
-    const { run, stdout, intents } = await aPlace();
-    expect(await run('restore', 'prod', 'shop_db')).toBe(0);
-    expect(stdout.text()).toMatch(
-      /restore the backup of 2026-01-03 02:00:00 UTC beside .*what was written in the \S+ since/s,
-    );
-    expect(await intents()).toMatchObject([{ kind: 'restore', service: 'shop_db', from: Date.UTC(2026, 0, 3, 2) }]);
+describe('skep restore with a service', () => {
+  it('announces the restart, the loss and the replicas, and requests the last good backup', async () => {
+    const place = await backupPlace({ backups: [aBackup('shop_db', { sharedWith: ['shop_cron'] })] });
+    expect(await place.run('restore', 'demo', 'shop_db')).toBe(0);
+    expect(place.output()).toContain('Restore shop_db on w1 from the backup taken at 2026-01-03 02:00:00 UTC');
+    expect(place.output()).toMatch(/Stop shop_db and, because they share volumes, shop_cron, .* and restart on w1/);
+    expect(place.output()).toContain('shop_db loses all changes made after 2026-01-03 02:00:00 UTC');
+    expect(place.output()).toMatch(/replicas .* rebuild them/);
+    const snapshot = { id: 'latest', service: 'shop_db', at: JAN_3, bytes: 1_000, way: 'postgres', marks: [] };
+    expect(await place.intents()).toMatchObject([
+      { kind: 'restore', service: 'shop_db', snapshot, to: 'w1', until: null },
+    ]);
   });
 
-  it('takes the last good one when newer ones are much smaller', async () => {
-    const { run, intents } = await aPlace({ state: 'Shrank', lastGoodAt: '2026-01-02T02:00:00.000Z' });
-    expect(await run('restore', 'prod', 'shop_db')).toBe(0);
-    expect(await intents()).toMatchObject([{ from: Date.UTC(2026, 0, 2, 2) }]);
+  it('passes on --to and --drop-databases', async () => {
+    const place = await backupPlace();
+    expect(await place.run('restore', 'demo', 'shop_db', '--to', 'w2', '--drop-databases')).toBe(0);
+    expect(place.output()).toContain('The data on w1 stays there');
+    expect(await place.intents()).toMatchObject([{ to: 'w2', dropDatabases: true }]);
   });
 
-  it('takes the last one before a time', async () => {
-    const { run, intents } = await aPlace();
-    expect(await run('restore', 'prod', 'shop_db', '--at', '2026-01-02T18:00Z')).toBe(0);
-    expect(await intents()).toMatchObject([{ from: Date.UTC(2026, 0, 2, 2) }]);
+  const repository = {
+    demo: [
+      aSnapshot('old', { at: JAN_2 + 700 }),
+      aSnapshot('copy', { at: JAN_2 + 5_000, marks: ['moving'] }),
+      aSnapshot('small', { at: JAN_3 + 60_000, bytes: 10 }),
+      aSnapshot('other', { service: 'blog_db' }),
+      aSnapshot('files', { service: 'wiki', way: 'files' }),
+    ],
+    live: [aSnapshot('good'), aSnapshot('shrunk', { at: JAN_3 + 1, bytes: 10 })],
+  };
+
+  it.each([
+    [['--at', '2026-01-02T18:00Z'], 'old', ''],
+    [['--at', '2026-01-02T02:00:00Z'], 'old', ''],
+    [['--at', '2026-01-04'], 'small', 'This backup is suspect'],
+    [['--from-service', 'blog_db'], 'other', 'backup of blog_db in cluster demo'],
+    [['--from-cluster', 'live'], 'good', 'shop_db loses all its current data'],
+  ])('with %j restores snapshot %s of the repository', async (args, id, text) => {
+    const place = await backupPlace({}, { repository });
+    expect(await place.run('restore', 'demo', 'shop_db', ...args)).toBe(0);
+    expect(await place.intents()).toMatchObject([{ service: 'shop_db', snapshot: { id } }]);
+    expect(place.output()).toContain(text);
   });
 
   it.each([
-    [['shop_db', '--at', 'yesterday'], 'is no time'],
-    [['shop_db', '--at', '2025-01-01T00:00Z'], 'the oldest backup of shop_db is of 2026-01-02'],
+    [['shop_db', '--at', 'yesterday'], 'Allowed: a time'],
+    [['shop_db', '--at', '2025-01-01T00:00Z'], 'the oldest backup of shop_db is from 2026-01-02'],
     [['shop_bd'], '(allowed: shop_db)'],
-    [['shop_db', '--undo'], 'there is none to take back'],
-    [['shop_db', '--to', 'w9'], 'there is no node w9 (allowed: '],
+    [['shop_db', '--undo'], 'no completed restore to undo'],
+    [['shop_db', '--undo', '--to', 'w1'], 'cannot be used with'],
+    [['shop_db', '--empty'], 'is not waiting for a restore'],
+    [['shop_db', '--to', 'w9'], 'there is no node w9 (allowed: w1, w2)'],
+    [['shop_db', '--to', 'lost'], 'lost is not up'],
+    [['shop_db', '--from-service', 'wiki'], 'method files, but shop_db uses postgres'],
+    [['shop_db', '--from-cluster', 'lvie'], 'no backups of shop_db in cluster lvie'],
+    [['--empty'], 'require a service'],
+    [[], 'no service of demo is waiting for a restore'],
+    [['--lost-node', 'w9'], 'w9 holds no data of a backed-up service (allowed: w1)'],
   ])('refuses %j', async (args, why) => {
-    const { run, stderr, intents } = await aPlace();
-    expect(await run('restore', 'prod', ...args)).toBe(2);
-    expect(stderr.text()).toContain(why);
-    expect(await intents()).toEqual([]);
+    const place = await backupPlace({}, { repository });
+    expect(await place.run('restore', 'demo', ...args)).toBe(2);
+    expect(place.output()).toContain(why);
+    expect(await place.intents()).toEqual([]);
   });
 
-  it('takes the last one back, as it has said before', async () => {
-    const { run, stdout, intents } = await aPlace({ restored: '2026-01-02T02:00:00.000Z' });
-    expect(await run('restore', 'prod', 'shop_db')).toBe(0);
-    const type = (line: string) => run(...line.split(' ').slice(1));
-    expect(await obey(stdout.text(), SKEP.undoRestore('prod', 'shop_db'), type)).toBe(0);
-    expect((await intents()).map(({ from }) => from)).toEqual(expect.arrayContaining([undefined]));
+  it('refuses a second restore while one is running', async () => {
+    const place = await backupPlace({ backupRequests: [aRequest('shop_db', 'Running')] });
+    expect(await place.run('restore', 'demo', 'shop_db')).toBe(2);
+    expect(place.output()).toContain('a restore of shop_db is already running');
+    expect(await place.intents()).toEqual([]);
   });
 
-  it('says that a service stops while its files are restored', async () => {
-    const { run, stdout, intents } = await aPlace({ way: 'files' });
-    expect(await run('restore', 'prod', 'shop_db')).toBe(0);
-    expect(stdout.text()).toContain('stop the service for some seconds, and put the new files in their place');
-    expect(await intents()).toHaveLength(1);
+  it('prints the command that undoes the restore', async () => {
+    const place = await backupPlace({ backups: [aBackup('shop_db', { restored: '2026-01-02T02:00:00.000Z' })] });
+    expect(await place.run('restore', 'demo', 'shop_db')).toBe(0);
+    expect(await obey(place.output(), SKEP.undoRestore('demo', 'shop_db'), place.type)).toBe(0);
+    expect((await place.intents()).filter(({ snapshot, from, empty }) => !snapshot && !from && !empty)).toHaveLength(1);
   });
 
-  it('does nothing without a yes', async () => {
-    const { run, intents } = await aPlace({}, null);
-    expect(await run('restore', 'prod', 'shop_db')).not.toBe(0);
-    expect(await intents()).toEqual([]);
+  it('requests nothing without confirmation', async () => {
+    const place = await backupPlace({}, { answer: null });
+    expect(await place.run('restore', 'demo', 'shop_db')).toBe(1);
+    expect(await place.intents()).toEqual([]);
   });
 });
 
-describe('skep backup with a service', () => {
-  it('leaves the request', async () => {
-    const { run, intents } = await aPlace();
-    expect(await run('backup', 'prod', 'shop_db')).toBe(0);
-    expect(await intents()).toMatchObject([{ kind: 'save', service: 'shop_db' }]);
+describe('skep restore without a service', () => {
+  const restored = async (place: Awaited<ReturnType<typeof backupPlace>>) =>
+    (await place.intents()).map(({ service, to }) => `${service} on ${to}`).sort();
+
+  it('restores all waiting services and no others', async () => {
+    const place = await backupPlace({
+      backups: [waiting('db'), aBackup('running'), waiting('wiki', { restoreTo: 'w2' })],
+    });
+    expect(await place.run('restore', 'demo')).toBe(0);
+    expect(await restored(place)).toEqual(['db on w1', 'wiki on w2']);
   });
 
-  it('asks before a much smaller one counts as good', async () => {
-    const { run, stdout, intents } = await aPlace(
-      { state: 'Shrank', because: 'it has 2 kB, and the last good one 1 MB: skep keeps both' },
-      'no',
-    );
-    expect(await run('backup', 'prod', 'shop_db')).not.toBe(0);
-    expect(stdout.text()).toContain('take that for good: it has 2 kB, and the last good one 1 MB\n');
-    expect(await intents()).toEqual([]);
+  it('restores shared volumes once, through the service that has them all', async () => {
+    const volumes = { worker: ['uploads'], web: ['uploads', 'themes'], a: ['common', 'a'], b: ['common', 'b'] };
+    const services = Object.entries(volumes).map(([name, localData]) => ({ name, localData }));
+    const pairs = [
+      ['worker', 'web'],
+      ['web', 'worker'],
+      ['a', 'b'],
+      ['b', 'a'],
+    ] as const;
+    const place = await backupPlace({
+      backups: pairs.map(([service, other]) => waiting(service, { sharedWith: [other] })),
+      observation: { swarm: { ok: true, value: { services } } },
+    });
+    expect(await place.run('restore', 'demo')).toBe(0);
+    expect(await restored(place)).toEqual(['a on w1', 'b on w1', 'web on w1']);
   });
 
-  it('is taken as the notice about a much smaller one prints it', async () => {
-    const { run, intents } = await aPlace({ state: 'Shrank' });
-    const shrank = { service: 'shop_db', state: 'Shrank', because: '', lastGoodAt: null, bytes: 2 } as const;
-    const [notice] = backupNotices('prod', [shrank]);
-    const type = (line: string) => run(...line.split(' ').slice(1));
-    expect(await obey(notice?.cure ?? '', SKEP.backUp('prod', 'shop_db'), type)).toBe(0);
-    expect(await intents()).toMatchObject([{ kind: 'save', service: 'shop_db' }]);
+  it('restores what it can, and fails for a service without a backup', async () => {
+    const place = await backupPlace({ backups: [waiting('db'), waiting('wiki', { snapshot: undefined })] });
+    expect(await place.run('restore', 'demo')).toBe(1);
+    expect(place.output()).toContain('Cannot restore wiki: the repository has no backups of wiki');
+    expect(await restored(place)).toEqual(['db on w1']);
   });
 
-  it('still wants a key without one', async () => {
-    const { run, stderr } = await aPlace();
-    expect(await run('backup', 'prod')).toBe(2);
-    expect(stderr.text()).toContain("required option '--key-file <file>' not specified");
+  it('with --lost-node restores the services of that node', async () => {
+    const place = await backupPlace({ backups: [aBackup('db', { node: 'lost', restoreTo: 'w2' }), aBackup('wiki')] });
+    expect(await place.type(SKEP.restoreLostNode('demo', 'lost'))).toBe(0);
+    expect(await restored(place)).toEqual(['db on w2']);
+  });
+
+  it('with --lost-node refuses a node that is up', async () => {
+    const place = await backupPlace({ nodes: [aNode('w1')] });
+    expect(await place.run('restore', 'demo', '--lost-node', 'w1')).toBe(1);
+    expect(await place.intents()).toEqual([]);
+    expect(await obey(place.output(), SKEP.restore('demo', 'shop_db'), place.type)).toBe(0);
+  });
+});
+
+describe('skep wait while a service awaits a restore', () => {
+  it.each(['Ready', 'StacksReady'])('fails at once with --for %s, and names the command', async (target) => {
+    const place = await backupPlace({ backups: [waiting('db')] });
+    expect(await place.type(`skep wait demo --for ${target}`)).toBe(1);
+    expect(await obey(place.output(), SKEP.restore('demo'), place.type)).toBe(0);
+  });
+
+  it('offers an empty start when the repository is unreachable', async () => {
+    const backups = [waiting('db', { snapshot: undefined, because: 'connection refused' })];
+    const place = await backupPlace({ backups }, { repository: { demo: [aSnapshot('old', { service: 'db' })] } });
+    expect(await place.type('skep wait demo')).toBe(1);
+    expect(place.output()).toContain('no backup is available: connection refused');
+    expect(await obey(place.output(), SKEP.startEmpty('demo', 'db'), place.type)).toBe(0);
+    expect(await place.intents()).toMatchObject([{ kind: 'restore', service: 'db', empty: true }]);
+    expect(await obey(place.output(), SKEP.listBackups('demo', 'db'), place.type)).toBe(0);
+  });
+
+  it.each([
+    ['Queued', 'not Ready after'],
+    ['Failed', 'waiting for a restore'],
+  ] as const)('with a %s request for a service that shares the volume reports "%s"', async (state, text) => {
+    const backups = [waiting('db', { sharedWith: ['cron'] })];
+    const place = await backupPlace({ phase: 'Updating', backups, backupRequests: [aRequest('cron', state)] });
+    expect(await place.type('skep wait demo --timeout 2s')).toBe(1);
+    expect(place.output()).toContain(text);
   });
 });

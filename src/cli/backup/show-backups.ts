@@ -1,0 +1,78 @@
+import { bytesInWords } from '../../model/bytes.ts';
+import { goodSnapshots, isRestorable, nodeOf, type Snapshot, swarmOf, TAG } from '../../model/data/snapshot.ts';
+import { isoTime } from '../../model/iso-time.ts';
+import type { Paths } from '../../model/paths.ts';
+import { tableWidthOf } from '../../report/paint.ts';
+import { printable, printableDeep, printableJson } from '../../report/printable.ts';
+import { span } from '../../report/time.ts';
+import { print, say } from '../command.ts';
+import type { CliContext } from '../context.ts';
+import { badInput, EXIT } from '../exit.ts';
+import { drawTable } from '../render/table.ts';
+import { listSnapshots } from './list-snapshots.ts';
+
+interface Query {
+  readonly name: string;
+  /** The cluster that created the backups. */
+  readonly of: string;
+  readonly service: string | undefined;
+  readonly output: 'table' | 'json';
+}
+
+const HEADER = ['SERVICE', 'TIME', 'AGE', 'SIZE', 'METHOD', 'STATE', 'SNAPSHOT', 'SWARM', 'NODE'];
+
+/** Prints the backups by service, oldest first. */
+export async function showBackups(
+  { name, of, service, output }: Query,
+  paths: Paths,
+  context: CliContext,
+): Promise<number> {
+  const { snapshots, hasRepository, to, swarm } = await listSnapshots(name, of, paths, context);
+  const backups = snapshots.filter(({ marks }) => !marks.includes(TAG.moving));
+  const services = [...new Set(backups.map((one) => one.service))].sort();
+  if (service !== undefined && services.length > 0 && !services.includes(service))
+    throw badInput(`${to} has no backups of ${service} in cluster ${of} (found: ${services.join(', ')})`);
+  const items = (service === undefined ? services : [service]).flatMap((one) =>
+    itemsOf(backups.filter((backup) => backup.service === one)),
+  );
+  if (!hasRepository) say(context, printable(`There is no repository at ${to}. The first backup creates one.`));
+  else if (items.length === 0) say(context, printable(`${to} has no backups of cluster ${of}.`));
+  if (output === 'json') {
+    print(context, printableJson({ kind: 'BackupList', cluster: of, repository: to, items }));
+  } else if (items.length > 0) {
+    const rows = items.map((item) => [
+      item.service,
+      // In the form that --at accepts.
+      item.time.replace(/\.\d+Z$/, 'Z'),
+      span(Date.parse(item.time), context.clock.now()),
+      bytesInWords(item.bytes),
+      item.method,
+      item.state,
+      item.id.slice(0, 8),
+      item.swarm !== null && item.swarm === swarm ? 'current' : (item.swarm?.slice(0, 8) ?? '-'),
+      item.node ?? '-',
+    ]);
+    print(context, drawTable(HEADER, printableDeep(rows), tableWidthOf(context.stdout, context.env)));
+    if (items.some(({ state }) => state === 'suspect'))
+      say(context, 'A suspect backup has less than half the size of the previous good one. Only --at restores it.');
+  }
+  return EXIT.asWanted;
+}
+
+function itemsOf(ofService: readonly Snapshot[]) {
+  const good = new Set(goodSnapshots(ofService));
+  const stateOf = (snapshot: Snapshot) => {
+    if (good.has(snapshot)) return 'good';
+    return isRestorable(snapshot) ? 'suspect' : 'unusable';
+  };
+  return ofService.map((snapshot) => ({
+    service: snapshot.service,
+    id: snapshot.id,
+    time: isoTime(snapshot.at),
+    bytes: snapshot.bytes,
+    method: snapshot.way,
+    state: stateOf(snapshot),
+    swarm: swarmOf(snapshot),
+    node: nodeOf(snapshot),
+  }));
+}

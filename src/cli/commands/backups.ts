@@ -1,0 +1,25 @@
+import type { AddCommand } from '../command.ts';
+import { type PathFlags, pathsOf, withPaths } from '../files/paths.ts';
+import { outputOption } from '../flags.ts';
+
+interface Flags extends PathFlags {
+  readonly output: 'table' | 'json';
+  readonly fromCluster?: string;
+}
+
+export const addBackups: AddCommand = ({ program, context, action }) => {
+  const command = program
+    .command('backups')
+    .description('List the backups of services, as the restic repository reports them. Needs no controller.')
+    .argument('<name>', 'the cluster')
+    .argument('[service]', 'only this service, such as shop_db')
+    .option('--from-cluster <name>', 'list the backups that another cluster created in the same repository')
+    .addOption(outputOption('table', 'json'));
+  withPaths(command, 'specs', 'status', 'state').action(
+    action(async (name: string, service: string | undefined, flags: Flags) => {
+      const { showBackups } = await import('../backup/show-backups.ts');
+      const query = { name, of: flags.fromCluster ?? name, service, output: flags.output };
+      return showBackups(query, pathsOf(flags, context), context);
+    }),
+  );
+};

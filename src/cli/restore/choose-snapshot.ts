@@ -1,0 +1,41 @@
+import { fail, ok, type Result } from '../../base/result.ts';
+import { goodSnapshots, isRestorable, type Snapshot } from '../../model/data/snapshot.ts';
+import { timeInWords } from '../../model/iso-time.ts';
+import type { ServiceBackup } from '../backup/service-backup.ts';
+import type { RestoreFlags } from './flags.ts';
+
+export interface Choice {
+  readonly snapshot: Snapshot;
+  /** The snapshot has less than half the size of the previous good one. */
+  readonly isSuspect: boolean;
+}
+
+/**
+ * Chooses the snapshot to restore into a service. The error says why there is none.
+ * @param list returns all snapshots of the source cluster. It is only called if the status cannot answer.
+ */
+export async function chooseSnapshot(
+  { service, way, snapshot: latest }: ServiceBackup,
+  { at, fromCluster, fromService }: RestoreFlags,
+  list: () => Promise<readonly Snapshot[]>,
+): Promise<Result<Choice, string>> {
+  const isForeign = fromCluster !== undefined || fromService !== undefined;
+  if (latest && at === undefined && !isForeign)
+    return ok({ snapshot: { ...latest, at: Date.parse(latest.at), service, marks: [] }, isSuspect: false });
+  const source = fromService ?? service;
+  const subject = fromCluster === undefined ? source : `${source} in cluster ${fromCluster}`;
+  const all = (await list()).filter(isRestorable);
+  const own = all.filter((one) => one.service === source);
+  const [oldest] = own;
+  if (!oldest) {
+    const found = [...new Set(all.map((one) => one.service))].sort().join(', ') || 'none';
+    return fail(`the repository has no backups of ${subject} (found: ${found})`);
+  }
+  const good = goodSnapshots(own);
+  // Lists show whole seconds, and a time copied from a list must select that backup.
+  const snapshot = at === undefined ? good.at(-1) : own.findLast((one) => Math.floor(one.at / 1_000) * 1_000 <= at);
+  if (!snapshot) return fail(`the oldest backup of ${subject} is from ${timeInWords(oldest.at)}`);
+  if (isForeign && way !== undefined && snapshot.way !== way)
+    return fail(`the backup of ${subject} was created with the method ${snapshot.way}, but ${service} uses ${way}`);
+  return ok({ snapshot, isSuspect: !good.includes(snapshot) });
+}

@@ -1,0 +1,14 @@
+import type { WaitFlags } from '../backup/wait-flags.ts';
+
+export interface RestoreFlags extends WaitFlags {
+  /** In ms since the epoch. */
+  readonly at?: number;
+  readonly to?: string;
+  readonly lostNode?: string;
+  readonly fromCluster?: string;
+  readonly fromService?: string;
+  readonly dropDatabases?: true;
+  readonly empty?: true;
+  readonly undo?: true;
+  readonly yesIKnow?: string;
+}

@@ -1,0 +1,104 @@
+import { fail } from '../../base/result.ts';
+import { SKEP } from '../../model/commands.ts';
+import type { Snapshot } from '../../model/data/snapshot.ts';
+import type { Paths } from '../../model/paths.ts';
+import type { StatusFile } from '../../model/status/status.ts';
+import { printable } from '../../report/printable.ts';
+import { agree } from '../agree.ts';
+import { listSnapshots } from '../backup/list-snapshots.ts';
+import { type DataAsk, statusForRequest, submitRequests } from '../backup/requests.ts';
+import { activeRestoreOf, findServiceBackup, type ServiceBackup } from '../backup/service-backup.ts';
+import { say } from '../command.ts';
+import type { CliContext } from '../context.ts';
+import { badInput, EXIT, Refusal } from '../exit.ts';
+import { chooseSnapshot } from './choose-snapshot.ts';
+import type { RestoreFlags } from './flags.ts';
+import { emptySteps, type PlannedRestore, restoreSteps, undoSteps } from './prompt.ts';
+import { covers, selectServices, targetNode, widestFirst } from './select-services.ts';
+
+interface Proposal {
+  readonly steps: readonly string[];
+  readonly asks: readonly DataAsk[];
+  /** For each selected service that cannot be restored, the reason. The others are restored, and the command fails. */
+  readonly skipped: readonly string[];
+}
+
+/** Runs `skep restore`, and returns its exit code. */
+export async function restore(
+  name: string,
+  service: string | undefined,
+  flags: RestoreFlags,
+  paths: Paths,
+  context: CliContext,
+): Promise<number> {
+  if (service === undefined && (flags.undo || flags.empty || flags.fromService !== undefined))
+    throw badInput('--undo, --empty and --from-service require a service');
+  const file = await statusForRequest(name, flags, paths, context);
+  let listing: Promise<readonly Snapshot[]> | undefined;
+  const list = () => {
+    listing ??= listSnapshots(name, flags.fromCluster ?? name, paths, context).then(({ snapshots }) => snapshots);
+    return listing;
+  };
+  const { steps, asks, skipped } =
+    service !== undefined && (flags.undo || flags.empty)
+      ? proposeWithoutBackup(file, findServiceBackup(file, service), flags)
+      : await proposeRestores(file, service, flags, list, context.clock.now());
+  if (asks.length === 0) throw new Refusal(skipped.join('\n'), service === undefined ? EXIT.trouble : EXIT.badInput);
+  for (const reason of skipped) say(context, printable(reason));
+  await agree({ name, steps, said: flags.yesIKnow }, context);
+  const code = await submitRequests(name, asks, flags, paths, context);
+  return skipped.length > 0 && code === EXIT.asWanted ? EXIT.trouble : code;
+}
+
+/** For `--empty` and `--undo`. */
+function proposeWithoutBackup(file: StatusFile, backup: ServiceBackup, { empty }: RestoreFlags): Proposal {
+  const { service, state, restored } = backup;
+  const busy = busyReason(file, backup);
+  if (busy !== null) throw badInput(`Cannot change the data of ${service}: ${busy}`);
+  if (empty) {
+    if (state !== 'AwaitingRestore')
+      throw badInput(`${service} is not waiting for a restore, so --empty does not apply`);
+    return { steps: emptySteps(file.metadata.name, backup), asks: [{ kind: 'restore', service, empty }], skipped: [] };
+  }
+  if (!restored) throw badInput(`${service} has no completed restore to undo`);
+  return { steps: undoSteps(backup, Date.parse(restored)), asks: [{ kind: 'restore', service }], skipped: [] };
+}
+
+async function proposeRestores(
+  file: StatusFile,
+  service: string | undefined,
+  flags: RestoreFlags,
+  list: () => Promise<readonly Snapshot[]>,
+  now: number,
+): Promise<Proposal> {
+  const { metadata, status } = file;
+  const planned: PlannedRestore[] = [];
+  const isCovered = (backup: ServiceBackup) => planned.some((one) => covers(one.backup, backup, status));
+  const problems = new Map<ServiceBackup, string>();
+  for (const backup of widestFirst(selectServices(file, service, flags.lostNode), status)) {
+    if (isCovered(backup)) continue;
+    const busy = busyReason(file, backup);
+    const choice = busy === null ? await chooseSnapshot(backup, flags, list) : fail(busy);
+    if (!choice.ok) problems.set(backup, `Cannot restore ${backup.service}: ${choice.problem}`);
+    else planned.push({ ...choice.value, backup, to: targetNode(backup, flags.to, status) });
+  }
+  const { dropDatabases } = flags;
+  return {
+    steps: restoreSteps(metadata.name, planned, flags, now),
+    asks: planned.map(({ backup, snapshot, to }) => ({
+      kind: 'restore',
+      service: backup.service,
+      snapshot,
+      to,
+      ...(dropDatabases && { dropDatabases }),
+    })),
+    skipped: [...problems].flatMap(([backup, problem]) => (isCovered(backup) ? [] : problem)),
+  };
+}
+
+/** A second restore would replace the result of the first, and `--undo` would then no longer reach the original data. */
+function busyReason({ metadata, status }: StatusFile, backup: ServiceBackup): string | null {
+  const active = activeRestoreOf(backup, status);
+  if (!active) return null;
+  return `a restore of ${active.service} is already ${active.state.toLowerCase()}. To follow it, run: ${SKEP.status(metadata.name)}`;
+}

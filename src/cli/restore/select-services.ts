@@ -1,0 +1,80 @@
+import { SKEP } from '../../model/commands.ts';
+import type { Observed } from '../../model/observed.ts';
+import type { NodeStatus } from '../../model/status/node-status.ts';
+import type { ClusterStatus, StatusFile } from '../../model/status/status.ts';
+import { backedUpServices, findServiceBackup, type ServiceBackup } from '../backup/service-backup.ts';
+import { badInput, Refusal } from '../exit.ts';
+
+/** Decides which services `skep restore` applies to, and on which node. Pure. */
+
+const UP: readonly NodeStatus['state'][] = ['ready', 'leader', 'draining', 'drained', 'paused'];
+
+export function selectServices(
+  file: StatusFile,
+  service: string | undefined,
+  lostNode: string | undefined,
+): readonly ServiceBackup[] {
+  const { name } = file.metadata;
+  const all = service === undefined ? backedUpServices(file.status) : [findServiceBackup(file, service)];
+  if (lostNode !== undefined) {
+    const held = all.filter(({ node }) => node === lostNode);
+    const [first] = held;
+    if (!first) {
+      const holders = [...new Set(all.flatMap(({ node }) => node ?? []))].join(', ') || 'none';
+      throw badInput(`${lostNode} holds no data of ${service ?? 'a backed-up service'} (allowed: ${holders})`);
+    }
+    if (file.status.nodes.some((node) => node.name === lostNode && UP.includes(node.state)))
+      throw new Refusal(
+        `${lostNode} is up, so its data is newer than any backup. To restore a service anyway, run: ${SKEP.restore(name, first.service)}`,
+      );
+    return held;
+  }
+  if (service !== undefined) return all;
+  const waiting = all.filter(({ state }) => state === 'AwaitingRestore');
+  if (waiting.length > 0) return waiting;
+  const allowed = all.map((one) => one.service).join(', ') || 'none';
+  throw badInput(
+    `no service of ${name} is waiting for a restore. To restore another service, name it (allowed: ${allowed})`,
+  );
+}
+
+/** The node to restore on: `to`, or the one that the controller proposes. */
+export function targetNode(
+  { service, restoreTo }: ServiceBackup,
+  to: string | undefined,
+  { nodes }: ClusterStatus,
+): string {
+  const up = nodes.filter(({ state }) => UP.includes(state)).map(({ name }) => name);
+  const allowed = `(allowed: ${up.join(', ') || 'none'})`;
+  if (to !== undefined && !up.includes(to))
+    throw badInput(
+      `${nodes.some(({ name }) => name === to) ? `${to} is not up` : `there is no node ${to}`} ${allowed}`,
+    );
+  const target = to ?? restoreTo;
+  if (target === undefined)
+    throw new Refusal(
+      `no available node meets the placement constraints of ${service}. Choose one with --to ${allowed}`,
+    );
+  return target;
+}
+
+/** Whether a restore of `one` also restores all the data of `other`. */
+export function covers(one: ServiceBackup, other: ServiceBackup, status: ClusterStatus): boolean {
+  if (!one.sharedWith?.includes(other.service)) return false;
+  const restored = sourcesOf(one, status);
+  return sourcesOf(other, status).every((source) => restored.includes(source));
+}
+
+/** Sorts so that a service comes before those that it covers. For the same volumes, a dump beats a file copy, and then the newer backup wins. */
+export const widestFirst = (services: readonly ServiceBackup[], status: ClusterStatus): readonly ServiceBackup[] =>
+  services.toSorted(
+    (a, b) =>
+      sourcesOf(b, status).length - sourcesOf(a, status).length ||
+      Number(a.way === 'files') - Number(b.way === 'files') ||
+      (b.snapshot?.at ?? '').localeCompare(a.snapshot?.at ?? ''),
+  );
+
+function sourcesOf({ service }: ServiceBackup, { observation }: ClusterStatus): readonly string[] {
+  const swarm = (observation as Partial<Observed> | null)?.swarm;
+  return (swarm?.ok && swarm.value?.services.find(({ name }) => name === service)?.localData) || [];
+}
