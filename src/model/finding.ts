@@ -25,6 +25,7 @@ const CHECKS = [
   'services',
   'data',
   'servers',
+  'rebuild',
 ] as const;
 
 const LEVELS = ['ok', 'warning', 'trouble'] as const;

@@ -161,7 +161,7 @@ async function stampOf(path: string): Promise<string> {
   return seen === null ? '' : [seen.dev, seen.ino, seen.size, seen.mtimeMs, seen.ctimeMs].join(':');
 }
 
-const envFilesIn = ({ services }: StackFile): readonly string[] =>
+export const envFilesIn = ({ services }: StackFile): readonly string[] =>
   Object.values(services).flatMap(({ env_file: files }) => (Array.isArray(files) ? files : []));
 
 const slowly = promisify<string | Buffer, string, number, object, Buffer>(scrypt);

@@ -1,4 +1,5 @@
 import { join } from 'node:path';
+import { setTimeout } from 'node:timers/promises';
 import { ok } from '../../../src/base/result.ts';
 import type { BackupRequest, ServiceBackup } from '../../../src/cli/backup/service-backup.ts';
 import { createInbox } from '../../../src/controller/store/inbox.ts';
@@ -81,8 +82,7 @@ export async function backupPlace(status: Partial<ClusterStatus> = {}, scenario:
       isOver = true;
     });
     while (!isOver) {
-      await reconcile();
-      if (clock.sleepers() > 0) await clock.step(1_000);
+      await (clock.sleepers() > 0 ? reconcile().then(() => clock.step(1_000)) : setTimeout(1));
     }
     return running;
   }

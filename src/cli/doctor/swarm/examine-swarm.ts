@@ -10,7 +10,9 @@ import type { CliContext } from '../../context.ts';
 import { Refusal } from '../../exit.ts';
 import { ownerOf } from '../../files/owner.ts';
 import type { SwarmFinding } from './finding.ts';
+import { judgeRebuild } from './judge-rebuild.ts';
 import { judgeSwarm } from './judge-swarm.ts';
+import { readRebuildInputs } from './rebuild-inputs.ts';
 import { withPlaces } from './with-places.ts';
 
 export interface ExaminedSwarm {
@@ -39,6 +41,10 @@ export async function examineSwarm(
         cluster === null ? null : (provider.typedFor?.(cluster, machine, command) ?? null),
       ),
     );
+    if ('spec' in of) {
+      const inputs = await readRebuildInputs(of, paths.specs, context);
+      findings.push(...judgeRebuild(of.spec, seen.value.swarm.services, status?.status ?? null, inputs));
+    }
     return { seen: seen.value, findings, tookMs: clock.monotonic() - begun };
   } finally {
     await provider.close();

@@ -1,0 +1,63 @@
+import { dirname, relative, resolve } from 'node:path';
+import { mapLimit } from '../../../base/concurrency.ts';
+import { runProgram } from '../../../base/run-program.ts';
+import { createRenderer, envFilesIn } from '../../../controller/stacks/render.ts';
+import { createUnseal } from '../../../controller/stacks/sealed-files.ts';
+import { filesIn, type StackFile } from '../../../controller/stacks/stack-file.ts';
+import type { ClusterDocument } from '../../../providers/provider.ts';
+import type { CliContext } from '../../context.ts';
+
+/** What a rebuild of a cluster needs from its files. */
+export interface RebuildInputs {
+  /** Secrets and configs that stacks use but do not create, as `secret NAME` or `config NAME`. */
+  readonly external: readonly string[];
+  /** Files that git does not track, relative to the directory of the spec. Null: git could not tell. */
+  readonly untracked: readonly string[] | null;
+  /** For each stack that could not be read, the reason. */
+  readonly unread: readonly string[];
+}
+
+export async function readRebuildInputs(
+  { spec: { spec }, path }: ClusterDocument,
+  specs: string,
+  context: CliContext,
+): Promise<RebuildInputs> {
+  const specFile = resolve(specs, path);
+  const folder = dirname(specFile);
+  const renderer = createRenderer(specs, runProgram, createUnseal(runProgram, context.env));
+  const files = [specFile, ...(spec.backups ? [spec.backups.env] : [])];
+  const external: string[] = [];
+  const unread: string[] = [];
+  for (const stack of spec.stacks ?? []) {
+    files.push(...stack.compose, ...(stack.env === null ? [] : [stack.env]));
+    const rendered = await renderer.render(stack.name, stack, specFile, context.signal);
+    if (!rendered.ok) {
+      unread.push(`stack ${stack.name}: ${rendered.problem}`);
+      continue;
+    }
+    const { file } = rendered.value;
+    const base = dirname(resolve(folder, stack.compose[0] ?? ''));
+    files.push(...filesIn(file), ...envFilesIn(file).map((one) => resolve(base, one)));
+    external.push(...externalIn('secret', file.secrets), ...externalIn('config', file.configs));
+  }
+  const names = [...new Set(files.map((file) => relative(folder, resolve(folder, file))))].sort();
+  return { external: [...new Set(external)], untracked: await untrackedOf(names, folder, context), unread };
+}
+
+const externalIn = (kind: string, declared: StackFile['secrets'] = {}): readonly string[] =>
+  Object.entries(declared).flatMap(([key, { external, name = key }]) => (external ? `${kind} ${name}` : []));
+
+/** Includes ignored files. Null if `folder` is not in a git repository, or git is not installed. */
+async function untrackedOf(
+  names: readonly string[],
+  folder: string,
+  { env, signal }: CliContext,
+): Promise<readonly string[] | null> {
+  const how = { env: { PATH: env.PATH ?? '', HOME: env.HOME ?? '' }, limitMs: 10_000 };
+  const git = async (...args: string[]) =>
+    (await runProgram('git', ['--literal-pathspecs', '-C', folder, ...args], how, signal).catch(() => null))?.code ===
+    0;
+  if (!(await git('rev-parse', '--git-dir'))) return null;
+  const isTracked = await mapLimit(names, 4, (name) => git('ls-files', '--error-unmatch', '--', name));
+  return names.filter((_, i) => !isTracked[i]);
+}

@@ -1,0 +1,91 @@
+import { execFileSync } from 'node:child_process';
+import { describe, expect, it } from 'vitest';
+import { ok } from '../../src/base/result.ts';
+import type { Finding } from '../../src/model/finding.ts';
+import type { ServiceView } from '../../src/model/swarm/swarm-view.ts';
+import type { Provider } from '../../src/providers/provider.ts';
+import { aBackup } from '../cli/support/backup-place.ts';
+import { createBench } from '../cli/support/cli-context.ts';
+import { aStatus, put, putStatus } from '../cli/support/status-builder.ts';
+import { aCheckUp } from '../support/network/check-ups.ts';
+import { aService } from '../support/planner/builders.ts';
+
+const inStack = (name: string, over: Partial<ServiceView> = {}) =>
+  aService(name, {
+    image: 'postgres:17',
+    digests: ['sha256:1'],
+    labels: { 'com.docker.stack.namespace': 'shop' },
+    ...over,
+  });
+
+const SPEC = {
+  apiVersion: 'skep/v1alpha1',
+  kind: 'ClusterSpec',
+  metadata: { name: 'prod' },
+  spec: {
+    provider: 'hosts',
+    managers: { count: 1 },
+    hosts: { machines: [{ name: 'm1', ssh: 'm1', pool: 'managers' }] },
+    backups: { to: 'rest:http://store/', env: 'backup.env' },
+    stacks: [{ name: 'shop', compose: ['stacks/shop.yaml'] }],
+  },
+};
+
+/** The findings of `skep doctor prod` about a rebuild. `ignored`: the content of .gitignore, or null for no repository. */
+async function doctor(services: readonly ServiceView[], compose: string, ignored: string | null) {
+  const seen = aCheckUp({ swarm: { ...aCheckUp().swarm, services, tasks: [] } });
+  const provider = { checkUp: async () => ok(seen), close: async () => {} } as unknown as Provider;
+  const { dir, run, stdout } = await createBench({ provider: async () => provider, env: { PATH: process.env.PATH } });
+  await put(dir, 'clusters/prod.yaml', SPEC);
+  await put(dir, 'clusters/stacks/shop.yaml', `services:\n  db:\n    image: postgres:17\n${compose}`);
+  for (const file of ['backup.env', 'stacks/db.env', 'stacks/key']) await put(dir, `clusters/${file}`, 'A=1\n');
+  const unsaved = aBackup('shop_wiki', { state: 'Failed', lastGoodAt: null, snapshot: undefined });
+  const backups = [aBackup('shop_db'), ...(services.some(({ name }) => name === 'shop_wiki') ? [unsaved] : [])];
+  await putStatus(dir, aStatus('prod', { backups }));
+  if (ignored !== null) {
+    await put(dir, '.gitignore', ignored);
+    execFileSync('sh', ['-c', 'git init -q && git add clusters'], { cwd: dir });
+  }
+  await run('doctor', 'prod', '-o', 'json');
+  const findings: readonly Finding[] = JSON.parse(stdout.text()).findings;
+  return findings.filter(({ check }) => check === 'rebuild').map(({ level, saw }) => `${level}: ${saw}`);
+}
+
+describe('skep doctor with a cluster', () => {
+  const db = inStack('shop_db', { localData: ['shop_data'] });
+
+  it('lists what a rebuild would lack', async () => {
+    const services = [
+      db,
+      inStack('shop_cron', { image: 'cron:1', digests: [], localData: ['shop_data'] }),
+      inStack('shop_wiki', { localData: ['shop_pages'] }),
+      inStack('shop_cache', { image: 'redis:8', localData: ['shop_cache'] }),
+      inStack('by-hand', { labels: {} }),
+    ];
+    const compose = `    env_file: db.env
+    secrets: [key, token]
+    configs: [site]
+secrets:
+  key: { file: ./key }
+  token: { external: true }
+configs:
+  site: { external: true, name: site_v2 }
+`;
+    expect(await doctor(services, compose, '*.env\nkey\n')).toEqual([
+      'warning: a rebuild would lack data that has no good backup: shop_cache, shop_wiki',
+      'warning: a rebuild would lack external secrets and configs: config site_v2, secret token',
+      'warning: a rebuild would lack files that git ignores or does not track: backup.env, stacks/db.env, stacks/key',
+      'warning: a rebuild would lack images that no registry confirmed at deployment: cron:1',
+      'warning: a rebuild would lack services that no stack in spec.stacks declares: by-hand',
+    ]);
+  });
+
+  it('confirms that nothing is lacking', async () =>
+    expect(await doctor([db], '', '')).toEqual(['ok: git and the backups cover all services']));
+
+  it('reports what it could not check', async () =>
+    expect(await doctor([db], '  broken', null)).toEqual([
+      expect.stringMatching(/^warning: cannot tell .* not in a git repository/),
+      expect.stringMatching(/^warning: cannot tell .*: stack shop: /),
+    ]));
+});
