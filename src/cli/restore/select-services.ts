@@ -16,6 +16,7 @@ export function selectServices(
 ): readonly ServiceBackup[] {
   const { name } = file.metadata;
   const all = service === undefined ? backedUpServices(file.status) : [findServiceBackup(file, service)];
+  const isUp = (node: string) => file.status.nodes.some((one) => one.name === node && UP.includes(one.state));
   if (lostNode !== undefined) {
     const held = all.filter(({ node }) => node === lostNode);
     const [first] = held;
@@ -23,7 +24,7 @@ export function selectServices(
       const holders = [...new Set(all.flatMap(({ node }) => node ?? []))].join(', ') || 'none';
       throw badInput(`${lostNode} holds no data of ${service ?? 'a backed-up service'} (allowed: ${holders})`);
     }
-    if (file.status.nodes.some((node) => node.name === lostNode && UP.includes(node.state)))
+    if (isUp(lostNode))
       throw new Refusal(
         `${lostNode} is up, so its data is newer than any backup. To restore a service anyway, run: ${SKEP.restore(name, first.service)}`,
       );
@@ -32,6 +33,11 @@ export function selectServices(
   if (service !== undefined) return all;
   const waiting = all.filter(({ state }) => state === 'AwaitingRestore');
   if (waiting.length > 0) return waiting;
+  const down = all.flatMap(({ node }) => node ?? []).find((node) => !isUp(node));
+  if (down !== undefined)
+    throw badInput(
+      `no service of ${name} is waiting for a restore. If ${down} is lost, run: ${SKEP.restoreLostNode(name, down)}`,
+    );
   const allowed = all.map((one) => one.service).join(', ') || 'none';
   throw badInput(
     `no service of ${name} is waiting for a restore. To restore another service, name it (allowed: ${allowed})`,

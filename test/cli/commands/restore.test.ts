@@ -132,7 +132,8 @@ describe('skep restore without a service', () => {
 
   it('with --lost-node restores the services of that node', async () => {
     const place = await backupPlace({ backups: [aBackup('db', { node: 'lost', restoreTo: 'w2' }), aBackup('wiki')] });
-    expect(await place.type(SKEP.restoreLostNode('demo', 'lost'))).toBe(0);
+    expect(await place.run('restore', 'demo')).toBe(2);
+    expect(await obey(place.output(), SKEP.restoreLostNode('demo', 'lost'), place.type)).toBe(0);
     expect(await restored(place)).toEqual(['db on w2']);
   });
 
