@@ -1,9 +1,14 @@
 import { Cron } from 'croner';
 import { isoTime } from '../iso-time.ts';
 import { shorten } from '../shorten.ts';
+import { DESCRIPTORS, fieldsOf, intervalOf, splitTimeZone } from './cron-syntax.ts';
+import { nearest } from './suggest.ts';
+import { timeZoneFault } from './time-zone.ts';
 import { type WallClock, wallClockOf } from './wall-clock.ts';
 
-/** Times that a cron expression names, in ms since the epoch. */
+/** The one cron dialect, for jobs, backups and maintenance windows. See docs/reference/cron.md. */
+
+/** The times of a schedule, in ms since the epoch. */
 export interface Starts {
   /** The last start at or before `at`. Null: there is none. */
   readonly last: (at: number) => number | null;
@@ -11,24 +16,31 @@ export interface Starts {
   readonly next: (at: number) => number | null;
 }
 
-const ALLOWED = 'allowed: minute, hour, day of month, month and day of week, such as 0 2 * * 2,4';
-/**
- * The next start is searched from this time on, so that the answer does not depend on today's date: 1 January 2026,
- * UTC.
- */
+const ALLOWED = 'allowed: minute, hour, day of month, month and day of week, such as 0 2 * * 2,4; @daily; @every 6h';
+/** Validation searches from this fixed time, so that its result does not depend on the date: 1 January 2026, UTC. */
 const REFERENCE = 1_767_225_600_000;
 /** The smallest unit of time in cron. */
 const SECOND_MS = 1_000;
 
 /**
- * Pure: it reads no clock. Throws on a text or a time zone that does not parse. A start in the hour that is skipped in spring
- * comes right after the change. One in the hour that comes twice in autumn comes the first time only, unless the expression
- * has `*` for the hour.
- * @param text five fields, or six with the seconds first
+ * Pure: reads no clock. Throws on a schedule that `cronFault` rejects. A start in the hour that daylight saving time skips
+ * happens right after the change. A start in the repeated hour happens once, unless the hour field is `*`.
+ * @param defaultTimeZone used unless the schedule starts with `CRON_TZ=`
  */
-export function startsOf(text: string, timeZone: string): Starts {
-  const isHourly = text.trim().split(/\s+/).at(-4) === '*';
-  const cron = new Cron(text, { timezone: isHourly ? timeZone : 'UTC', paused: true });
+export function startsOf(schedule: string, defaultTimeZone: string): Starts {
+  const { timeZone, expression } = splitTimeZone(schedule);
+  const everyMs = intervalOf(expression);
+  if (everyMs === null) return calendarStarts(fieldsOf(expression), timeZone ?? defaultTimeZone);
+  // Aligned to the epoch, so that a restart of the controller does not shift the times.
+  return {
+    last: (at) => Math.floor(at / everyMs) * everyMs,
+    next: (at) => (Math.floor(at / everyMs) + 1) * everyMs,
+  };
+}
+
+function calendarStarts(fields: readonly string[], timeZone: string): Starts {
+  const isHourly = fields.at(-4) === '*';
+  const cron = new Cron(fields.join(' '), { timezone: isHourly ? timeZone : 'UTC', paused: true });
   const { reached, firstAt } = isHourly ? AS_IT_IS : wallClockOf(timeZone);
   const found = (start: { getTime(): number } | null | undefined): number | null =>
     start ? firstAt(start.getTime()) : null;
@@ -42,32 +54,38 @@ export function startsOf(text: string, timeZone: string): Starts {
 
 const AS_IT_IS: WallClock = { reached: (at) => at, firstAt: (at) => at };
 
-/**
- * What is wrong with a cron expression, and what is allowed. Null: nothing is wrong.
- * @param fields how many it may have: a sixth one, the first, has the seconds
- */
-export function cronFault(text: string, fields: readonly number[] = [5]): string | null {
-  const key = `${fields} ${text}`;
-  const known = judged.get(key);
+/** Why a schedule is invalid, and what is allowed. Null: it is valid. */
+export function cronFault(schedule: string): string | null {
+  const known = faults.get(schedule);
   if (known !== undefined) return known;
-  if (judged.size >= MOST_JUDGED) judged.clear();
-  const fault = judge(text, fields);
-  judged.set(key, fault);
+  if (faults.size >= MAX_CACHED) faults.clear();
+  const fault = findFault(schedule);
+  faults.set(schedule, fault);
   return fault;
 }
 
-/** What was found of each text: a check takes a millisecond, and jobs are read at each look. */
-const judged = new Map<string, string | null>();
-const MOST_JUDGED = 1_000;
+/** Validation takes a millisecond, and every reconciliation reads the schedules of all jobs. */
+const faults = new Map<string, string | null>();
+const MAX_CACHED = 1_000;
 
-function judge(text: string, fields: readonly number[]): string | null {
-  const quoted = JSON.stringify(shorten(text));
-  if (!fields.includes(text.trim().split(/\s+/).length)) return `${quoted} has not five fields (${ALLOWED})`;
+function findFault(schedule: string): string | null {
+  const { timeZone, expression } = splitTimeZone(schedule);
+  const zoneFault = timeZone === null ? null : timeZoneFault(timeZone);
+  if (zoneFault !== null || intervalOf(expression) !== null) return zoneFault;
+  const quoted = JSON.stringify(shorten(expression));
+  if (/^@every\b/.test(expression)) return `${quoted} has no valid interval (allowed: such as 90s, 15m or 1h30m)`;
+  if (expression.startsWith('@') && !DESCRIPTORS.has(expression)) {
+    const names = [...DESCRIPTORS.keys()];
+    const meant = nearest(expression, names);
+    return `${quoted} is not a known schedule (allowed: ${names.join(', ')}, @every 6h${meant ? `; did you mean ${meant}?` : ''})`;
+  }
+  const { length } = fieldsOf(expression);
+  if (length !== 5 && length !== 6) return `${quoted} needs 5 fields, or 6 with seconds first (${ALLOWED})`;
   try {
-    const comes = startsOf(text, 'UTC').next(REFERENCE) !== null;
-    return comes ? null : `${quoted} never comes (allowed: a day that there is)`;
+    const matches = startsOf(expression, 'UTC').next(REFERENCE) !== null;
+    return matches ? null : `${quoted} never matches (allowed: a date that exists)`;
   } catch (error) {
     const why = error instanceof Error ? error.message.replace(/^CronPattern: /, '') : String(error);
-    return `${quoted} is no cron expression: ${shorten(why)} (${ALLOWED})`;
+    return `${quoted} is not a valid cron expression: ${shorten(why, 160)} (${ALLOWED})`;
   }
 }

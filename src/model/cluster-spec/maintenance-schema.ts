@@ -12,7 +12,7 @@ const window = z.strictObject({
     .string()
     .refine((text) => cronFault(text) === null, { error: ({ input }) => cronFault(String(input)) ?? '' })
     .meta({ examples: ['0 2 * * 2,4'] })
-    .describe('When it opens, as a cron expression: minute, hour, day of month, month, day of week'),
+    .describe('When it opens, as a cron expression: see docs/reference/cron.md'),
   duration: durationOf(SHORTEST, LONGEST).describe('How long it stays open, from 1m to 31d'),
 });
 

@@ -1,4 +1,5 @@
 import { whyNot } from '../swarm/harmful-engines.ts';
+import { cronWarnings } from './cron-syntax.ts';
 import type { ClusterSpec } from './schema.ts';
 
 /** What the operator should know about a document that is not wrong. */
@@ -10,6 +11,10 @@ export function warningsOf({ spec }: ClusterSpec): readonly string[] {
     ...(spec.care?.reboot === 'WhenNeeded' && spec.maintenance.windows.length === 0
       ? ['spec.care.reboot: there is no window in spec.maintenance, so servers restart at any hour']
       : []),
+    ...cronWarnings(spec.backups?.at ?? '').map((warning) => `spec.backups.at: ${warning}`),
+    ...spec.maintenance.windows.flatMap(({ start }) =>
+      cronWarnings(start).map((warning) => `spec.maintenance.windows: ${warning}`),
+    ),
     ...harmful(spec.engine.version),
     ...(bootsElsewhere(spec.aws)
       ? [

@@ -1,6 +1,5 @@
 import { cronFault, type Starts, startsOf } from '../cluster-spec/cron.ts';
-import { durationMs } from '../cluster-spec/duration.ts';
-import { timeZoneFault } from '../cluster-spec/time-zone.ts';
+import { splitTimeZone, withPlainWildcards } from '../cluster-spec/cron-syntax.ts';
 import { LABEL } from '../swarm/labels.ts';
 
 /** What the labels of a service say of the times at which it is to run. */
@@ -30,15 +29,15 @@ export const isScheduled = (labels: Labels): boolean =>
 export function scheduleOf(labels: Labels): Schedule | null {
   if (!isScheduled(labels) || scheduleFault(labels) !== null) return null;
   const own = labels[LABEL.schedule];
+  const { timeZone, expression: text } = splitTimeZone(own ?? labels[CRONJOB.schedule] ?? '');
   if (own !== undefined)
     return {
-      text: own,
-      timeZone: null,
+      text,
+      timeZone,
       replaces: labels[LABEL.overlap] === 'replace',
       replicas: Number(labels[LABEL.runReplicas] ?? 1),
       isCronjobs: false,
     };
-  const [, timeZone = null, text = ''] = ZONED.exec(labels[CRONJOB.schedule] ?? '') ?? [];
   return {
     text,
     timeZone,
@@ -53,61 +52,26 @@ export function scheduleFault(labels: Labels): string | null {
   const own = labels[LABEL.schedule];
   if (own !== undefined)
     return isTrue(labels[LABEL.cronjob])
-      ? `${LABEL.schedule} and ${LABEL.cronjob} would both start it: take one of them out`
+      ? `${LABEL.schedule} and ${LABEL.cronjob} would both start the job; remove one of them`
       : (cronFault(own) ?? overlapFault(labels[LABEL.overlap]));
   if (!isTrue(labels[LABEL.cronjob])) return null;
   const written = labels[CRONJOB.schedule];
-  if (written === undefined) return `${LABEL.cronjob} needs ${CRONJOB.schedule}`;
-  const [, timeZone, text = ''] = ZONED.exec(written) ?? [];
-  if (timeZone !== undefined && timeZoneFault(timeZone) !== null) return timeZoneFault(timeZone);
-  return intervalOf(text) === null ? cronFault(plainly(text), [5, 6]) : null;
+  return written === undefined ? `${LABEL.cronjob} needs ${CRONJOB.schedule}` : cronFault(written);
 }
 
 const overlapFault = (text = 'skip'): string | null =>
-  text === 'skip' || text === 'replace' ? null : `${LABEL.overlap} is ${text}: write skip or replace`;
+  text === 'skip' || text === 'replace' ? null : `${LABEL.overlap} must be skip or replace, not ${text}`;
 
-/** The times of a schedule. @param timeZone that of the cluster */
-export function timesOf({ text, timeZone: own }: Schedule, timeZone: string): Starts {
-  const everyMs = intervalOf(text);
-  if (everyMs === null) return startsOf(plainly(text), own ?? timeZone);
-  return {
-    last: (at) => Math.floor(at / everyMs) * everyMs,
-    next: (at) => (Math.floor(at / everyMs) + 1) * everyMs,
-  };
-}
+/** The times of a schedule. @param defaultTimeZone used unless the schedule names a time zone */
+export const timesOf = ({ text, timeZone, isCronjobs }: Schedule, defaultTimeZone: string): Starts =>
+  startsOf(isCronjobs ? withPlainWildcards(text) : text, timeZone ?? defaultTimeZone);
 
-/** Labels of swarm-cronjob besides the one that turns it on. */
-const CRONJOB = {
+/** Labels of swarm-cronjob besides the one that enables it. */
+export const CRONJOB = {
   schedule: 'swarm.cronjob.schedule',
   skipRunning: 'swarm.cronjob.skip-running',
   replicas: 'swarm.cronjob.replicas',
 } as const;
 
-const ZONED = /^\s*(?:(?:CRON_)?TZ=(\S+)\s+)?(.*?)\s*$/s;
-/** `@every 1h30m`, in ms. Null: it is no such text. */
-function intervalOf(text: string): number | null {
-  const [, interval = ''] = /^@every\s+((?:\d+[hms])+)$/.exec(text) ?? [];
-  return durationMs(interval) || null;
-}
-
-const NAMED: Labels = {
-  '@yearly': '0 0 1 1 *',
-  '@annually': '0 0 1 1 *',
-  '@monthly': '0 0 1 * *',
-  '@weekly': '0 0 * * 0',
-  '@daily': '0 0 * * *',
-  '@midnight': '0 0 * * *',
-  '@hourly': '0 * * * *',
-};
-/** The last value of each field, counted from the last field. */
-const LAST = [6, 12, 31, 23, 59, 59];
-
-/** What Go's cron library reads and others do not: names, `?`, and `5/10` for "from 5 on, each 10th". */
-function plainly(text: string): string {
-  const fields = (NAMED[text] ?? text).split(/\s+/);
-  return fields
-    .map((field, i) =>
-      field.replaceAll('?', '*').replace(/(^|,)(\d+)\/(\d+)/g, `$1$2-${LAST[fields.length - 1 - i] ?? 59}/$3`),
-    )
-    .join(' ');
-}
+/** Whether a service with this image is swarm-cronjob itself. */
+export const isCronjobImage = (image: string): boolean => /(^|\/)swarm-cronjob(:|$)/.test(image);

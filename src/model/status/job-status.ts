@@ -12,5 +12,5 @@ export const jobSchema = z.strictObject({
     .strictObject({ at: time('For which time it was'), endedAt: time('When it ended') })
     .nullable()
     .describe('The last run that ended; null: none did'),
-  nextAt: time('When the next one begins').nullable().describe('Null: never'),
+  nextAt: time('When the next one begins').nullable().describe('Null: never, or not known'),
 });

@@ -101,6 +101,8 @@ export interface ServiceView {
   readonly image?: string;
   /** Of that image, and of the one to which a rollback returns. Left out: none is known, or an older agent looked. */
   readonly digests?: readonly string[];
+  /** Only for swarm-cronjob itself: the time zone of its schedules. Absent: not known. */
+  readonly timeZone?: string;
   /** Declared replicas; null for global services. */
   readonly replicas: number | null;
   /** Those of skep, Docker and swarm-cronjob. */

@@ -1,4 +1,5 @@
-import { isScheduled } from '../../model/jobs/schedule.ts';
+import { timeZoneFault } from '../../model/cluster-spec/time-zone.ts';
+import { isCronjobImage, isScheduled } from '../../model/jobs/schedule.ts';
 import { isLocalFolder, isLocalVolume } from '../../model/swarm/local-thing.ts';
 import type { Resources, ServiceView } from '../../model/swarm/swarm-view.ts';
 import type { ApiMount, ApiResources, ApiService, ApiServiceSpec } from './api.ts';
@@ -28,6 +29,7 @@ export function parseService({ ID, Version, Spec, PreviousSpec, Endpoint, Update
     replicas: Mode.Replicated?.Replicas ?? Mode.ReplicatedJob?.TotalCompletions ?? (Mode.Replicated ? 1 : null),
     ...(image && { image }),
     ...(digests.length > 0 && { digests }),
+    ...(isCronjobImage(image) && timeZoneOf(task.ContainerSpec?.Env ?? [], mounts)),
     labels: Object.fromEntries(Object.entries(Spec.Labels ?? {}).filter(([name]) => READ_LABEL.test(name))),
     localData: mounts.filter(holdsLocalData).map((m) => m.Source || m.Target),
     ...(pluginData.length > 0 && { pluginData }),
@@ -44,6 +46,14 @@ export function parseService({ ID, Version, Spec, PreviousSpec, Endpoint, Update
     updating: UpdateStatus?.State === 'updating' || UpdateStatus?.State === 'rollback_started',
     forceUpdate: task.ForceUpdate ?? 0,
   };
+}
+
+/** A Go program uses `TZ`, or else /etc/localtime. Without a mount, that is UTC. */
+function timeZoneOf(env: readonly string[], mounts: readonly ApiMount[]): Pick<ServiceView, 'timeZone'> {
+  const named = env.findLast((one) => one.startsWith('TZ='))?.replace(/^TZ=:?/, '');
+  if (named === undefined && mounts.some(({ Target }) => Target === '/etc/localtime')) return {};
+  const timeZone = named || 'UTC';
+  return timeZoneFault(timeZone) === null ? { timeZone } : {};
 }
 
 function modeOf({ Mode, Labels }: ApiServiceSpec): ServiceView['mode'] {

@@ -13,9 +13,7 @@ describe('a schedule that cannot be kept', () => {
   ])('is refused with its file, line and column: %s', (lines, place) => {
     const text = `services:\n  job:\n    deploy:\n${lines}\n`;
     const said = refusals(text, { deploy: { labels: { 'skep.schedule': '0 25 * * *' } } });
-    expect(said).toMatch(
-      `${place}: service job has a schedule that cannot be kept: "0 25 * * *" is no cron expression`,
-    );
+    expect(said).toMatch(`${place}: service job has an invalid schedule: "0 25 * * *" is not a valid cron expression`);
   });
 
   it('is refused on containers, and with a task that never stays ended', () => {

@@ -5,7 +5,7 @@ import { GOOD } from './example-spec.ts';
 
 const LOCAL_KEYS =
   'image, privileged, capAdd, securityOpt, cgroup, binds, subnet, zones, preloadImages, publish, follow';
-const CRON = 'allowed: minute, hour, day of month, month and day of week, such as 0 2 * * 2,4';
+const CRON = 'allowed: minute, hour, day of month, month and day of week, such as 0 2 * * 2,4; @daily; @every 6h';
 const DNS = 'a DNS label: a-z, 0-9 and -, beginning and ending with a letter or digit';
 
 describe('each complaint stands where the mistake is and says what is allowed', () => {
@@ -177,20 +177,20 @@ describe('each complaint stands where the mistake is and says what is allowed', 
       'drainTimeout: 5m}',
       'drainTimeout: 5m}\n  maintenance: {timeZone: Europe/Pariss, windows: [{start: 0 2 * *, duration: 0s}]}',
       '23:27 spec.maintenance.timeZone: "Europe/Pariss" is no time zone (allowed: UTC, or a name such as Europe/Paris; did you mean "Europe/Paris"?)',
-      `23:60 spec.maintenance.windows[0].start: "0 2 * *" has not five fields (${CRON})`,
+      `23:60 spec.maintenance.windows[0].start: "0 2 * *" needs 5 fields, or 6 with seconds first (${CRON})`,
       '23:79 spec.maintenance.windows[0].duration: too short (allowed: at least 1m)',
     ],
     [
       'drainTimeout: 5m}',
       'drainTimeout: 5m}\n  maintenance: {timeZone: "+02:00", windows: [{start: 0 25 * * 1, duration: 32d}]}',
       '23:27 spec.maintenance.timeZone: "+02:00" is no time zone (allowed: UTC, or a name such as Europe/Paris)',
-      `23:55 spec.maintenance.windows[0].start: "0 25 * * 1" is no cron expression: Invalid value for hour: 25 (${CRON})`,
+      `23:55 spec.maintenance.windows[0].start: "0 25 * * 1" is not a valid cron expression: Invalid value for hour: 25 (${CRON})`,
       '23:77 spec.maintenance.windows[0].duration: too long (allowed: at most 31d)',
     ],
     [
       'drainTimeout: 5m}',
       'drainTimeout: 5m}\n  maintenance: {windows: [{start: 0 2 31 2 *, duration: 1h}]}',
-      '23:35 spec.maintenance.windows[0].start: "0 2 31 2 *" never comes (allowed: a day that there is)',
+      '23:35 spec.maintenance.windows[0].start: "0 2 31 2 *" never matches (allowed: a date that exists)',
     ],
     // more than one field
     [

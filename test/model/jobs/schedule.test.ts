@@ -21,6 +21,16 @@ it("a schedule of skep's own replaces a run that goes on only where its file all
   expect(scheduleOf({ ...own, 'skep.schedule.overlap': 'replace' })?.replaces).toBe(true);
 });
 
+it.each([
+  ['@daily', '06-01T22:00:00'],
+  ['CRON_TZ=Asia/Tokyo 0 3 * * *', '06-01T18:00:00'],
+  // Every day, as in earlier versions. swarm-cronjob would wait for Wednesday.
+  ['0 0 */1 * 3', '06-01T22:00:00'],
+])('skep.schedule: %s runs next at %s', (text, time) => {
+  const schedule = scheduleOf({ 'skep.schedule': text });
+  expect(schedule && timesOf(schedule, 'Europe/Paris').next(AT)).toBe(Date.parse(`2026-${time}Z`));
+});
+
 describe('a schedule of swarm-cronjob', () => {
   it.each([
     ['* * * * *', '06-01T00:01:00'],
@@ -30,6 +40,9 @@ describe('a schedule of swarm-cronjob', () => {
     ['TZ=UTC 0 3 * * *', '06-01T03:00:00'],
     ['0 3 ? * MON', '06-01T01:00:00'],
     ['@daily', '06-01T22:00:00'],
+    ['0 0 */1 * 3', '06-02T22:00:00'],
+    ['0 0 1 * */1', '06-30T22:00:00'],
+    ['0 0 *,5 * 3', '06-02T22:00:00'],
     ['@every 1h30m', '06-01T01:30:00'],
   ])('%s is read as swarm-cronjob reads it', (text, time) => {
     expect(next(text)).toBe(time);
@@ -43,12 +56,12 @@ describe('a schedule of swarm-cronjob', () => {
   });
 
   it.each([
-    [cronjob('61 * * * *'), /no cron expression/],
+    [cronjob('61 * * * *'), /not a valid cron expression/],
     [{ 'swarm.cronjob.enable': 'true' }, /needs swarm.cronjob.schedule/],
     [cronjob('CRON_TZ=Mars 0 3 * * *'), /no time zone/],
-    [cronjob('0 3 * * *', { 'skep.schedule': '0 3 * * *' }), /take one of them out/],
-    [{ 'skep.schedule': '0 3 * * *', 'skep.schedule.overlap': 'yes' }, /is yes: write skip or replace/],
-    [{ 'skep.schedule': '@daily' }, /has not five fields/],
+    [cronjob('0 3 * * *', { 'skep.schedule': '0 3 * * *' }), /remove one of them/],
+    [{ 'skep.schedule': '0 3 * * *', 'skep.schedule.overlap': 'yes' }, /must be skip or replace, not yes/],
+    [{ 'skep.schedule': '@dayly' }, /did you mean @daily/],
   ])('%j is refused in clear words', (labels, fault) => {
     expect(scheduleFault(labels)).toMatch(fault);
     expect(scheduleOf(labels)).toBeNull();

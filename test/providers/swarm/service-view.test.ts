@@ -9,6 +9,17 @@ describe('parseService', () => {
     Version: { Index: 9 },
     Spec: { Name: 'web', Mode: { Replicated: { Replicas: 3 } }, ...Spec },
   });
+
+  it.each([
+    ['crazymax/swarm-cronjob:1', ['TZ=Asia/Tokyo', 'TOKEN=secret'], [], 'Asia/Tokyo'],
+    ['crazymax/swarm-cronjob:1', [], [], 'UTC'],
+    ['crazymax/swarm-cronjob:1', [], [{ Type: 'bind', Source: '/etc/localtime', Target: '/etc/localtime' }], undefined],
+    ['crazymax/swarm-cronjob:1', ['TZ=secret'], [], undefined],
+    ['web:1', ['TZ=Asia/Tokyo'], [], undefined],
+  ])('reads the time zone of swarm-cronjob only: %s %j', (Image, Env, Mounts, timeZone) => {
+    expect(parseService(service({ TaskTemplate: { ContainerSpec: { Image, Env, Mounts } } })).timeZone).toBe(timeZone);
+  });
+
   const mounting = (...Mounts: ApiMount[]) => parseService(service({ TaskTemplate: { ContainerSpec: { Mounts } } }));
 
   it.each([

@@ -11,7 +11,7 @@ import { askedAt } from '../stacks/verdict.ts';
 import { hasBegun, type Job, noteAfter } from './note.ts';
 import { stateOf } from './state.ts';
 import { keptTimes } from './times.ts';
-import { hasCronjob } from './who-starts.ts';
+import { cronjobService, nextCronjobRun } from './who-starts.ts';
 
 /** What is to be done about services that run at set times, and how each fares. */
 export interface JobsPlan {
@@ -49,7 +49,7 @@ export function planJobs(
   { steps: deployments, notes: deployed }: Pick<StacksPlan, 'steps' | 'notes'>,
 ): JobsPlan | null {
   if (!isLive(at) || at.facts.isForecast) return null;
-  const isTheirs = hasCronjob(at.swarm);
+  const scheduler = cronjobService(at.swarm);
   const isBusy = (stack: string | undefined): boolean =>
     deployments.some((step) => step.stack === stack) || at.stacks.some(({ name, doing }) => name === stack && doing);
   const notes: Record<string, JobNote> = {};
@@ -61,8 +61,11 @@ export function planJobs(
     const isRenewed = at.now - loginAt < LOGIN_MS;
     if (isRenewed) lookAgain.push(LOGIN_MS);
     const job = jobOf(service, at, isRenewed ? 0 : askedAt(at));
-    if (job?.schedule.isCronjobs && isTheirs) states.push(stateOf(null, job));
-    if (!job || (job.schedule.isCronjobs && isTheirs)) continue;
+    if (!job) continue;
+    if (job.schedule.isCronjobs && scheduler) {
+      states.push({ ...stateOf(null, job), next: nextCronjobRun(job.schedule, scheduler, job.now) });
+      continue;
+    }
     const { schedule, times, now } = job;
     const text = [schedule.text, schedule.timeZone ?? at.desired.spec.spec.maintenance.timeZone].join(' ');
     const known = at.record.jobs?.[service.name] ?? { schedule: text, until: now };

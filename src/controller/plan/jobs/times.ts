@@ -7,7 +7,7 @@ const MOST_KNOWN = 1_000;
 
 /** The times of a schedule. Their answers are kept until the next one comes. */
 export function keptTimes(schedule: Schedule, timeZone: string): Starts {
-  const key = [schedule.timeZone ?? timeZone, schedule.text].join(' ');
+  const key = [schedule.timeZone ?? timeZone, schedule.text, schedule.isCronjobs].join(' ');
   const before = known.get(key);
   if (before) return before;
   if (known.size >= MOST_KNOWN) known.clear();
@@ -23,10 +23,10 @@ export function keptTimes(schedule: Schedule, timeZone: string): Starts {
   return starts;
 }
 
-/** How many of them come after `from`, up to `to`. */
+/** The number of starts after `from`, up to `to`. Stops at one above `MOST_COUNTED`, because callers subtract the run that they start. */
 export function countBetween(times: Starts, from: number, to: number): number {
   let count = 0;
-  for (let at = times.next(from); at !== null && at <= to && count < MOST_COUNTED; at = times.next(at)) count += 1;
+  for (let at = times.next(from); at !== null && at <= to && count <= MOST_COUNTED; at = times.next(at)) count += 1;
   return count;
 }
 

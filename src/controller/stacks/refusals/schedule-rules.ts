@@ -18,7 +18,7 @@ export function* scheduleRefusals(key: string, { deploy = {}, labels }: ComposeS
   }
   const fault = scheduleFault(deploy.labels ?? {});
   const at = { path: [...path, 'deploy', 'labels', LABEL.schedule], word: text, hasColumn: true } as const;
-  if (fault !== null) yield { ...at, why: `service ${key} has a schedule that cannot be kept: ${fault}` };
+  if (fault !== null) yield { ...at, why: `service ${key} has an invalid schedule: ${fault}` };
   if (deploy.restart_policy?.condition === 'any')
     yield {
       path: [...path, 'deploy', 'restart_policy', 'condition'],

@@ -44,6 +44,16 @@ describe('a job', () => {
     expect(autumn.starts).toEqual(['10-25T00:30', '10-26T01:30']);
   });
 
+  it('reports a lower bound when too many runs were missed to count', async () => {
+    const { until, job, clock } = await aClusterWithJob('2026-12-01T12:00:00Z', {
+      labels: { 'skep.schedule': '* * * * *' },
+    });
+    await until('2026-12-01T12:01:30Z');
+    await clock.step(72 * HOUR_MS);
+    await until('2026-12-04T12:01:31Z');
+    expect(job()?.because).toMatch(/^100 or more runs were left out/);
+  });
+
   it('begins late when skep was away for less than an hour; else it is left out, told, and run on request', async () => {
     const late = await aClusterWithJob('2026-12-01T12:00:00Z');
     await late.until('2026-12-02T01:00:00Z');
@@ -172,6 +182,37 @@ describe('a job of swarm-cronjob', () => {
     await until('2026-12-02T12:00:00Z');
     expect(starts).toEqual(['12-02T02:00']);
     expect(keeper.status().status.stacks).toMatchObject([{ state: 'Healthy' }]);
+  });
+
+  it.each([
+    ['0 3 * * *', 'Asia/Tokyo', '2026-12-01T18:00:00.000Z'],
+    ['CRON_TZ=UTC 0 3 * * *', 'Asia/Tokyo', '2026-12-02T03:00:00.000Z'],
+    ['0 3 * * *', undefined, null],
+    ['@every 1h', 'Asia/Tokyo', null],
+  ])('with %s, under a swarm-cronjob in the time zone %s, runs next at %s', async (schedule, timeZone, nextAt) => {
+    const over = (world: Provider): Provider => ({
+      ...world,
+      swarm: {
+        ...world.swarm,
+        async observe(...args) {
+          const seen = await world.swarm.observe(...args);
+          if (!seen.ok || !seen.value || !timeZone) return seen;
+          return {
+            ok: true,
+            value: { ...seen.value, services: seen.value.services.map((one) => ({ ...one, timeZone })) },
+          };
+        },
+      },
+    });
+    const own = { ...labels, 'swarm.cronjob.schedule': schedule };
+    const { until, job, declare, services } = await aClusterWithJob('2026-12-01T12:00:00Z', {
+      labels: own,
+      deploy,
+      over,
+    });
+    declare({ ...services, itself });
+    await until('2026-12-01T12:10:00Z');
+    expect(job()?.nextAt).toBe(nextAt);
   });
 
   it('is left to swarm-cronjob where that runs, and its end is told', async () => {
