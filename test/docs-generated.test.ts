@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { tablePage } from './providers/aws/table-page.ts';
 import { commandsReference } from './support/docs/commands-page.ts';
+import { labelsPage } from './support/docs/labels-page.ts';
 import { eventsReference, specReference, stackStates } from './support/docs/reference.ts';
 import { upgradePage, upgradePlan } from './support/docs/upgrade-page.ts';
 
@@ -9,6 +10,7 @@ import { upgradePage, upgradePlan } from './support/docs/upgrade-page.ts';
 it.each([
   ['docs/reference/spec.md', specReference],
   ['docs/reference/commands.md', commandsReference],
+  ['docs/reference/labels.md', labelsPage],
   ['docs/reference/events.md', eventsReference],
   ['docs/reference/aws-reference.md', awsPage],
   ['docs/guides/rollouts.md', rolloutsPage],

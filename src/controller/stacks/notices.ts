@@ -1,6 +1,3 @@
-import { scheduleFault } from '../../model/jobs/schedule.ts';
-import { LABEL } from '../../model/swarm/labels.ts';
-import { dataOf } from './service-data.ts';
 import type { StackFile } from './stack-file.ts';
 
 /** What a swarm does otherwise than the files say, and what docker remarks when all went well. For people. Pure. */
@@ -37,27 +34,6 @@ export function ignoredIn({ services }: StackFile): readonly string[] {
   const all = [...users].sort().map(([option, names]) => `${option} of ${names.sort().join(', ')}`);
   return [`a swarm ignores these options: ${all.join('; ')}`];
 }
-
-/** Wishes that mean nothing, such as mistyped ones: the service would go without what they were to bring. */
-export const meaninglessIn = (file: StackFile): readonly string[] => [...meaninglessData(file), ...neverRun(file)];
-
-/** Jobs of swarm-cronjob whose schedule it cannot read either. */
-const neverRun = ({ services }: StackFile): readonly string[] =>
-  Object.entries(services).flatMap(([name, { deploy }]) => {
-    const { [LABEL.schedule]: _, ...labels } = deploy?.labels ?? {};
-    const fault = scheduleFault(labels);
-    return fault === null ? [] : [`${name} never runs: ${fault}`];
-  });
-
-const meaninglessData = (file: StackFile): readonly string[] =>
-  Object.entries(file.services).flatMap(([name, service]) => {
-    const value = service.deploy?.labels?.[LABEL.data];
-    if (value === undefined || value === 'discard') return [];
-    if (value !== 'home') return [`${LABEL.data}: ${value} of ${name} means nothing: write home or discard`];
-    return dataOf('', service, file)
-      ? []
-      : [`${LABEL.data}: home of ${name} means nothing: it keeps no data on one node`];
-  });
 
 /** Images whose digest docker did not find are told from the services. */
 const NO_DIGEST =

@@ -10,7 +10,8 @@ import type { StackDeclaration } from '../../model/cluster-spec/stacks-schema.ts
 import { canonicalJson } from '../../model/hash.ts';
 import { type DeclaredStack, NO_VALUES } from '../../model/stack.ts';
 import { readEnvFile } from './env-file.ts';
-import { ignoredIn, meaninglessIn, remarksIn } from './notices.ts';
+import { labelWarnings } from './label-warnings.ts';
+import { ignoredIn, remarksIn } from './notices.ts';
 import { describeRefusals, refusalsOf } from './refusals/refusals.ts';
 import { isSealed, type Unseal } from './sealed-files.ts';
 import { PASSING, stackConfig } from './stack-config.ts';
@@ -106,7 +107,7 @@ export function createRenderer(specs: string, run: RunProgram, unseal: Unseal): 
       ...remarks,
       ...config.value.notices,
       ...ignoredIn(file),
-      ...meaninglessIn(file),
+      ...labelWarnings(file, files, values),
       ...remarksIn(config.value.stderr, file),
     ];
     const { written } = config.value;

@@ -1,4 +1,4 @@
-/** All labels that skep sets or reads: on what it makes in Docker, on nodes, and on services. */
+/** The names of the labels that skep sets or reads. label-table.ts defines their places and values. */
 export const LABEL = {
   owner: 'skep.owner',
   cluster: 'skep.cluster',

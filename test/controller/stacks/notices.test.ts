@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { ignoredIn, meaninglessIn, remarksIn } from '../../../src/controller/stacks/notices.ts';
+import { ignoredIn, remarksIn } from '../../../src/controller/stacks/notices.ts';
 
 const file = {
   services: {
@@ -34,12 +34,4 @@ it('nothing that the docker client prints when it succeeds gets lost', () => {
     'Ignoring unsupported options: restart, news',
     'a warning of the engine',
   ]);
-});
-
-it('a wish for the data of a service that means nothing is told', () => {
-  const of = (data: string, volumes = [{ type: 'volume', source: 'data' }]) =>
-    meaninglessIn({ services: { db: { volumes, deploy: { labels: { 'skep.data': data } } } } });
-  expect(of('hom')).toEqual(['skep.data: hom of db means nothing: write home or discard']);
-  expect(of('home', [])).toEqual(['skep.data: home of db means nothing: it keeps no data on one node']);
-  expect([...of('home'), ...of('discard')]).toEqual([]);
 });

@@ -1,6 +1,7 @@
 import { CURES } from '../../../model/commands.ts';
 import type { NodeId } from '../../../model/ids.ts';
 import { meetsConstraints } from '../../../model/swarm/constraints.ts';
+import { DRAIN_MODES } from '../../../model/swarm/label-table.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import type { Member, Resources, ServiceView, SwarmView, TaskView } from '../../../model/swarm/swarm-view.ts';
 
@@ -48,9 +49,8 @@ export const endOfPause = ({ name }: ServiceView): string => `${CURES.rollBack(n
  * `force`: goes on without it being well. `surge`: moved start-first before the drain. Null: none of these.
  */
 export function drainManner({ labels }: ServiceView): 'wait' | 'skip' | 'force' | 'surge' | null {
-  return MANNERS.find((manner) => manner === labels[LABEL.drain]) ?? null;
+  return DRAIN_MODES.find((manner) => manner === labels[LABEL.drain]) ?? null;
 }
-const MANNERS = ['wait', 'skip', 'force', 'surge'] as const;
 
 /** Services with a lower number move first. A label that is no number counts as 0. */
 export function drainOrder({ labels }: ServiceView): number {

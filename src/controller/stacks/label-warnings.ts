@@ -1,0 +1,155 @@
+import { withoutValues } from '../../docker/without-values.ts';
+import { cronWarnings } from '../../model/cluster-spec/cron-syntax.ts';
+import { nearest } from '../../model/cluster-spec/suggest.ts';
+import { CRONJOB, isScheduled, scheduleFault, scheduleOf } from '../../model/jobs/schedule.ts';
+import { shorten } from '../../model/shorten.ts';
+import { LABEL_TABLE, type LabelValues, type UserLabel } from '../../model/swarm/label-table.ts';
+import { LABEL } from '../../model/swarm/labels.ts';
+import { placeIn, readCompose } from './compose-text.ts';
+import { dataOf } from './service-data.ts';
+import type { ComposeService, StackFile } from './stack-file.ts';
+
+/** Labels in compose files that do not have the intended effect. They are warnings, and never prevent a deployment. Pure. */
+
+type Labels = Readonly<Record<string, string | null>>;
+/** Replaces values from the stack's `env` file, which may be secrets. */
+type Redact = (text: string) => string;
+
+/** One `labels` section of a compose file. */
+interface Section {
+  readonly place: 'service' | 'task' | 'volume' | 'network' | 'config' | 'secret';
+  /** For messages: `service web`. */
+  readonly owner: string;
+  readonly path: readonly string[];
+  readonly labels: Labels;
+}
+
+/** Each warning starts with its file, line and column. */
+export function labelWarnings(
+  file: StackFile,
+  sources: readonly { readonly shown: string; readonly text: string }[],
+  values: Readonly<Record<string, string>> = {},
+): readonly string[] {
+  const redact: Redact = (text) => withoutValues(text, values);
+  const found = sectionsOf(file).flatMap((section) => {
+    const service = section.place === 'service' ? file.services[section.path[1] ?? ''] : undefined;
+    return Object.entries(section.labels).flatMap(([name, value]) => {
+      const problem = checkLabel(name, value ?? '', section, redact);
+      const problems =
+        problem === null && service ? checkCombination(name, service, file, redact) : [problem ?? []].flat();
+      return problems.map((why) => ({ section, name, value, why }));
+    });
+  });
+  const texts = found.length === 0 ? [] : sources.map(({ shown, text }) => ({ shown, read: readCompose(text, shown) }));
+  return found.map(({ section: { path, owner }, name, value, why }) => {
+    // The second form finds the label in a list of NAME=VALUE.
+    const place = placeIn(texts, [...path, name], value ? `${name}=` : name, true);
+    return `${place}: ${owner}: ${why}`;
+  });
+}
+
+function sectionsOf({ services, volumes, networks, configs, secrets }: StackFile): readonly Section[] {
+  const others = (place: Section['place'], all: object = {}): Section[] =>
+    Object.entries(all).map(([key, one]: [string, { labels?: Labels } | null]) => ({
+      place,
+      owner: `${place} ${key}`,
+      path: [`${place}s`, key, 'labels'],
+      labels: toLabels(one?.labels),
+    }));
+  return [
+    ...Object.entries(services).flatMap(([key, { deploy, labels }]): Section[] => [
+      {
+        place: 'service',
+        owner: `service ${key}`,
+        path: ['services', key, 'deploy', 'labels'],
+        labels: toLabels(deploy?.labels),
+      },
+      { place: 'task', owner: `service ${key}`, path: ['services', key, 'labels'], labels: toLabels(labels) },
+    ]),
+    ...others('volume', volumes),
+    ...others('network', networks),
+    ...others('config', configs),
+    ...others('secret', secrets),
+  ];
+}
+
+/** Without a docker client, labels outside `deploy` are still in the form in which they were written. */
+function toLabels(written: unknown): Labels {
+  const entries = Array.isArray(written)
+    ? written.map((item) => String(item).split(/=(.*)/s))
+    : Object.entries(written ?? {});
+  return Object.fromEntries(entries.map(([name, value]) => [name, String(value ?? '')]));
+}
+
+const USER_LABELS = Object.keys(LABEL_TABLE).filter((name) => LABEL_TABLE[name]?.setBy === 'user');
+
+function checkLabel(name: string, value: string, { place }: Section, redact: Redact): string | null {
+  const definition = Object.hasOwn(LABEL_TABLE, name) ? LABEL_TABLE[name] : undefined;
+  if (!definition) return checkUnknown(name, redact);
+  // Files that were exported from a running swarm may contain the state of swarm-cronjob.
+  if (definition.setBy !== 'user')
+    return definition.setBy === 'skep' ? `label ${name} is reserved for skep; remove it from the file` : null;
+  const allowed = place === 'service' || place === 'volume' ? definition.on[place] : undefined;
+  if (!allowed)
+    return `label ${name} has no effect ${place === 'task' ? 'outside deploy' : `on a ${place}`}; ${whereToSet(definition)}`;
+  const hint = checkValue(value, allowed);
+  return hint === null ? null : `label ${name} has the invalid value ${quote(redact(value))} (${hint})`;
+}
+
+function checkUnknown(name: string, redact: Redact): string | null {
+  // In a list, `- "skep.backup: files"` is a label with that whole text as its name.
+  const [, before = '', after] = /^([^:\s]+)[:\s]+(.*)$/s.exec(name) ?? [];
+  const meant = nearest(after === undefined ? name : before, USER_LABELS);
+  if (meant === null && !/^(skep|swarm\.cronjob)\./i.test(name)) return null;
+  const suggestion = after === undefined ? meant : meant && quote(`${meant}=${redact(after)}`);
+  return `unknown label ${quote(redact(name))} (${suggestion ? `did you mean ${suggestion}?` : 'see docs/reference/labels.md'})`;
+}
+
+const whereToSet = ({ on }: UserLabel): string =>
+  on.service ? 'set it under deploy.labels of the service' : 'it is a node label';
+
+/** What is allowed instead. Null: the value is valid. */
+function checkValue(value: string, allowed: LabelValues): string | null {
+  if ('description' in allowed) return allowed.accepts?.(value) === false ? `allowed: ${allowed.description}` : null;
+  if (allowed.includes(value)) return null;
+  const meant = nearest(value, allowed);
+  return `allowed: ${allowed.join(', ')}${meant === null ? '' : `; did you mean ${meant}?`}`;
+}
+
+/** Problems of a valid service label that depend on the rest of the service. */
+function checkCombination(name: string, service: ComposeService, file: StackFile, redact: Redact): readonly string[] {
+  const labels = service.deploy?.labels ?? {};
+  const noEffect = (applies: boolean, why: string) => (applies ? [`label ${name} has no effect ${why}`] : []);
+  switch (name) {
+    case LABEL.data:
+      return noEffect(
+        labels[name] === 'home' && !dataOf('', service, file),
+        'because the service is global or has no local data',
+      );
+    case LABEL.backupEvery: {
+      const method = labels[LABEL.backup];
+      return noEffect(method === 'stop' || method === 'none', `with ${LABEL.backup}: ${method}`);
+    }
+    case LABEL.drainOrder:
+      return noEffect(labels[LABEL.drain] !== 'surge', `without ${LABEL.drain}: surge`);
+    case LABEL.overlap:
+      return noEffect(labels[LABEL.schedule] === undefined, `without ${LABEL.schedule}`);
+    case LABEL.schedule:
+      return cronWarnings(labels[name] ?? '').map((warning) => `label ${name}: ${redact(warning)}`);
+    case CRONJOB.schedule:
+      return noEffect(labels[LABEL.cronjob] === undefined, `without ${LABEL.cronjob}: "true"`);
+    case LABEL.cronjob:
+      return labels[LABEL.schedule] === undefined && isScheduled(labels) ? checkCronjob(service, redact) : [];
+    default:
+      return [];
+  }
+}
+
+function checkCronjob({ deploy = {} }: ComposeService, redact: Redact): readonly string[] {
+  const { labels = {}, mode = 'replicated', restart_policy: { condition = 'any' } = {} } = deploy;
+  if (scheduleOf(labels) === null) return [`the job never runs: ${redact(scheduleFault(labels) ?? '')}`];
+  if (condition !== 'any' || mode.endsWith('-job')) return [];
+  return ['Docker restarts the job every time it exits; set deploy.restart_policy.condition to none or on-failure'];
+}
+
+const quote = (text: string): string => JSON.stringify(shorten(text));
