@@ -120,6 +120,7 @@ export const LABEL_TABLE: Readonly<
   [LABEL.revision]: managed('infrastructure'),
   [LABEL.subnet]: managed('infrastructure'),
   [LABEL.work]: managed('infrastructure'),
+  [LABEL.restore]: managed('infrastructure'),
 
   // src/docker and src/local-aws name these themselves.
   'skep.attached-to': managed('infrastructure'),

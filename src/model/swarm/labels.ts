@@ -54,6 +54,8 @@ export const LABEL = {
   backupEvery: 'skep.backup.every',
   /** On a container of `ServiceData`: the id of its work. */
   work: 'skep.work',
+  /** On the volumes that a restore creates: JSON that says which restore they belong to. */
+  restore: 'skep.restore',
 
   /** How a service wants to be drained. */
   drain: 'skep.drain',

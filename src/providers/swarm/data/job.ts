@@ -1,4 +1,5 @@
 import type { Engine } from '../../../docker/engine.ts';
+import type { DataResult } from '../../../model/data/data-work.ts';
 import type { ClusterName } from '../../../model/ids.ts';
 import type { BackupStore } from '../../provider.ts';
 
@@ -43,6 +44,15 @@ export interface JobContext extends NodeContext {
   /** The engine of a manager, which has the service's spec. */
   readonly manager: Engine;
   readonly service: string;
+}
+
+/** A failure to start a job that the planner can tell apart from others. */
+export class JobError extends Error {
+  readonly flags: Pick<DataResult, 'isInUse' | 'isUnchanged'>;
+  constructor(message: string, flags: JobError['flags']) {
+    super(message);
+    this.flags = flags;
+  }
 }
 
 /** A list as a variable, for `for_each` in common.sh. */

@@ -4,6 +4,8 @@ import { databaseJob } from './database-jobs.ts';
 import { fileBackupJob } from './file-backup.ts';
 import type { Job, JobContext } from './job.ts';
 import { moveJob } from './move-jobs.ts';
+import { discardJob } from './staging.ts';
+import { swapJob } from './swap.ts';
 import { removeTrial } from './trial.ts';
 
 /** Prepares what the act needs on the node, and returns the script to run. Rejects with a message for the user. */
@@ -20,9 +22,11 @@ export async function prepareJob(act: DataAct, context: JobContext): Promise<Job
     case 'aside':
       return moveJob(act, context);
     case 'stage':
-    case 'swap':
-    case 'discard':
       throw new Error(`${act.kind} is not supported`);
+    case 'swap':
+      return swapJob(act, context);
+    case 'discard':
+      return discardJob(act, context);
     case 'forget':
       return { script: 'forget.sh', variables: { SKEP_SNAPSHOTS: act.backups.join(' ') } };
   }

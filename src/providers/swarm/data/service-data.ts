@@ -6,12 +6,12 @@ import type { DataHelper, DataResult, DataWork } from '../../../model/data/data-
 import type { ClusterName, MachineId } from '../../../model/ids.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import type { ServiceData } from '../../provider.ts';
-import type { JobContext } from './job.ts';
+import { type JobContext, JobError } from './job.ts';
 import { prepareJob, removeJobResources } from './jobs.ts';
+import { removeReleasedVolumes } from './journal.ts';
 import { listSnapshots } from './list.ts';
 import { resultOf, runningStateOf } from './result.ts';
 import { readLog, startScript } from './script-container.ts';
-import { SourceInUse } from './sources.ts';
 
 /** Container names are unique on an engine, so a node runs one operation at a time, even with two controllers. */
 const DATA_CONTAINER = 'skep-data';
@@ -60,6 +60,7 @@ export function createServiceData({ engineOf, closed }: ServiceDataOptions): Ser
           return { id, ...runningStateOf(err) };
         }
         const { out, err } = await readLog(engine, DATA_CONTAINER, {}, signal);
+        await removeReleasedVolumes(engine, out, signal);
         return { id, result: resultOf(seen.State.ExitCode, out, err) };
       }),
     begin: ({ cluster, manager }, machine, work, store, signal) =>
@@ -83,7 +84,7 @@ export function createServiceData({ engineOf, closed }: ServiceDataOptions): Ser
           signal: AbortSignal.any([closed, own.canceled.signal]),
         })
           .catch((error: Error) => {
-            own.failure = { problem: oneLine(error.message), ...(error instanceof SourceInUse && { isInUse: true }) };
+            own.failure = { problem: oneLine(error.message), ...(error instanceof JobError && error.flags) };
           })
           .finally(() => {
             own.isPreparing = false;

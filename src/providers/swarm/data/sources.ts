@@ -1,6 +1,6 @@
 import type { Engine } from '../../../docker/engine.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
-import type { Mount } from './job.ts';
+import { JobError, type Mount } from './job.ts';
 import { SERVICE } from './task-container.ts';
 
 /** A source is a volume name or the absolute path of a bind mount. */
@@ -16,9 +16,6 @@ export const mountsFor = (sources: readonly string[]): readonly Mount[] =>
     Target: pathOf(source),
     ReadOnly: false,
   }));
-
-/** Becomes `DataResult.isInUse`. */
-export class SourceInUse extends Error {}
 
 interface ListedContainer {
   readonly Id: string;
@@ -53,7 +50,7 @@ export async function usersOf(
 }
 
 /**
- * Rejects with `SourceInUse` if a container uses one of the sources.
+ * Rejects with `isInUse` if a container uses one of the sources.
  * @param except a service whose tasks may use them
  */
 export async function expectUnused(
@@ -63,5 +60,5 @@ export async function expectUnused(
   signal: AbortSignal,
 ): Promise<void> {
   const user = (await usersOf(engine, sources, signal)).find(({ service }) => except === null || service !== except);
-  if (user) throw new SourceInUse(`${user.name} still uses ${user.source}`);
+  if (user) throw new JobError(`${user.name} still uses ${user.source}`, { isInUse: true });
 }

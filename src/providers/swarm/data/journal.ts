@@ -1,0 +1,157 @@
+import { z } from 'zod';
+import { unless } from '../../../docker/containers.ts';
+import { type Engine, segment } from '../../../docker/engine.ts';
+import { isStatus } from '../../../docker/problems.ts';
+import { LABEL } from '../../../model/swarm/labels.ts';
+import { asLines, type Job } from './job.ts';
+import { jsonLines, matching } from './result.ts';
+
+/**
+ * Each restore has a journal on its node: a small volume whose label holds the plan, and whose files hold the progress
+ * of the swap (programs/data/areas.sh). It remains for as long as the restore can be undone.
+ */
+
+/** Values of the label `skep.kind`. */
+export const VOLUME_KIND = { journal: 'restore-journal', staged: 'staged', replaced: 'replaced' } as const;
+/** Where scripts see the node's root directory. A rename works only within one mount, so each volume cannot have its own. */
+const HOST = '/host';
+/** Where scripts see volumes that have no path on the node. */
+const VOLUMES = '/volumes';
+const WRITE_LIMIT_MS = 30_000;
+
+const directorySchema = z.object({
+  /** On the node. */
+  path: z.string(),
+  /** Null: a staging directory next to a bind mount. */
+  volume: z.string().nullable(),
+  /** The directory is next to a bind mount. A volume of it only refers to it. */
+  isSibling: z.boolean(),
+});
+const areaSchema = z.object({
+  source: z.string(),
+  type: z.enum(['directory', 'file']),
+  /** The path on the node. Null: a volume with a driver or with options. */
+  live: z.string().nullable(),
+  /** The volume did not exist when the data was staged. */
+  isNew: z.boolean(),
+  staged: directorySchema,
+  replaced: directorySchema.extend({ volume: z.string() }),
+});
+const planSchema = z.object({
+  service: z.string(),
+  mark: z.string(),
+  undoes: z.string().exactOptional(),
+  areas: z.array(areaSchema).readonly(),
+});
+export type Area = z.output<typeof areaSchema>;
+export type Plan = z.output<typeof planSchema>;
+
+export interface Journal extends Plan {
+  readonly volume: string;
+  /** On the node. */
+  readonly path: string;
+}
+
+export interface Volume {
+  readonly Name: string;
+  readonly Driver: string;
+  readonly Mountpoint: string;
+  readonly Options?: Readonly<Record<string, string>> | null;
+  readonly Labels: Readonly<Record<string, string>> | null;
+}
+
+export const inspectVolume = async (engine: Engine, name: string, signal: AbortSignal): Promise<Volume | null> =>
+  (await engine.call<Volume>({ method: 'GET', path: `/volumes/${segment(name)}` }, signal).catch(unless(404))) ?? null;
+
+/** Returns the existing volume if there is one of that name. */
+export const createVolume = (
+  engine: Engine,
+  body: Readonly<Record<string, unknown>>,
+  signal: AbortSignal,
+): Promise<Volume> => engine.call({ method: 'POST', path: '/volumes/create', body, limitMs: WRITE_LIMIT_MS }, signal);
+
+export async function volumesOfKind(engine: Engine, kind: string, signal: AbortSignal): Promise<readonly Volume[]> {
+  const query = { filters: { label: [`${LABEL.kind}=${kind}`] } };
+  const listed = await engine.call<{ Volumes: readonly Volume[] | null }>(
+    { method: 'GET', path: '/volumes', query },
+    signal,
+  );
+  return listed.Volumes ?? [];
+}
+
+export async function listJournals(engine: Engine, signal: AbortSignal): Promise<readonly Journal[]> {
+  return (await volumesOfKind(engine, VOLUME_KIND.journal, signal)).map(({ Name, Mountpoint, Labels }) => ({
+    ...planSchema.parse(JSON.parse(Labels?.[LABEL.restore] ?? 'null')),
+    volume: Name,
+    path: Mountpoint,
+  }));
+}
+
+export async function createJournal(engine: Engine, plan: Plan, signal: AbortSignal): Promise<Journal> {
+  const Labels = { [LABEL.kind]: VOLUME_KIND.journal, [LABEL.data]: 'discard', [LABEL.restore]: JSON.stringify(plan) };
+  const Name = `skep-restore-${plan.service}${plan.mark}`;
+  const { Mountpoint } = await createVolume(engine, { Name, Labels }, signal);
+  return { ...plan, volume: Name, path: Mountpoint };
+}
+
+/**
+ * Where a swap keeps the data that it replaces.
+ * @param near a volume of Docker's local driver, or the bind mount for a sibling directory
+ */
+export function replacedDirectory(
+  { service, mark }: Pick<Plan, 'service' | 'mark'>,
+  index: number,
+  near: { readonly path: string; readonly isSibling: boolean },
+): Area['replaced'] {
+  const volume = `skep-replaced-${service}${mark}-${index}`;
+  const path = near.isSibling ? `${near.path}.skep_${service}${mark}` : localVolumePath(near.path, volume);
+  return { path, volume, isSibling: near.isSibling };
+}
+
+/** The path that a volume of Docker's local driver has or will have, given the path of another one. */
+export const localVolumePath = (otherPath: string, name: string): string =>
+  otherPath.replace(/[^/]+\/_data$/, () => `${name}/_data`);
+
+/** A job without network or credentials that sees the node's file system and the areas of these journals. */
+export function hostJob(
+  script: string,
+  journals: readonly Journal[],
+  variables: Readonly<Record<string, string>>,
+  namedVolumes: readonly string[] = [],
+): Job {
+  const rows = journals.flatMap(({ path, areas }) =>
+    areas.map(({ type, source, live, staged, replaced }, index) =>
+      [
+        path,
+        index,
+        type,
+        source,
+        live ?? source,
+        staged.path,
+        replaced.path,
+        staged.volume ?? '-',
+        replaced.volume,
+      ].join('\t'),
+    ),
+  );
+  return {
+    script,
+    isOffline: true,
+    variables: { SKEP_HOST: HOST, SKEP_VOLUMES: VOLUMES, SKEP_AREAS: asLines(rows), ...variables },
+    mounts: [
+      { Type: 'bind', Source: '/', Target: HOST },
+      ...[...new Set(namedVolumes)].map((name) => ({ Type: 'volume', Source: name, Target: `${VOLUMES}/${name}` })),
+    ],
+    hostConfig: { UsernsMode: 'host' },
+  };
+}
+
+/** Removes the volumes that a script has emptied and named with `remove_volume`. Skips those that a container uses. */
+export async function removeReleasedVolumes(engine: Engine, output: string, signal: AbortSignal): Promise<void> {
+  for (const { removeVolume } of matching(jsonLines(output), z.object({ removeVolume: z.string() })))
+    await engine
+      .call({ method: 'DELETE', path: `/volumes/${segment(removeVolume)}`, limitMs: WRITE_LIMIT_MS }, signal)
+      .catch((error) => {
+        if (!isStatus(error, 404, 409)) throw error;
+      });
+}

@@ -1,0 +1,48 @@
+import { unless } from '../../../docker/containers.ts';
+import { segment } from '../../../docker/engine.ts';
+import { isLocalFolder } from '../../../model/swarm/local-thing.ts';
+import type { JobContext } from './job.ts';
+
+/** A named volume or a bind mount in a service's spec. */
+export interface ServiceMount {
+  readonly Type: string;
+  readonly Source: string;
+  readonly Target: string;
+  readonly ReadOnly?: boolean;
+  readonly VolumeOptions?: {
+    readonly Labels?: Readonly<Record<string, string>> | null;
+    readonly DriverConfig?: {
+      readonly Name?: string;
+      readonly Options?: Readonly<Record<string, string>> | null;
+    } | null;
+  } | null;
+}
+
+interface Inspected {
+  readonly Spec: {
+    readonly TaskTemplate: { readonly ContainerSpec?: { readonly Mounts?: readonly ServiceMount[] | null } };
+  };
+}
+
+/** The mounts that can hold data which outlives a task. Null: the service does not exist. */
+export async function readDataMounts({
+  manager,
+  service,
+  signal,
+}: JobContext): Promise<readonly ServiceMount[] | null> {
+  const found = await manager
+    .call<Inspected>({ method: 'GET', path: `/services/${segment(service)}` }, signal)
+    .catch(unless(404));
+  if (!found) return null;
+  return (found.Spec.TaskTemplate.ContainerSpec?.Mounts ?? []).filter(({ Type, Source, ReadOnly }) =>
+    Type === 'volume' ? Boolean(Source) : Type === 'bind' && !ReadOnly && isLocalFolder(Source),
+  );
+}
+
+/** The request with which Docker creates the volume for a task. A stack's label is among the mount's labels. */
+export const volumeSpecOf = ({ Source, VolumeOptions }: ServiceMount) => ({
+  Name: Source,
+  Driver: VolumeOptions?.DriverConfig?.Name || 'local',
+  DriverOpts: VolumeOptions?.DriverConfig?.Options ?? {},
+  Labels: VolumeOptions?.Labels ?? {},
+});
