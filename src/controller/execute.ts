@@ -2,11 +2,14 @@ import type { Clock } from '../base/clock.ts';
 import { mapLimit } from '../base/concurrency.ts';
 import type { Failpoint } from '../base/failpoint.ts';
 import { ok, type Result } from '../base/result.ts';
+import { DEFAULT_RESTIC_IMAGE } from '../model/cluster-spec/backups-schema.ts';
+import { needsRepository } from '../model/data/data-work.ts';
 import type { MachineId } from '../model/ids.ts';
 import type { Problem } from '../model/problem.ts';
 import { isSimulated } from '../model/provider-traits.ts';
 import type { Step } from '../model/step.ts';
 import type { ClusterRef, Provider } from '../providers/provider.ts';
+import type { BackupListings } from './backup-listings.ts';
 import type { BackupStores } from './backup-stores.ts';
 import type { Stacks } from './stacks/stacks.ts';
 
@@ -35,6 +38,7 @@ export interface Effects {
   readonly via: MachineId | null;
   readonly stacks: Stacks | undefined;
   readonly stores: BackupStores | undefined;
+  readonly listings?: BackupListings | undefined;
   readonly clock: Clock;
   readonly failpoint: Failpoint;
   /** Asked right before each effect: whether this controller still holds the lease. */
@@ -72,7 +76,7 @@ const placeOf = (step: Step): string =>
 
 async function perform(
   step: Step,
-  { ref, provider, via, stacks, stores, clock }: Effects,
+  { ref, provider, via, stacks, stores, listings, clock }: Effects,
   signal: AbortSignal,
 ): Promise<Result<void, Problem>> {
   const { infrastructure, swarm, records } = provider;
@@ -156,12 +160,16 @@ async function perform(
       stacks?.begin(ref, provider, step, signal);
       return ok(undefined);
     case 'begin-data-work': {
-      const store = await stores?.read(ref, signal);
-      // The next look tells why this did not begin, and no backup keeps a cluster from its other steps.
-      if (store?.ok)
-        await provider.data?.begin({ ...ref, manager: through }, step.machine, step.work, store.value, signal);
+      const read = await stores?.read(ref, signal);
+      const imageOnly = { to: 'none', env: {}, image: ref.spec.spec.backups?.image ?? DEFAULT_RESTIC_IMAGE };
+      const store = read?.ok ? read.value : needsRepository(step.work.act) ? null : imageOnly;
+      // The next observation reports why the work did not start, and a backup never blocks the cluster's other steps.
+      if (store) await provider.data?.begin({ ...ref, manager: through }, step.machine, step.work, store, signal);
       return ok(undefined);
     }
+    case 'list-backups':
+      if (provider.data) listings?.start(ref, step.machine, provider.data, signal);
+      return ok(undefined);
     case 'end-data-work':
       await provider.data?.end({ ...ref, manager: through }, step.machine, signal);
       return ok(undefined);

@@ -1,5 +1,5 @@
 import { ok, type Result } from '../base/result.ts';
-import type { ObservedData } from '../model/data/data-work.ts';
+import { needsRepository, type ObservedData } from '../model/data/data-work.ts';
 import type { Declared } from '../model/declared.ts';
 import type { Desired } from '../model/desired.ts';
 import { lostIn } from '../model/hosts/lost.ts';
@@ -70,15 +70,17 @@ async function lookAtData(
   ref: ClusterRef,
   record: ClusterRecord | null,
   { data }: Provider,
-  { stores, signal }: Pass,
+  { stores, listings, signal }: Pass,
 ): Promise<ObservedData | undefined> {
   if (!data || !stores || !(ref.spec.spec.backups || record?.backups)) return undefined;
+  const listing = listings?.observe(ref);
+  const idle = { helper: ok(null), trouble: null, ...(listing && { listing }) };
   const work = record?.backups?.work;
-  if (!work || work.isOver) return { helper: ok(null), trouble: null };
+  if (!work || work.isOver) return idle;
   const helper = await data.look(ref, work.machine, signal);
-  if (!helper.ok || helper.value?.id === work.id) return { helper, trouble: null };
+  if (!helper.ok || helper.value?.id === work.id || !needsRepository(work.act)) return { ...idle, helper };
   const store = await stores.read(ref, signal);
-  return { helper, trouble: store.ok ? null : store.problem };
+  return { ...idle, helper, trouble: store.ok ? null : store.problem };
 }
 
 function providersNamed(declared: Declared, before: StatusFile | null, { providers }: Pass): readonly Provider[] {

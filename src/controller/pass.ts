@@ -7,6 +7,7 @@ import type { ClusterName, ProviderKind } from '../model/ids.ts';
 import type { ClusterRecord, Keeper } from '../model/record.ts';
 import type { StatusFile } from '../model/status/status.ts';
 import type { Provider } from '../providers/provider.ts';
+import type { BackupListings } from './backup-listings.ts';
 import type { BackupStores } from './backup-stores.ts';
 import type { DeletionLedger } from './deletion-ledger.ts';
 import type { Priority } from './loop/work-queue.ts';
@@ -25,6 +26,7 @@ export interface PassNeeds {
   readonly stacks?: Stacks;
   /** Left out: no service is backed up. */
   readonly stores?: BackupStores;
+  readonly listings?: BackupListings;
   readonly maxDeletions: number;
   readonly owner: string;
   /** This controller's own id. */

@@ -212,6 +212,7 @@ function effectsOf(
     via: observed.swarm.ok ? (observed.swarm.value?.through ?? null) : null,
     stacks: pass.stacks,
     stores: pass.stores,
+    listings: pass.listings,
     clock: pass.clock,
     failpoint: pass.failpoint,
     mayBegin: pass.mayBegin,

@@ -3,6 +3,7 @@ import process from 'node:process';
 import { type EventSink, fanOut } from '../base/events.ts';
 import { runProgram } from '../base/run-program.ts';
 import type { RunOptions } from '../cli/context.ts';
+import { createBackupListings } from '../controller/backup-listings.ts';
 import { createBackupStores } from '../controller/backup-stores.ts';
 import { type ControllerEnd, runController } from '../controller/loop/controller.ts';
 import { realFiles } from '../controller/loop/file-access.ts';
@@ -68,7 +69,20 @@ export async function keepClusters(
   });
   const stacks = createStacks({ specs: paths.specs, env: process.env, run: runProgram, followed });
   const stores = createBackupStores({ specs: paths.specs, env: process.env, run: runProgram });
-  const needsOfPass = { stacks, stores, providers, statuses, maxDeletions, owner, id, writer, clock, failpoint };
+  const listings = createBackupListings(stores, clock);
+  const needsOfPass = {
+    stacks,
+    stores,
+    listings,
+    providers,
+    statuses,
+    maxDeletions,
+    owner,
+    id,
+    writer,
+    clock,
+    failpoint,
+  };
   try {
     return await runController(
       {

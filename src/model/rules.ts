@@ -34,6 +34,8 @@ export const RULES = {
   S29: 'A service that skep moves with its data misses nothing that it wrote before.',
   S30: 'skep restarts a service for its network only after three looks, and once an hour.',
   S31: 'No node is drained or removed for its network.',
+  S33: 'No snapshot of another swarm is removed, and none that is younger than 48 hours.',
+  S34: 'No service is created on an empty volume while the repository has its data, unless a person agreed to that.',
   L1: 'When faults stop, a cluster becomes as declared, or rests in a hold that says what ends it.',
   L2: 'A crash at any moment loses nothing, leaves nothing over and makes nothing twice.',
   L3: 'A changed spec goes before whatever is under way.',

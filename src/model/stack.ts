@@ -58,6 +58,8 @@ export interface DeclaredData {
   readonly constraints: readonly string[];
   /** True: the service is to start only where its data is. */
   readonly hasHome?: true;
+  /** True: the service has a backup method, by its label or its image. */
+  readonly isBackedUp?: true;
 }
 
 /** Field of a compose service → what its files say there, or a short digest of that. Never a value that was filled in. */

@@ -143,6 +143,8 @@ export type Step = { readonly why: string } & (
   /** A container on this machine does it. The next looks tell how it goes. */
   | { readonly kind: 'begin-data-work'; readonly machine: MachineId; readonly work: DataWork }
   | { readonly kind: 'end-data-work'; readonly machine: MachineId }
+  /** Lists the backup repository from this machine, in the background. */
+  | { readonly kind: 'list-backups'; readonly machine: MachineId }
   | { readonly kind: 'destroy-carriers' }
   | { readonly kind: 'forget-record'; readonly seenRevision: number }
 );
@@ -239,6 +241,8 @@ export function describeStep(step: Step): string {
       return describeWork(step.work);
     case 'end-data-work':
       return `remove the container of a backup from ${step.machine}`;
+    case 'list-backups':
+      return 'list the backups in the repository';
     case 'destroy-carriers':
       return 'remove what carried the machines';
     case 'forget-record':

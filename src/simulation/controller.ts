@@ -1,5 +1,6 @@
 import { noFailpoint } from '../base/failpoint.ts';
 import { seededRandom } from '../base/random.ts';
+import { createBackupListings } from '../controller/backup-listings.ts';
 import { createBackupStores } from '../controller/backup-stores.ts';
 import { runController } from '../controller/loop/controller.ts';
 import type { Age } from '../controller/loop/git-age.ts';
@@ -47,9 +48,11 @@ export function startController(sim: Simulation, process: SimulatedProcess, owne
   const provider = watchedProvider(sim, process, passes, owner);
   const records = createRecordsReader([provider], new Set([provider.kind]));
   const stacks = createStacks({ specs: PATHS.specs, env: {}, run: noPrograms, renderer: drawnFiles });
+  const stores = createBackupStores({ specs: PATHS.specs, env: {}, run: noPrograms });
   const needs: PassNeeds = {
     stacks,
-    stores: createBackupStores({ specs: PATHS.specs, env: {}, run: noPrograms }),
+    stores,
+    listings: createBackupListings(stores, clock),
     providers: perKind(() => provider),
     statuses,
     maxDeletions: DEFAULTS.maxDeletions,

@@ -138,6 +138,10 @@ export type StoryEvent = { readonly cluster: number } & (
   | { readonly kind: 'move-service'; readonly roll: number }
   /** `skep restore`: a service with data is to be as its last backup. */
   | { readonly kind: 'restore-service'; readonly roll: number }
+  /** `skep restore NAME`: every service that awaits a restore gets its data, or starts without it. */
+  | { readonly kind: 'restore-waiting'; readonly empty: boolean }
+  /** The repository has weeks of daily backups of these services, taken by this swarm or by one that was lost. */
+  | { readonly kind: 'old-backups'; readonly services: readonly string[]; readonly of: 'this swarm' | 'a lost swarm' }
   /** Backups that are made from now on have so little, until this time is over. */
   | { readonly kind: 'small-backups'; readonly bytes: number; readonly undoMs: number }
   /** Somebody takes out what keeps a service where its data is. */

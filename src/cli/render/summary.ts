@@ -80,6 +80,7 @@ function count(step: Step, made: Set<string>, away: Set<string>, touched: Set<st
     case 'leave':
       touched.add(step.machine);
       return;
+    case 'list-backups':
     case 'write-record':
     case 'ensure-carriers':
     case 'follow-ports':

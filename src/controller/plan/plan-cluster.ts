@@ -5,7 +5,7 @@ import { describeProblem } from '../../model/problem.ts';
 import { areTheirs } from '../../model/provider-traits.ts';
 import type { ClusterRecord } from '../../model/record.ts';
 import type { Step } from '../../model/step.ts';
-import { planStandstill } from './backups/standstill.ts';
+import { planStoppedServices } from './backups/paused.ts';
 import { planDeletion } from './lifecycle/deletion.ts';
 import { judgeDeletion } from './lifecycle/may-be-deleted.ts';
 import { otherWriter, unreadableRecord } from './lifecycle/other-writer.ts';
@@ -39,7 +39,7 @@ import { withNames } from './with-names.ts';
  * 3. **Situation**: what was seen becomes nodes with a stage, and the swarm as skep believes it: a member whose machine is gone
  *    counts as down. All that follows plans from this. `situation.ts`, `nodes.ts`
  * 4. **Pause**: an operator paused the cluster, so skep only accepts the document, and gives a service its tasks back that it has stopped
- *    for work on its data. `lifecycle/spec-in-force.ts`, `backups/standstill.ts`
+ *    for work on its data. `lifecycle/spec-in-force.ts`, `backups/paused.ts`
  * 5. **Recovery**: managers that were given up are back, or an operator agreed to a recovery or asked for a backup.
  *    `recovery/returned.ts`, `recovery/recovery.ts`
  * 6. **Absence**: the document is missing, so skep waits, holds or deletes. Until then it keeps the cluster and removes nothing.
@@ -127,7 +127,7 @@ function planInOrder(declared: Declared, observed: Observed, facts: PlanFacts): 
   };
   /** Nothing is changed, but a service that stands still for work on its data gets its tasks back. */
   const only = (otherwise: readonly Step[], holds: Plan['holds']): Plan => {
-    const still = planStandstill(at);
+    const still = planStoppedServices(at);
     if (still === null) return { ...EMPTY, batch: otherwise, differences, holds };
     const next = nextRecord(at, { ready: false, backups: still.note });
     const noted = next ? [recordStep(next, whyWritten(record, next))] : [];

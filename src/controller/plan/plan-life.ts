@@ -7,6 +7,7 @@ import type { PoolSizes } from '../../model/policy/pool-size.ts';
 import type { ClusterRecord } from '../../model/record.ts';
 import type { Step } from '../../model/step.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
+import { listingSteps } from './backups/awaiting.ts';
 import { planBackups } from './backups/backups.ts';
 import { planLeftDisks } from './drains/local-data.ts';
 import { planStarts, triage } from './healing/heal.ts';
@@ -120,6 +121,7 @@ export function planLife(all: Situation): Omit<Plan, 'differences'> {
         ...stacks.steps,
         ...(jobs?.steps ?? []),
         ...(backups?.steps ?? []),
+        ...(isLive(all) ? listingSteps(stacks.needsListing, all) : []),
         ...mending.steps,
         ...planImages(at),
       ],

@@ -1,4 +1,5 @@
 import type { BackupsNote } from '../../model/data/backups.ts';
+import { pendingRequests } from '../../model/data/requests.ts';
 import type { Desired } from '../../model/desired.ts';
 import type { HealthNote } from '../../model/health-note.ts';
 import { MANAGERS, type MachineId } from '../../model/ids.ts';
@@ -39,11 +40,9 @@ function isRebootAwaited({ at, until, machines = [] }: Intent, { restarts = [], 
   return !isCalledOff && (until === null || now < until) && !machines.every(isDone);
 }
 
-/** A backup or a restore that a person wants is begun once, and as long as they may remember it. */
-function isDataAwaited({ kind, service = '', at }: Intent, { backups }: ClusterRecord, now: number): boolean {
-  const { triedAt = 0, restored } = backups?.services[service] ?? {};
-  return now - at < DAY_MS && (kind === 'save' ? triedAt : (restored?.asked ?? 0)) < at;
-}
+/** The planner fails a request that expires. It does not run while the cluster is paused, hence the second limit. */
+const isDataAwaited = (intent: Intent, record: ClusterRecord, now: number): boolean =>
+  now - intent.at < 2 * DAY_MS && pendingRequests(record).some((request) => request.intent === intent);
 
 const DAY_MS = 86_400_000;
 
@@ -86,7 +85,10 @@ export function withoutSpent(
     if (intent.kind === 'reboot') return isRebootAwaited(intent, record, now);
     return pauses.includes(intent);
   });
-  return kept.length === record.intents.length ? record.intents : kept.slice(-MAX_INTENTS);
+  if (kept.length === record.intents.length) return record.intents;
+  // Restoring a whole cluster queues one request for each service.
+  const others = kept.filter(({ kind }) => kind !== 'restore').slice(-MAX_INTENTS);
+  return kept.filter((intent) => intent.kind === 'restore' || others.includes(intent));
 }
 
 /**

@@ -1,3 +1,4 @@
+import { declaredMethod } from '../../model/data/backup-method.ts';
 import type { DeclaredData } from '../../model/stack.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
 import { isDiscarded, isLocalFolder, isLocalVolume, OWN_DRIVER } from '../../model/swarm/local-thing.ts';
@@ -14,6 +15,7 @@ type Volumes = Readonly<Record<string, ComposeVolume | null>>;
 
 /** The fields of a service that matter here. */
 interface Service {
+  readonly image?: string;
   readonly volumes?: readonly {
     readonly type: string;
     readonly source?: string;
@@ -72,6 +74,7 @@ export function dataOf(
   return {
     sources: [...volumes, ...folders, ...pluginData],
     constraints: placement?.constraints ?? [],
+    ...(declaredMethod(labels ?? {}, service.image) && { isBackedUp: true }),
     ...(labels?.[LABEL.data] === 'home' && { hasHome: true }),
   };
 }

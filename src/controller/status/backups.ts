@@ -3,7 +3,7 @@ import type { Desired } from '../../model/desired.ts';
 import { isoTime } from '../../model/iso-time.ts';
 import type { Observed } from '../../model/observed.ts';
 import type { ClusterStatus } from '../../model/status/status.ts';
-import { lacksStore, worthABackup } from '../plan/backups/way.ts';
+import { lacksStore, worthABackup } from '../plan/backups/method.ts';
 import type { Notice } from './notices.ts';
 import type { StatusInput } from './status-input.ts';
 
@@ -13,14 +13,22 @@ type Backups = NonNullable<ClusterStatus['backups']>;
 export function backupsOf({ plan, before, desired }: StatusInput): Backups {
   if (!desired?.spec.spec.backups) return [];
   if (!plan.backups) return before?.status.backups ?? [];
-  return plan.backups.map(({ at, proof, restorable, restored, way, ...one }) => ({
-    ...one,
-    lastGoodAt: at === null ? null : isoTime(at),
-    ...(restorable.length > 0 && { restorable: restorable.map(isoTime) }),
-    ...(way !== null && { way }),
-    ...(restored !== null && { restored: isoTime(restored) }),
-    ...(proof && { restore: { ...proof, at: isoTime(proof.at) } }),
-  }));
+  return plan.backups.map(
+    ({ snapshot, proof, restorable, restored, way, node, restoreTo, sharedWith, warnings, ...one }) => ({
+      ...one,
+      lastGoodAt: snapshot && isoTime(snapshot.at),
+      bytes: snapshot?.bytes ?? null,
+      ...(snapshot && { snapshot: { ...snapshot, at: isoTime(snapshot.at) } }),
+      ...(restorable.length > 0 && { restorable: restorable.map(isoTime) }),
+      ...(way !== null && { way }),
+      ...(restored !== null && { restored: isoTime(restored) }),
+      ...(proof && { restore: { ...proof, at: isoTime(proof.at) } }),
+      ...(node !== null && { node }),
+      ...(restoreTo !== null && { restoreTo }),
+      ...(sharedWith.length > 0 && { sharedWith: [...sharedWith] }),
+      ...(warnings.length > 0 && { warnings: [...warnings] }),
+    }),
+  );
 }
 
 /** How many services a sentence names at most. */
@@ -35,39 +43,67 @@ export function withoutStore({ swarm }: Pick<Observed, 'swarm'>, desired: Desire
   return [
     {
       kind: 'NotBackedUp',
-      what: `skep makes no backup of the volumes of ${names.slice(0, MOST_SAID).join(', ')}${more}`,
-      cure: 'name a store in spec.backups: docs/guides/backups.md; or label a service skep.backup: none, when it needs none of skep',
+      what: `skep does not back up the volumes of ${names.slice(0, MOST_SAID).join(', ')}${more}`,
+      cure: 'name a repository in spec.backups (docs/guides/backups.md), or label services that need no backup skep.backup: none',
     },
   ];
 }
 
-export function backupNotices(cluster: string, backups: Backups): Notice[] {
-  const bare = backups.filter(({ state }) => state === 'None').map(({ service }) => service);
-  const none: Notice[] = bare.map((service) => ({
-    kind: 'NotBackedUp',
-    what: `${service} keeps data in volumes, and there is no backup of it`,
-    cure: `label the service skep.backup: files, postgres or mysql; or none, when it needs no backup`,
-  }));
-  const others = backups.flatMap(({ service, state, because }): Notice[] => {
-    if (state === 'Old')
-      return [
-        {
-          kind: 'BackupOld',
-          what: `the last two nights brought no good backup of ${service}: ${because}`,
-          cure: `end the cause, then ${SKEP.backUp(cluster, service)}`,
-        },
-      ];
-    if (state === 'Unproved')
-      return [
-        {
-          kind: 'RestoreOld',
-          what: `no backup of ${service} could be restored for a long time: ${because}`,
-          cure: 'end the cause, or try one by hand: docs/guides/backups.md',
-        },
-      ];
-    if (state !== 'Shrank') return [];
-    const what = `the new backup of ${service} is much smaller than the last good one: ${because}`;
-    return [{ kind: 'BackupShrank', what, cure: `if it is right: ${SKEP.backUp(cluster, service)}` }];
-  });
-  return [...none, ...others];
+export const backupNotices = (cluster: string, backups: Backups, nodes: ClusterStatus['nodes']): Notice[] =>
+  backups.flatMap((backup) => [
+    ...stateNotice(cluster, backup),
+    ...lostNodeNotice(cluster, backup, nodes),
+    ...(backup.warnings ?? []).map(
+      ({ reason, message }): Notice => ({
+        kind: reason === 'RowsLost' ? 'BackupShrank' : 'BackupWarning',
+        what: message,
+        cure: `see ${reason} in docs/guides/backups.md#warnings`,
+      }),
+    ),
+  ]);
+
+function stateNotice(cluster: string, { service, state, because }: Backups[number]): Notice[] {
+  const notice = (kind: Notice['kind'], what: string, cure: string): Notice[] => [
+    { kind, what: `${what}: ${because}`, cure },
+  ];
+  const backUp = SKEP.backUp(cluster, service);
+  switch (state) {
+    case 'None':
+      return notice(
+        'NotBackedUp',
+        `${service} is not backed up`,
+        'set the label skep.backup to postgres or mysql for a dump, freeze for other databases (SQLite, Redis, MongoDB), files for plain files, or none',
+      );
+    case 'Old':
+      return notice('BackupOld', `the backup of ${service} is overdue`, `fix the cause, then run ${backUp}`);
+    case 'Unproved':
+      return notice(
+        'RestoreOld',
+        `restore tests of ${service} keep failing`,
+        `fix the cause, then run ${backUp}: skep tests the new backup`,
+      );
+    case 'Shrank':
+      return notice(
+        'BackupShrank',
+        `${service} may have lost data`,
+        `to get the data back, run ${SKEP.restore(cluster, service)}. To accept the new size, run ${backUp}`,
+      );
+    default:
+      return [];
+  }
+}
+
+/** A silent node may still be taking writes, so only an operator decides to restore elsewhere. */
+function lostNodeNotice(cluster: string, backup: Backups[number], nodes: ClusterStatus['nodes']): Notice[] {
+  const { service, state, node, snapshot, restoreTo } = backup;
+  const isUp = nodes.some(({ name, state }) => name === node && state !== 'down');
+  if (node === undefined || isUp || !snapshot || restoreTo === undefined || restoreTo === node) return [];
+  if (state === 'AwaitingRestore' || state === 'Running') return [];
+  return [
+    {
+      kind: 'DataNodeLost',
+      what: `the data of ${service} is on ${node}, which is down or has left the swarm`,
+      cure: `bring ${node} back. If it is lost permanently, run ${SKEP.restoreLostNode(cluster, node)}`,
+    },
+  ];
 }

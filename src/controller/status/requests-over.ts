@@ -1,6 +1,6 @@
-import type { ServiceNote } from '../../model/data/backups.ts';
 import { type Move, movingWith } from '../../model/data/move.ts';
-import { isoTime, timeInWords } from '../../model/iso-time.ts';
+import type { RequestResult } from '../../model/data/operation.ts';
+import { isoTime } from '../../model/iso-time.ts';
 import type { ClusterStatus } from '../../model/status/status.ts';
 import type { StatusInput } from './status-input.ts';
 
@@ -8,8 +8,8 @@ type Done = NonNullable<ClusterStatus['done']>[number];
 
 /** How the last move and the last restores ended that people asked for. The record has them, so no crash forgets one. */
 export function requestsOver(record: StatusInput['record']): readonly Done[] {
-  const { move, services = {} } = record?.backups ?? {};
-  return [...(move?.phase === 'over' ? [moved(move)] : []), ...Object.entries(services).flatMap(restored)];
+  const { move, results = [] } = record?.backups ?? {};
+  return [...(move?.phase === 'over' ? [moved(move)] : []), ...results.flatMap(restored)];
 }
 
 function moved(move: Move): Done {
@@ -23,12 +23,15 @@ function moved(move: Move): Done {
   return { ...common, what: `moved ${service} from ${from} to ${to}, ${rest}`, why: '' };
 }
 
-function restored([service, { restored: last }]: readonly [string, ServiceNote]): readonly Done[] {
-  if (last?.endedAt === undefined) return [];
-  const { endedAt, from, undoes, why = '' } = last;
-  const common = { at: isoTime(endedAt), why, request: 'Restore' } as const;
-  const what = undoes === undefined ? `restore ${service}` : `take back the restore of ${service}`;
-  if (why !== '') return [{ ...common, what: `did not ${what}` }];
-  const done = undoes === undefined ? `restored ${service}` : `took back the restore of ${service}`;
-  return [{ ...common, what: `${done} as of ${timeInWords(from)}` }];
+function restored({ kind, service, endedAt, hasSucceeded, message }: RequestResult): readonly Done[] {
+  if (kind === 'Backup') return [];
+  const [done, failed] = WORDS[kind];
+  const what = `${hasSucceeded ? done : failed} ${service}`;
+  return [{ at: isoTime(endedAt), what, why: message, request: 'Restore' }];
 }
+
+const WORDS = {
+  Restore: ['restored', 'did not restore'],
+  Undo: ['undid the restore of', 'did not undo the restore of'],
+  StartEmpty: ['skipped the restore of', 'did not skip the restore of'],
+} as const;

@@ -11,6 +11,7 @@ import { healthProblemsOf } from '../../model/status/health.ts';
 import { keepInfrastructure } from '../../model/status/kept-infrastructure.ts';
 import type { ClusterStatus, StatusFile } from '../../model/status/status.ts';
 import { describeDoing, describeStep, type Step } from '../../model/step.ts';
+import { backupRequestsOf } from './backup-requests.ts';
 import { backupNotices, backupsOf, withoutStore } from './backups.ts';
 import { changeOf } from './change.ts';
 import { becauseOf, conditionsOf } from './conditions.ts';
@@ -45,7 +46,7 @@ export function makeStatus(ask: StatusInput): StatusFile {
   const notices = [
     ...noticesOf(observed, desired, record),
     ...withoutStore(observed, desired),
-    ...backupNotices(observed.cluster, backups),
+    ...backupNotices(observed.cluster, backups, seen.nodes),
     ...jobNotices(observed.cluster, jobs),
   ];
   const document = declared.kind === 'document' ? declared.desired : null;
@@ -86,6 +87,7 @@ export function makeStatus(ask: StatusInput): StatusFile {
       ...(stacks.length > 0 ? { stacks } : {}),
       ...(jobs.length > 0 ? { jobs } : {}),
       ...(backups.length > 0 ? { backups } : {}),
+      ...backupRequestsOf(ask),
       ...moveOf(ask),
       ...unreachedIn(ask),
       plan: planStatus(ask),

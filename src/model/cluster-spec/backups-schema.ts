@@ -12,6 +12,8 @@ const keepSchema = z.strictObject({
 
 const STORE = /^(s3:|rest:https?:\/\/)\S+$/;
 
+export const DEFAULT_RESTIC_IMAGE = 'restic/restic:0.19.1';
+
 export const backupsSchema = z.strictObject({
   to: z
     .string()
@@ -47,7 +49,7 @@ export const backupsSchema = z.strictObject({
   image: z
     .string()
     .regex(/^\S+$/, 'an image reference such as restic/restic:0.19.1')
-    .default('restic/restic:0.19.1')
+    .default(DEFAULT_RESTIC_IMAGE)
     .describe('The image that has restic, 0.17 or newer'),
 });
 

@@ -1,4 +1,5 @@
 import type { Result } from '../../base/result.ts';
+import type { MachineId } from '../ids.ts';
 import type { Problem } from '../problem.ts';
 import type { BackupWay, DatabaseWay, Snapshot } from './snapshot.ts';
 
@@ -195,10 +196,21 @@ export interface Listing {
   readonly snapshots: readonly Snapshot[];
 }
 
+/** The controller's listings of a cluster's repository. */
+export interface ObservedListing {
+  readonly isRunning: boolean;
+  /** The last completed one, with the time at which it ended and the machine that ran it. */
+  readonly last?: { readonly at: number; readonly machine: MachineId; readonly result: Result<Listing, string> };
+}
+
+/** A swap completes even when the repository's settings have become unreadable, because its services are stopped. */
+export const needsRepository = ({ kind }: DataAct): boolean => kind !== 'swap' && kind !== 'discard';
+
 /** What a pass saw of the work that the record names. */
 export interface ObservedData {
   /** Null: there is none, or no work is noted. */
   readonly helper: Result<DataHelper | null, Problem>;
   /** Why the store's keys cannot be read. Null: they can, or nobody needs them now. */
   readonly trouble: string | null;
+  readonly listing?: ObservedListing;
 }

@@ -8,6 +8,15 @@ import { LABEL } from '../swarm/labels.ts';
 /** The home of a service that must run nowhere for now. No host has such a name. */
 export const NOWHERE = 'nowhere/its-data-moves';
 
+/**
+ * The pin of a service that must not start until its data is restored. No host has such a name. It is added to the
+ * service's own constraints, so the service itself records that it waits.
+ */
+export const AWAITING_RESTORE = 'nowhere/awaiting-restore';
+
+export const isAwaitingRestore = ({ constraints }: Pick<Placing, 'constraints'>): boolean =>
+  constraints.includes(at(AWAITING_RESTORE));
+
 /** The part of a service that says where it may run. */
 export interface Placing {
   readonly constraints: readonly string[];
@@ -16,13 +25,14 @@ export interface Placing {
 
 /** What is changed on a living service. Left out: as it is. */
 export interface Placement {
-  /** The host name of its home. */
-  readonly home?: string;
+  /** The host name of the node to pin the service to. Null: remove skep's pin. */
+  readonly home?: string | null;
   readonly replicas?: number;
 }
 
 /** The host name of that node. It stays when a server joins anew, and then it is another member. Null: it has none. */
-export const homeOf = (labels: Readonly<Record<string, string>>): string | null => labels[LABEL.home] ?? null;
+export const homeOf = (labels: Readonly<Record<string, string>>): string | null =>
+  labels[LABEL.home] === AWAITING_RESTORE ? null : (labels[LABEL.home] ?? null);
 
 /** What skep puts on a service to keep it there. */
 export const keptAt = (hostname: string): Placing => ({
@@ -48,12 +58,15 @@ export function withoutHome({ constraints, labels }: Placing): Placing {
  * there and somebody took the constraint out.
  */
 export const homeIn = ({ constraints }: Pick<Placing, 'constraints'>): string | null =>
-  constraints.flatMap((one) => HOSTNAME.exec(one)?.[1] ?? []).at(0) ?? null;
+  isAwaitingRestore({ constraints })
+    ? AWAITING_RESTORE
+    : (constraints.flatMap((one) => HOSTNAME.exec(one)?.[1] ?? []).at(0) ?? null);
 
 /** The service with another home. A constraint that people wrote stays theirs, and names the other node. */
-export function withHome(before: Placing, hostname: string): Placing {
+export function withHome(before: Placing, hostname: string | null): Placing {
   const { constraints, labels } = withoutHome(before);
-  if (constraints.some((one) => HOSTNAME.test(one)))
+  if (hostname === null) return { constraints, labels };
+  if (hostname !== AWAITING_RESTORE && constraints.some((one) => HOSTNAME.test(one)))
     return { constraints: constraints.map((one) => (HOSTNAME.test(one) ? at(hostname) : one)), labels };
   const kept = keptAt(hostname);
   return { constraints: [...constraints, ...kept.constraints], labels: { ...labels, ...kept.labels } };

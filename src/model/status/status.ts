@@ -84,6 +84,8 @@ const notice = z.strictObject({
       'BackupOld',
       'BackupShrank',
       'RestoreOld',
+      'BackupWarning',
+      'DataNodeLost',
       'RebootsByItself',
       'EngineMayRestart',
       'RebootNeeded',

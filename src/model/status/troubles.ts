@@ -27,7 +27,7 @@ export const WAITS_FOR_WORD = 'DeletionHeld';
 const STACK_TROUBLES: readonly string[] = ['Degraded', 'Failed', 'RolledBack', 'Held'];
 
 /** Nobody looks for these until the day on which a backup, or what a job was to do, is needed. */
-const QUIET_TROUBLES: readonly string[] = ['BackupOld', 'BackupShrank', 'RestoreOld', 'JobMissed'];
+const QUIET_TROUBLES: readonly string[] = ['BackupOld', 'BackupShrank', 'RestoreOld', 'DataNodeLost', 'JobMissed'];
 
 /** skep mends most things faster than this, and reports nothing then. Trouble that comes back within this time was never over. */
 export const LASTS_MS = 120_000;

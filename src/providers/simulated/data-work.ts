@@ -1,4 +1,4 @@
-import type { DataAct, DataResult, DataWork } from '../../model/data/data-work.ts';
+import type { DataAct, DataResult, DataWork, Swap } from '../../model/data/data-work.ts';
 import type { Snapshot } from '../../model/data/snapshot.ts';
 import { addThing, removeThing } from './things.ts';
 import type { World, WorldHelper, WorldMachine } from './world.ts';
@@ -14,12 +14,18 @@ const BYTES = 1_000_000;
 
 export function beginWork(world: World, machine: WorldMachine, work: DataWork): WorldHelper {
   const used = mustBeFree(work.act).find((volume) => usersOf(world, machine, volume).length > 0);
-  const result = used === undefined ? null : { problem: `a container still uses ${used}` };
+  const result = used === undefined ? null : ({ problem: `a container still uses ${used}`, isInUse: true } as const);
   return { ...work, begunAt: world.at, endsAt: world.at + WORK_MS, result };
 }
 
-const mustBeFree = (act: DataAct): readonly string[] =>
-  'sources' in act && !('isAhead' in act) && !(act.kind === 'copy' && act.round !== 'last') ? (act.sources ?? []) : [];
+function mustBeFree(act: DataAct): readonly string[] {
+  if (!('sources' in act) || 'isAhead' in act || act.kind === 'stage' || act.kind === 'discard') return [];
+  return act.kind === 'copy' && act.round !== 'last' ? [] : (act.sources ?? []);
+}
+
+/** The backups in the repository, oldest first. */
+export const snapshotsIn = ({ copies = [] }: World): readonly Snapshot[] =>
+  copies.flatMap(({ id, service, at, bytes, way, marks = [] }) => (way ? { id, service, at, bytes, way, marks } : []));
 
 /** The tasks on a machine that have a volume, also while they stop. */
 function usersOf({ swarms }: World, { membership }: WorldMachine, volume: string): readonly string[] {
@@ -44,19 +50,15 @@ export function settleWork(world: World): void {
 
 function finish(world: World, machine: WorldMachine, { id, service, act, begunAt }: WorldHelper): DataResult {
   const store = world.copies ?? [];
-  const backups = (): readonly Snapshot[] =>
-    (world.copies ?? []).flatMap((one) =>
-      one.service === service && one.way ? { ...one, way: one.way, marks: [] } : [],
-    );
+  const backups = () => snapshotsIn(world).filter((one) => one.service === service);
   switch (act.kind) {
     case 'copy':
       world.copies = [...store, { id, service, at: begunAt, bytes: BYTES, volumes: act.sources }];
       return { problem: null, copied: { id, bytes: BYTES } };
     case 'backup': {
-      world.copies = [
-        ...store,
-        { id, service, at: begunAt, bytes: world.dumpBytes ?? BYTES, way: act.way, volumes: act.sources ?? [] },
-      ];
+      const live = world.swarms.flatMap(({ services }) => services).find(({ name }) => name === service);
+      const content = { bytes: world.dumpBytes ?? BYTES, volumes: act.sources ?? live?.localData ?? [] };
+      world.copies = [...store, { id, service, at: begunAt, way: act.way, marks: act.marks ?? [], ...content }];
       const made = backups().find((one) => one.id === id);
       return { problem: null, ...(made && { made }), backups: backups() };
     }
@@ -65,9 +67,15 @@ function finish(world: World, machine: WorldMachine, { id, service, act, begunAt
       return { problem: null, backups: backups() };
     case 'prove':
       return { problem: null, proof: { of: act.way === 'files' ? 'files' : 'rows', count: 1 } };
-    case 'aside':
-    case 'stage':
+    case 'stage': {
+      const copy = store.find((one) => one.id === act.backup);
+      if (!copy) return { problem: 'the repository has no such snapshot' };
+      machine.setAside = { ...machine.setAside, [`staged${act.mark}`]: copy.at };
+      return { problem: null };
+    }
     case 'swap':
+      return swap(world, machine, act);
+    case 'aside':
     case 'discard':
     case 'undo':
       return { problem: null };
@@ -87,4 +95,19 @@ function finish(world: World, machine: WorldMachine, { id, service, act, begunAt
       return { problem: null };
     }
   }
+}
+
+function swap(world: World, machine: WorldMachine, { sources, mark, undoes }: Swap): DataResult {
+  const { setAside = {} } = machine;
+  const replaced = sources.map((source) => `${source}${mark}`);
+  if (mark in setAside) return { problem: null, replaced };
+  const hasUntil = setAside[undoes ?? `staged${mark}`];
+  if (hasUntil === undefined) return { problem: 'there is no data to swap in', isUnchanged: true };
+  for (const name of sources) {
+    removeThing(machine, 'volume', name);
+    addThing(machine, { kind: 'volume', name, at: world.at, hasUntil });
+  }
+  machine.setAside = { ...setAside, [mark]: world.at };
+  world.restoredVolumes = [...(world.restoredVolumes ?? []), ...sources];
+  return { problem: null, replaced };
 }

@@ -2,7 +2,7 @@ import { ok, type Result } from '../../base/result.ts';
 import type { MachineId } from '../../model/ids.ts';
 import type { Problem } from '../../model/problem.ts';
 import type { ServiceData, SwarmRef } from '../provider.ts';
-import { beginWork } from './data-work.ts';
+import { beginWork, snapshotsIn } from './data-work.ts';
 import type { SimulatedOptions } from './infrastructure.ts';
 import { gone, silent } from './problems.ts';
 import { isReached, machineOf } from './reach.ts';
@@ -40,8 +40,7 @@ export function createServiceData({ owner, worlds }: SimulatedOptions): ServiceD
       const world = worlds.read(ref.cluster);
       const machine = reach(world, id);
       if (!machine.ok) return machine;
-      const snapshots = (world?.copies ?? []).flatMap((one) => (one.way ? { ...one, way: one.way, marks: [] } : []));
-      return ok({ hasRepository: world?.copies !== undefined, snapshots });
+      return ok({ hasRepository: world?.copies !== undefined, snapshots: world ? snapshotsIn(world) : [] });
     },
     begin: (ref, id, work, _store, signal) =>
       onMachine(ref, id, 'begin-data-work', signal, (machine, world) => {

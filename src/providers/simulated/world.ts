@@ -51,6 +51,8 @@ export interface World {
   copies?: readonly WorldCopy[];
   /** How large backups are that are made now, in bytes. Missing: as large as they should be. */
   dumpBytes?: number;
+  /** The volumes that a restore has filled. Missing: none. */
+  restoredVolumes?: readonly string[];
   /** Where its hosts are, as it was last written with the record. Missing: skep makes the machines, or has no record yet. */
   places?: readonly SshMachine[];
 }
@@ -109,6 +111,7 @@ export interface WorldCopy {
   readonly bytes: number;
   /** Missing: it is no backup, but was made for a move. */
   readonly way?: BackupWay;
+  readonly marks?: readonly string[];
   readonly volumes: readonly string[];
 }
 
@@ -156,6 +159,8 @@ export interface WorldMachine {
   leaving?: Leaving;
   /** The container that works on the data of services. Missing: there is none. */
   helper?: WorldHelper;
+  /** Staged and replaced data by its mark: until when it has everything that was written. */
+  setAside?: Readonly<Record<string, number>>;
   /** The data on its disk. Missing: none. */
   things?: readonly WorldThing[];
   /** Missing: skep made it. */

@@ -1,7 +1,7 @@
 import type { Rule } from '../../model/rules.ts';
 import type { Broken, Invariant, Trace } from '../trace.ts';
 import { L5 } from './advice.ts';
-import { S28 } from './backups.ts';
+import { S28, S33, S34 } from './backups.ts';
 import { S5, S7 } from './budgets.ts';
 import { S13, S16, S24, S26, S27 } from './data.ts';
 import { S18, S19, S20, S25 } from './hosts.ts';
@@ -54,6 +54,8 @@ export const INVARIANTS = {
   S29,
   S30,
   S31,
+  S33,
+  S34,
   L1,
   L2,
   L3,

@@ -1,25 +1,77 @@
+import { AWAITING_RESTORE } from '../../model/policy/home.ts';
+import type { WorldService } from '../../providers/simulated/workload.ts';
 import type { WorldCopy } from '../../providers/simulated/world.ts';
-import { changesOf, type Invariant } from '../trace.ts';
+import { type Change, changesOf, type Invariant, looksOf, type Trace } from '../trace.ts';
 
-/** S28: skep begins to remove the last whole backup of a service, or any while the newest is not whole. */
-export const S28: Invariant = (trace) =>
-  changesOf(trace, 'begin-data-work').flatMap(({ at, cluster, before, after }) =>
-    (after?.machines ?? []).flatMap(({ id, helper }) => {
-      const old = before?.machines.find((machine) => machine.id === id)?.helper;
+/** Each pruning that skep started: the backups of the service at that time, and those that it removes. */
+const prunings = (trace: Trace) =>
+  changesOf(trace, 'begin-data-work').flatMap((change) =>
+    (change.after?.machines ?? []).flatMap(({ id, helper }) => {
+      const old = change.before?.machines.find((machine) => machine.id === id)?.helper;
       if (!helper || helper.id === old?.id || helper.act.kind !== 'forget') return [];
-      const backups = (after?.copies ?? []).filter(
-        ({ service, way }) => service === helper.service && way !== undefined,
-      );
-      const whole = lastWhole(backups);
-      const say = (why: string) => [{ invariant: 'S28', at, why: `${cluster}: ${why} of ${helper.service}` }] as const;
-      if (whole !== backups.at(-1)) return say('old backups go while the newest is not whole');
-      return whole && helper.act.backups.includes(whole.id) ? say('the last whole backup goes') : [];
+      const { service, act, begunAt } = helper;
+      const backups = (change.after?.copies ?? []).filter((one) => one.service === service && one.way !== undefined);
+      return [{ change, service, begunAt, backups, removed: backups.filter((one) => act.backups.includes(one.id)) }];
     }),
   );
 
-/** One that has less than half of the last whole one is none. */
-function lastWhole(backups: readonly WorldCopy[]): WorldCopy | undefined {
-  let whole: WorldCopy | undefined;
-  for (const one of backups) if (one.bytes > 0 && one.bytes * 2 >= (whole?.bytes ?? 0)) whole = one;
-  return whole;
+/** S28: skep starts to remove the last complete backup of a service, or any while the newest is not complete. */
+export const S28: Invariant = (trace) =>
+  prunings(trace).flatMap(({ change: { at, cluster }, service, backups, removed }) => {
+    const complete = lastComplete(backups);
+    const broken = (why: string) => [{ invariant: 'S28', at, why: `${cluster}: ${service}: ${why}` }] as const;
+    if (complete !== backups.at(-1)) return broken('old backups are removed while the newest is not complete');
+    return complete && removed.includes(complete) ? broken('the last complete backup is removed') : [];
+  });
+
+/** A backup with less than half the size of the last complete one is not complete, unless an operator accepted it. */
+function lastComplete(backups: readonly WorldCopy[]): WorldCopy | undefined {
+  let last: WorldCopy | undefined;
+  for (const one of backups)
+    if (one.bytes > 0 && (one.bytes * 2 >= (last?.bytes ?? 0) || one.marks?.includes('size-accepted'))) last = one;
+  return last;
 }
+
+const TWO_DAYS_MS = 2 * 86_400_000;
+
+/** S33: skep starts to remove a snapshot of another swarm, or one that is younger than 48 hours. */
+export const S33: Invariant = (trace) =>
+  prunings(trace).flatMap(({ change: { at, cluster, after }, service, begunAt, removed }) =>
+    removed.flatMap(({ id, marks = [], at: takenAt }) => {
+      const broken = (why: string) =>
+        [{ invariant: 'S33', at, why: `${cluster}: ${id} of ${service} ${why}` }] as const;
+      if (!marks.includes(`swarm=${after?.record?.swarmId}`)) return broken('is removed, and belongs to another swarm');
+      return begunAt - takenAt < TWO_DAYS_MS ? broken('is removed within 48 hours') : [];
+    }),
+  );
+
+/** S34: skep lets a service start for the first time while no node has its volume and the repository has its data. */
+export const S34: Invariant = (trace) =>
+  [...changesOf(trace, 'deploy'), ...changesOf(trace, 'place-service')].flatMap((change) =>
+    servicesOf(change.after).flatMap((service) => {
+      const before = servicesOf(change.before).find(({ name }) => name === service.name);
+      if (isHeldBack(service) || (before && !isHeldBack(before))) return [];
+      const missing = service.localData.filter((volume) => isOnlyInRepository(volume, change));
+      if (missing.length === 0 || hasAgreed(trace, change)) return [];
+      const why = `${change.cluster}: ${service.name} may start on an empty ${missing.join(', ')}, of which there is a backup`;
+      return [{ invariant: 'S34', at: change.at, why }];
+    }),
+  );
+
+const servicesOf = (world: Change['after']): readonly WorldService[] =>
+  world?.swarms.flatMap(({ services }) => services) ?? [];
+
+const isHeldBack = ({ constraints }: WorldService): boolean =>
+  constraints.includes(`node.hostname==${AWAITING_RESTORE}`);
+
+const isOnlyInRepository = (volume: string, { before }: Change): boolean =>
+  (before?.copies ?? []).some(({ way, bytes, volumes }) => way && bytes > 0 && volumes.includes(volume)) &&
+  !before?.machines.some(({ things = [] }) => things.some(({ name }) => name === volume)) &&
+  // A node that is lost after the restore is a case for the next restore.
+  !before?.restoredVolumes?.includes(volume);
+
+const hasAgreed = (trace: Trace, { cluster, at }: Change): boolean =>
+  looksOf(trace).some(
+    ({ observed: { record }, ...look }) =>
+      look.cluster === cluster && look.at <= at && record.ok && record.value?.intents.some(({ empty }) => empty),
+  );

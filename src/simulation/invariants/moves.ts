@@ -1,4 +1,4 @@
-import { homeIn, NOWHERE } from '../../model/policy/home.ts';
+import { AWAITING_RESTORE, homeIn, NOWHERE } from '../../model/policy/home.ts';
 import type { WorldService } from '../../providers/simulated/workload.ts';
 import type { WorldMachine, WorldSwarm } from '../../providers/simulated/world.ts';
 import { type Change, changesOf, type Invariant } from '../trace.ts';
@@ -13,6 +13,8 @@ export const S29: Invariant = (trace) =>
       swarm.services.flatMap((was) => {
         const [from, to] = [homeIn(was), homeOfAfter(change, was)];
         if (from === null || to === null || from === to || to === NOWHERE) return [];
+        // A restore is meant to go back in time.
+        if (from === AWAITING_RESTORE || to === AWAITING_RESTORE) return [];
         const why = was.localData.flatMap((volume) => whatIsMissing(change, swarm, { service: was, volume, from, to }));
         return why.map((text) => ({ invariant: 'S29', at: change.at, why: `${change.cluster}: ${was.name} ${text}` }));
       }),

@@ -18,13 +18,13 @@ async function noticed(service: object, spec: Readonly<Record<string, unknown>> 
 describe('the notice NotBackedUp', () => {
   it('names services with volumes when the document has no store', async () => {
     expect(await noticed({})).toMatchObject([
-      { what: 'skep makes no backup of the volumes of db', cure: expect.stringContaining('spec.backups') },
+      { what: 'skep does not back up the volumes of db', cure: expect.stringContaining('spec.backups') },
     ]);
   });
 
   it('asks for a label when it has one', async () => {
     expect(await noticed({}, { backups: BACKUPS })).toMatchObject([
-      { cure: expect.stringContaining('label the service skep.backup: files') },
+      { cure: expect.stringContaining('freeze for other databases') },
     ]);
   });
 

@@ -53,18 +53,24 @@ describe('what skep did last', () => {
   });
 
   it('has what people asked for, also when skep died before it could tell', () => {
-    const ended = { asked: 1, from: 0, mark: '_before_1', endedAt: HOUR };
-    const over = (restored: object) => ({
-      backups: { services: { db: { since: 0, restored: { ...ended, ...restored } } } },
-    });
-    const toldOf = (restored: object) =>
-      doneOf({ before: null, observed: { now: HOUR }, record: over(restored) } as unknown as StatusInput).done;
-    const common = { at: '1970-01-01T01:00:00.000Z', request: 'Restore', why: '' };
-    expect(toldOf({})).toEqual([{ ...common, what: 'restored db as of 1970-01-01 00:00:00 UTC' }]);
-    const back = 'took back the restore of db as of 1970-01-01 00:00:00 UTC';
-    expect(toldOf({ undoes: '_before_0' })).toEqual([{ ...common, what: back }]);
-    expect(toldOf({ why: 'no room' })).toEqual([{ ...common, what: 'did not restore db', why: 'no room' }]);
-    expect(toldOf({ endedAt: undefined })).toBeUndefined();
+    const result = {
+      id: 'i',
+      kind: 'Restore',
+      at: 1,
+      service: 'db',
+      endedAt: HOUR,
+      hasSucceeded: true,
+      message: 'why',
+    };
+    const doneAfter = (changes: object) => {
+      const record = { backups: { services: {}, results: [{ ...result, ...changes }] } };
+      return doneOf({ before: null, observed: { now: HOUR }, record } as unknown as StatusInput).done;
+    };
+    const common = { at: '1970-01-01T01:00:00.000Z', request: 'Restore', why: 'why' };
+    expect(doneAfter({})).toEqual([{ ...common, what: 'restored db' }]);
+    expect(doneAfter({ kind: 'Undo' })).toEqual([{ ...common, what: 'undid the restore of db' }]);
+    expect(doneAfter({ hasSucceeded: false })).toEqual([{ ...common, what: 'did not restore db' }]);
+    expect(doneAfter({ kind: 'Backup' })).toBeUndefined();
   });
 
   it('stays while nothing happens, and tells nothing of steps on the way', async () => {

@@ -1,4 +1,4 @@
-import { lacksStore, worthABackup } from '../../../controller/plan/backups/way.ts';
+import { lacksStore, worthABackup } from '../../../controller/plan/backups/method.ts';
 import type { ClusterSpec } from '../../../model/cluster-spec/schema.ts';
 import type { CheckUp } from '../../../model/hosts/check-up.ts';
 import { listed } from '../../../model/network/judge.ts';

@@ -1,4 +1,4 @@
-import { worthABackup } from '../../../controller/plan/backups/way.ts';
+import { worthABackup } from '../../../controller/plan/backups/method.ts';
 import type { ClusterSpec } from '../../../model/cluster-spec/schema.ts';
 import { STACK_LABEL } from '../../../model/stack.ts';
 import type { ClusterStatus } from '../../../model/status/status.ts';

@@ -1,88 +1,146 @@
 import type { BackupState, BackupsNote, ServiceNote } from '../../../model/data/backups.ts';
+import {
+  type Operation,
+  type RequestRef,
+  type RequestResult,
+  servicesStoppedBy,
+} from '../../../model/data/operation.ts';
+import { pendingRequests } from '../../../model/data/requests.ts';
+import { isAwaitingRestore } from '../../../model/policy/home.ts';
 import type { Step } from '../../../model/step.ts';
 import { isUnderWay, planMoves } from '../moves/moves.ts';
-import { isLive, type Situation } from '../situation.ts';
-import { nextDue, startsAt } from './due.ts';
-import { noteAfter } from './ended.ts';
-import { newRestore, refused, sendOf, withoutStale } from './restores.ts';
-import { stateOf } from './state.ts';
-import { standStill, startOf } from './still.ts';
-import { wayOf, whyNotStill } from './way.ts';
+import { isLive, type LiveSituation, type Situation } from '../situation.ts';
+import { releaseSteps } from './awaiting.ts';
+import { advanceBackup } from './backup.ts';
+import { advanceMaintenance } from './maintenance.ts';
+import { backupMethodOf } from './method.ts';
+import { outcomeOf } from './outcome.ts';
+import { nextRequest } from './requests.ts';
+import { advanceRestore } from './restore.ts';
+import { msUntilDue, nextRoutine } from './schedule.ts';
+import { statesOf } from './state.ts';
+import type { PhaseInput, Transition } from './transition.ts';
+import { adoptWork, endAbandonedRestores, noteForSwarm } from './upgrade.ts';
 import { beginOf, endOf, resultOf } from './work.ts';
 
-/** What is to be done about the backups of a cluster, and how each service fares. */
+/** What to do about the backups of a cluster, and the state of each service. */
 export interface BackupsPlan {
   readonly steps: readonly Step[];
-  /** As the record should have it. Null: the document wants no backups. */
+  /** As the record should have it. Null: the spec declares no backups, and nothing is left to finish. */
   readonly note: BackupsNote | null;
   readonly states: readonly BackupState[];
-  /** When skep looks again without a hint, in ms. */
+  /** When to reconcile again without an event, in ms. */
   readonly lookAgainMs: number | null;
 }
 
-/** How often skep looks at the container that works. Its end gives no hint. */
-const RECHECK_MS = 5_000;
-/** After the work was noted, or how it ended. */
-const SOON_MS = 250;
+type Decided = Omit<BackupsPlan, 'states' | 'note'> & { readonly note: BackupsNote };
+
+/** Poll intervals. A data container that exits causes no event. */
+const POLL_MS = { next: 250, stopped: 500, requested: 1_000, routine: 5_000, waiting: 30_000 };
+/** Results are kept for the commands that wait for them, and for the history. */
+const RESULTS = { max: 30, maxAgeMs: 86_400_000 };
 
 /**
- * One work at a time, noted on the record before it begins: so a crash at any moment repeats it or goes on with it, and two
- * controllers do not both begin. Null: there is nothing to plan, or the swarm does not answer.
+ * Runs one operation or move at a time. Each phase is recorded before its effects start, so after a crash the next
+ * controller continues or repeats that phase. Null: there is nothing to plan, or the swarm does not respond.
  */
 export function planBackups(at: Situation): BackupsPlan | null {
-  const { data, record, desired, now } = at;
-  const declared = desired.spec.spec.backups;
-  if (data === undefined || (!declared && !record.backups)) return null;
-  const { work, services: noted, ...others } = record.backups ?? { services: {} };
-  if (!isLive(at)) return null;
-  const moving = planMoves(at);
-  const starts = work?.still && (work.isOver || !declared) ? startOf(work, at) : [];
-  if (!declared) {
-    if (moving && isUnderWay(others.move))
-      return { ...moving, note: { ...others, services: noted, ...moving.note }, states: [] };
-    const steps = work ? [...endOf(work, at), ...starts] : [];
-    return { steps, note: work && starts.length > 0 ? { work, services: noted } : null, states: [], lookAgainMs: null };
-  }
-
-  const wanted = at.swarm.services.filter((service) => !['none', undefined].includes(wayOf(service) as string));
-  const services: Record<string, ServiceNote> = {};
-  for (const service of wanted) if (wayOf(service)) services[service.name] = noted[service.name] ?? { since: now };
-  const told = (known: BackupsNote, lookAgainMs: number | null, steps: readonly Step[] = []): BackupsPlan => {
-    const note = { ...others, ...known };
-    return { steps, note, states: wanted.map((service) => stateOf(service, note, at, declared)), lookAgainMs };
-  };
-
-  if (moving) return told({ services, ...moving.note }, moving.lookAgainMs, moving.steps);
-  if (work?.isOver)
-    return told({ ...(starts.length > 0 && { work }), services }, SOON_MS, [...endOf(work, at), ...starts]);
-  if (work) {
-    const standing = work.still ? standStill(work, work.still, at) : null;
-    if (standing?.next) return told({ work: standing.next, services }, SOON_MS, standing.steps);
-    const result = standing?.result ?? resultOf(work, at);
-    if (result === null) return told({ work, services }, RECHECK_MS, beginOf(work, at));
-    const note = services[work.service];
-    if (note) services[work.service] = noteAfter(note, work, result, declared.keep, now);
-    const { still } = work;
-    const landed = still?.to !== undefined && result.problem === null && { still: { ...still, home: still.to } };
-    return told({ work: { ...work, ...landed, isOver: true }, services }, SOON_MS);
-  }
-  for (const [name, note] of Object.entries(services)) services[name] = withoutStale(note, now);
-  const asked = at.swarm.services.flatMap((service) => {
-    const note = services[service.name];
-    const restored = note && newRestore(record.intents, service.name, note);
-    const why = wayOf(service) === 'files' ? whyNotStill(service, at.swarm) : null;
-    return restored
-      ? [[service.name, { ...note, restored: why === null ? restored : refused(restored, why, now) }] as const]
-      : [];
-  });
-  if (asked.length > 0) return told({ services: { ...services, ...Object.fromEntries(asked) } }, SOON_MS);
-  const sent = at.swarm.services.flatMap((service) => sendOf(service, services[service.name]));
-  if (sent.length > 0) return told({ services }, RECHECK_MS, sent);
-  const next = nextDue(at, services, declared);
-  const note = next && services[next.service];
-  if (!next || !note) return told({ services }, startsAt(at, services, declared));
-  const { restored, ...begun } = next;
-  if (restored) services[next.service] = { ...note, restored };
-  if (next.act.kind === 'backup') services[next.service] = { ...note, triedAt: now };
-  return told({ work: begun, services }, SOON_MS);
+  const declared = at.desired.spec.spec.backups;
+  if (at.data === undefined || (!declared && !at.record.backups) || !isLive(at)) return null;
+  const { steps, note, lookAgainMs } = decide(currentNote(at), at);
+  if (declared) return { steps, note, states: statesOf(note, declared, at), lookAgainMs };
+  const isBusy = note.operation || note.work || isUnderWay(note.move);
+  const isDamaged = Object.values(note.services).some(({ halfSwappedOn }) => halfSwappedOn !== undefined);
+  return { steps, note: isBusy || isDamaged ? note : null, states: [], lookAgainMs: isBusy ? lookAgainMs : null };
 }
+
+/** The recorded state, with one entry for each service that is backed up now. */
+function currentNote({ record, swarm, now }: LiveSituation): BackupsNote {
+  const { services: recorded, results = [], ...rest } = record.backups ?? { services: {} };
+  const services = swarm.services.flatMap((service) => {
+    const note = recorded[service.name] ?? { since: now };
+    return backupMethodOf(service) ? [[service.name, noteForSwarm(note, swarm.id)] as const] : [];
+  });
+  const recent = results.filter(({ endedAt }) => now - endedAt < RESULTS.maxAgeMs);
+  return { ...rest, services: Object.fromEntries(services), ...(recent.length > 0 && { results: recent }) };
+}
+
+function decide(note: BackupsNote, at: LiveSituation): Decided {
+  if (note.operation) return advance(note, note.operation, at);
+  const { work, ...idle } = note;
+  const moving = planMoves(at);
+  if (moving) return { ...moving, note: { ...idle, ...moving.note } };
+  if (work) return { steps: [], note: { ...idle, ...adoptWork(work, note.services, at) }, lookAgainMs: POLL_MS.next };
+  const upgraded = endAbandonedRestores(note, at.now);
+  if (upgraded !== note) return { steps: [], note: upgraded, lookAgainMs: POLL_MS.next };
+  const declared = at.desired.spec.spec.backups;
+  if (!declared) return { steps: [], note, lookAgainMs: null };
+
+  const next = nextRequest(note.services, at);
+  if (next) {
+    const { request, decision } = next;
+    if (decision.kind === 'start') return apply(note, decision.transition, at);
+    if (decision.kind === 'end') {
+      const results = withResult(note, request.ref, request.service, decision, at.now);
+      return { steps: [], note: { ...note, results }, lookAgainMs: POLL_MS.next };
+    }
+    const services = { ...note.services, [request.service]: decision.note };
+    return { steps: decision.steps, note: { ...note, services }, lookAgainMs: POLL_MS.requested };
+  }
+  const released = releaseSteps(note.services, at);
+  if (released.length > 0) return { steps: released, note, lookAgainMs: POLL_MS.requested };
+  const routine = nextRoutine(note.services, declared, at);
+  return routine ? apply(note, routine, at) : { steps: [], note, lookAgainMs: idleMs(note, at) };
+}
+
+function idleMs({ services }: BackupsNote, at: LiveSituation): number | null {
+  const declared = at.desired.spec.spec.backups;
+  if (at.data?.listing?.isRunning || pendingRequests(at.record).length > 0) return POLL_MS.requested;
+  const dueMs = declared ? msUntilDue(services, declared, at) : null;
+  return at.swarm.services.some(isAwaitingRestore) ? Math.min(POLL_MS.waiting, dueMs ?? POLL_MS.waiting) : dueMs;
+}
+
+function advance(note: BackupsNote, operation: Operation, at: LiveSituation): Decided {
+  const { work } = note;
+  const entry: ServiceNote = note.services[operation.service] ?? { since: at.now };
+  if (operation.phase === 'finish') {
+    const { operation: _, work: __, ...idle } = note;
+    const { request, service } = operation;
+    const results =
+      request && withResult(note, request, service, outcomeOf(operation, entry, at.record.cluster), at.now);
+    return { steps: endOf(operation, at), note: { ...idle, ...(results && { results }) }, lookAgainMs: POLL_MS.next };
+  }
+  const result = work ? resultOf(work, at) : null;
+  const input: PhaseInput = { at, declared: at.desired.spec.spec.backups, note: entry, work, result };
+  const transition = transitionOf(operation, input);
+  const decided = apply(note, { next: operation, ...transition }, at);
+  if (transition.work !== undefined || (transition.next ?? operation).phase !== operation.phase) return decided;
+  const begin = work && result === null ? beginOf(work, at) : [];
+  const pace = servicesStoppedBy(operation).length > 0 ? 'stopped' : operation.request ? 'requested' : 'routine';
+  return { ...decided, steps: [...decided.steps, ...begin], lookAgainMs: POLL_MS[pace] };
+}
+
+function transitionOf(operation: Operation, input: PhaseInput): Transition {
+  if (operation.kind === 'backup') return advanceBackup(operation, input);
+  return operation.kind === 'restore' ? advanceRestore(operation, input) : advanceMaintenance(operation, input);
+}
+
+function apply(before: BackupsNote, transition: Transition, { record, now }: LiveSituation): Decided {
+  const { next: operation, work: act, note: entry, steps = [] } = transition;
+  if (!operation) return { steps, note: before, lookAgainMs: POLL_MS.next };
+  const { service, machine } = operation;
+  const { work: current, ...rest } = before;
+  const work =
+    act === undefined ? current : act && { id: `${record.revision}-${service}`, machine, service, act, at: now };
+  const services = entry && service in rest.services ? { ...rest.services, [service]: entry } : rest.services;
+  return { steps, note: { ...rest, operation, ...(work && { work }), services }, lookAgainMs: POLL_MS.next };
+}
+
+const withResult = (
+  { results = [] }: BackupsNote,
+  request: RequestRef,
+  service: string,
+  { hasSucceeded, message }: Pick<RequestResult, 'hasSucceeded' | 'message'>,
+  now: number,
+): readonly RequestResult[] =>
+  [...results, { ...request, service, endedAt: now, hasSucceeded, message }].slice(-RESULTS.max);

@@ -1,111 +1,149 @@
 import { bytesInWords } from '../../../model/bytes.ts';
 import type { BackupsSpec } from '../../../model/cluster-spec/backups-schema.ts';
 import { durationMs } from '../../../model/cluster-spec/duration.ts';
+import { SKEP } from '../../../model/commands.ts';
 import type { BackupState, BackupsNote, ServiceNote } from '../../../model/data/backups.ts';
-import type { DataAct } from '../../../model/data/data-work.ts';
-import { BACKUP_WAYS } from '../../../model/data/snapshot.ts';
+import type { Operation } from '../../../model/data/operation.ts';
+import { isRestorable, nodeOf } from '../../../model/data/snapshot.ts';
+import { timeInWords } from '../../../model/iso-time.ts';
+import { isAwaitingRestore } from '../../../model/policy/home.ts';
+import { LABEL } from '../../../model/swarm/labels.ts';
 import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
-import { isUnderWay } from '../moves/moves.ts';
 import type { LiveSituation } from '../situation.ts';
-import { nightsOf } from './due.ts';
-import { restoreText } from './restores.ts';
-import { stopsFor, wayOf, whyNotStill } from './way.ts';
+import { type Offer, offerFor } from './awaiting.ts';
+import { dataNodeOf, restoreTarget, sharersOf } from './data-nodes.ts';
+import { backupMethodOf, lacksMethod, reasonCannotStop } from './method.ts';
+import { describePhase } from './outcome.ts';
+import { isOverdue } from './schedule.ts';
+import { warningsOf } from './warnings.ts';
 import { troubleOf } from './work.ts';
 
-/** Before the name of the machine. Other work leaves the state as it is. */
-const RUNS: Partial<Readonly<Record<DataAct['kind'], string>>> = {
-  copy: '',
-  backup: '',
-  restore: 'it is being restored ',
-  undo: 'it is being restored ',
-};
+/** The backup state of each service that has data. No text contains a time that changes with each reconciliation. */
 
-/** How the backups of a service fare, for people. The texts hold no time that changes with each look. */
-export function stateOf(
+type Verdict = Pick<BackupState, 'state' | 'because'>;
+
+/** As many as the record lists. */
+const MAX_RESTORABLE = 60;
+
+export const statesOf = (backups: BackupsNote, declared: BackupsSpec, at: LiveSituation): readonly BackupState[] =>
+  at.swarm.services.flatMap((service) => {
+    const note = backups.services[service.name];
+    if (note) return [stateOf(service, note, backups, declared, at)];
+    return lacksMethod(service) ? [{ ...NO_BACKUPS, service: service.name, because: whyNoMethod(service) }] : [];
+  });
+
+const NO_BACKUPS = {
+  way: null,
+  state: 'None',
+  snapshot: null,
+  proof: null,
+  restorable: [],
+  restored: null,
+  node: null,
+  restoreTo: null,
+  sharedWith: [],
+  warnings: [],
+} as const;
+
+function whyNoMethod({ labels }: ServiceView): string {
+  const label = labels[LABEL.backup];
+  return label === undefined
+    ? 'the service has volumes and no skep.backup label'
+    : `skep.backup: ${label} is not one of postgres, mysql, files, freeze, stop and none`;
+}
+
+function stateOf(
   service: ServiceView,
-  { work, services, move, outdated }: BackupsNote,
-  at: LiveSituation,
+  note: ServiceNote,
+  backups: BackupsNote,
   declared: BackupsSpec,
+  at: LiveSituation,
 ): BackupState {
-  const { name } = service;
-  const note = services[name];
-  const way = BACKUP_WAYS.find((one) => one === wayOf(service)) ?? null;
-  const nothing = {
-    service: name,
+  const { way = 'files' } = backupMethodOf(service) ?? {};
+  const { good, proof, kept = [], aside } = note;
+  const offer = isAwaitingRestore(service) ? offerFor(service.name, at) : null;
+  const offered = offer?.kind === 'backup' ? offer : null;
+  const snapshot = offered?.snapshot ?? (good && { way, ...good });
+  const restorable = offered?.all.filter(isRestorable).slice(-MAX_RESTORABLE).reverse() ?? kept;
+  return {
+    service: service.name,
     way,
-    state: 'None',
-    at: null,
-    bytes: null,
-    proof: null,
-    restorable: [],
-    restored: null,
-  } as const;
-  if (!note) return { ...nothing, because: unknownWay(service) };
-  const why = stopsFor(service) ? whyNotStill(service, at.swarm) : null;
-  if (why !== null)
-    return { ...nothing, because: `skep cannot stop it for a backup: ${why}. Label it skep.backup: files` };
-  const { good, shrunk, failed, unremoved, unproved } = note;
-  const restorable = (note.kept ?? []).map(({ at }) => at);
-  const common = {
-    service: name,
-    way,
-    at: good?.at ?? null,
-    bytes: good?.bytes ?? null,
-    proof: note.proof ?? null,
-    restorable,
-    restored: note.aside?.from ?? null,
-    ...(unproved && { restoreTestFailed: unproved.why }),
+    ...verdictOf(service, note, offer, backups, declared, at),
+    snapshot: snapshot ? { id: snapshot.id, at: snapshot.at, bytes: snapshot.bytes, way: snapshot.way } : null,
+    proof: proof ? { at: proof.at, of: proof.of, count: proof.count } : null,
+    ...(note.unproved && { restoreTestFailed: note.unproved.why }),
+    restorable: restorable.map((one) => one.at),
+    restored: aside?.from ?? null,
+    node: dataNodeOf(service, note, at),
+    restoreTo: restoreTarget(
+      service,
+      note.halfSwappedOn ?? (offered ? nodeOf(offered.snapshot) : (good?.node ?? null)),
+      at,
+    ),
+    sharedWith: sharersOf(service, at.swarm).map(({ name }) => name),
+    warnings: warningsOf(service, note, at.record.cluster),
   };
-  const what = work?.service === name && !work.isOver && !isUnderWay(move) ? RUNS[work.act.kind] : undefined;
-  // An attempt that hangs must not hide that, and each new one must not end the notice.
-  const isLate = isOld(note, at, declared);
-  if (work && what !== undefined) {
-    const trouble = troubleOf(work, at);
-    const because = `${what}on ${work.machine}${trouble === null ? '' : `; ${trouble} (restic tries again)`}`;
-    if (what !== '' || !isLate || shrunk) return { ...common, state: 'Running', because };
-    return { ...common, state: 'Old', because: failed?.why ?? `one is being made ${because}` };
+}
+
+function verdictOf(
+  service: ServiceView,
+  note: ServiceNote,
+  offer: Offer | null,
+  { operation, work }: BackupsNote,
+  declared: BackupsSpec,
+  at: LiveSituation,
+): Verdict {
+  const { good, shrunk, failed, unproved, proof, since } = note;
+  const isLate = isOverdue(service, note, declared, at);
+  if (operation && concerns(operation, service.name)) {
+    const trouble = work ? troubleOf(work, at) : null;
+    const because = `${describePhase(operation)}${trouble === null ? '' : `; retrying after: ${trouble}`}`;
+    // A hanging attempt must not hide that backups are overdue, and a new attempt must not end the alert.
+    const hidesAlert = operation.kind === 'backup' && isLate && !shrunk;
+    return hidesAlert ? { state: 'Old', because: failed?.why ?? because } : { state: 'Running', because };
   }
+  if (offer) return { state: 'AwaitingRestore', because: describeWait(service.name, note, offer, at.record.cluster) };
+  const obstacle = backupMethodOf(service)?.mode === 'stop' ? reasonCannotStop(service, at.swarm) : null;
+  if (obstacle !== null)
+    return {
+      state: 'None',
+      because: `skep cannot stop the service for a backup: ${obstacle}. Use skep.backup: freeze`,
+    };
   if (shrunk && good && !failed) {
-    const sizes = `it has ${bytesInWords(shrunk.bytes)}, and the last good one ${bytesInWords(good.bytes)}`;
-    return { ...common, state: 'Shrank', because: `${sizes}: skep keeps both, and removes no old one` };
+    const sizes = `the new backup has ${bytesInWords(shrunk.bytes)}, and the last good one has ${bytesInWords(good.bytes)}`;
+    return { state: 'Shrank', because: `${sizes}: skep keeps both, and prunes nothing` };
   }
-  const restore = restoreText(note, way) + waitsBeside(service, note, outdated);
-  /** Who restores has often lost the node, and the backups since. */
-  const withRestore = (text: string): string => (restore === '' ? text : `${text}; ${restore}`);
-  if (isLate) return { ...common, state: 'Old', because: withRestore(failed?.why ?? 'no task of it runs') };
-  if (failed) return { ...common, state: 'Failed', because: withRestore(`${failed.why}; skep tries again`) };
-  if (!good) return { ...common, state: 'Waiting', because: 'the first one is still to come' };
-  if (unproved && isProofOld(note, at.now, declared)) return { ...common, state: 'Unproved', because: unproved.why };
-  const remarks = [
-    restore,
-    unproved ? `the last trial to restore one failed: ${unproved.why}` : '',
-    unremoved ? `old ones cannot be removed: ${unremoved}` : '',
-  ];
-  return { ...common, state: 'Good', because: remarks.filter((remark) => remark !== '').join('; ') };
+  if (isLate) return { state: 'Old', because: failed?.why ?? 'no task of the service was running on a reachable node' };
+  if (failed) return { state: 'Failed', because: `${failed.why}; skep will retry` };
+  if (!good) return { state: 'Waiting', because: describeFirstBackup(at) };
+  if (unproved && at.now - (proof?.at ?? since) > 2 * durationMs(declared.prove))
+    return { state: 'Unproved', because: unproved.why };
+  return { state: 'Good', because: '' };
 }
 
-/** Why a database may never start on the node where it is to be restored. Empty: nothing is known of that. */
-function waitsBeside(service: ServiceView, { restored }: ServiceNote, outdated: BackupsNote['outdated']): string {
-  const to = restored?.isUnderWay && wayOf(service) !== 'files' ? restored.to : undefined;
-  const volume = service.localData.find((one) => to !== undefined && outdated?.[to]?.includes(one));
-  return volume === undefined
-    ? ''
-    : `. ${volume} on ${to} has a folder .skep_moved_… with the data of before a move: PostgreSQL starts only when that is taken out`;
+/** Restore tests and pruning leave the state as it is. */
+const concerns = (operation: Operation, service: string): boolean =>
+  operation.kind === 'restore'
+    ? operation.service === service || service in operation.stopped
+    : operation.kind === 'backup' && operation.service === service;
+
+function describeFirstBackup({ data }: LiveSituation): string {
+  const result = data?.listing?.last?.result;
+  return result?.ok && !result.value.hasRepository
+    ? 'spec.backups.to has no repository yet, and the first backup will create one. If you expected backups there, check the address'
+    : 'the first backup has not been taken yet';
 }
 
-const unknownWay = (service: ServiceView): string =>
-  wayOf(service) === null && service.labels['skep.backup'] !== undefined
-    ? `skep.backup: ${service.labels['skep.backup']} is none of postgres, mysql, files, stop and none`
-    : 'nobody has said how to copy its volumes';
-
-/** Twice as long as it may take. */
-const isProofOld = ({ proof, since }: ServiceNote, now: number, { prove }: BackupsSpec): boolean =>
-  now - (proof?.at ?? since) > 2 * durationMs(prove);
-
-/** Whether the night before the last one, and all since, brought no good one. */
-function isOld({ good, since }: ServiceNote, at: LiveSituation, declared: BackupsSpec): boolean {
-  const nights = nightsOf(declared, at);
-  const last = nights.last(at.now);
-  const before = last === null ? null : nights.last(last - 60_000);
-  return before !== null && (good?.at ?? since) < before;
+function describeWait(service: string, { halfSwappedOn }: ServiceNote, offer: Offer, cluster: string): string {
+  const restore = SKEP.restore(cluster, service);
+  if (halfSwappedOn !== undefined)
+    return `a restore was interrupted on ${halfSwappedOn}, and the data there may be a mix of old and new. Run ${restore}`;
+  const empty = `To start without the data, run ${SKEP.startEmpty(cluster, service)}`;
+  if (offer.kind === 'backup')
+    return `the volume is missing, and the repository has a backup of ${timeInWords(offer.snapshot.at)} (${bytesInWords(offer.snapshot.bytes)}). Run ${restore}. ${empty}`;
+  if (offer.kind === 'error')
+    return `the volume is missing, and the repository cannot be read: ${offer.problem}. ${empty}`;
+  return offer.kind === 'none'
+    ? 'the service shares a volume with a service that waits for a restore'
+    : 'the volume is missing, and skep is listing the backups in the repository';
 }

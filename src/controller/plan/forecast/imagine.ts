@@ -346,6 +346,7 @@ function imagineStep(o: Observed, step: Step, desired: Desired): Observed {
     case 'run-job':
     case 'begin-data-work':
     case 'end-data-work':
+    case 'list-backups':
       return o;
     case 'remove-member':
       return withSwarm(o, ({ members }) => ({ members: members.filter((m) => m.id !== step.node) }));

@@ -1,5 +1,6 @@
-import type { BackupsNote, NotedWork } from '../../../model/data/backups.ts';
+import type { BackupsNote } from '../../../model/data/backups.ts';
 import { type Move, movingWith } from '../../../model/data/move.ts';
+import type { NotedWork } from '../../../model/data/noted-work.ts';
 import type { MachineId } from '../../../model/ids.ts';
 import { isoTime } from '../../../model/iso-time.ts';
 import { homeIn } from '../../../model/policy/home.ts';

@@ -7,6 +7,7 @@ import { LABEL } from '../../../model/swarm/labels.ts';
 import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
 import { isJob } from '../drains/placement.ts';
 import { recheckAfter } from '../situation.ts';
+import { lastRestoredAt } from './awaiting-data.ts';
 import { deploy, isAtWork } from './deploying.ts';
 import { changesByHand } from './differences.ts';
 import { explained, isShort, mayLackLogin, mustBeginAnew, strengthOf, undone, weakest } from './health.ts';
@@ -63,7 +64,7 @@ function judgeServices(one: StackSituation, note: StackRecord): StackPlan {
   const settled = settle(one, all, note);
   if (settled !== null) return settled;
   const strength = strengthOf(own, at.swarm);
-  const lastedMs = at.now - note.at;
+  const lastedMs = at.now - Math.max(note.at, lastRestoredAt(one));
   const weak = weakest(own, note.at, one);
   if (weak !== null) {
     const recheckMs = recheckAfter(lastedMs);

@@ -1,9 +1,11 @@
 import { movingWith } from '../../../model/data/move.ts';
+import { servicesStoppedBy } from '../../../model/data/operation.ts';
 import type { Drift } from '../../../model/plan.ts';
 import { filesHashOf, NO_VALUES, type ObservedStack, type StackRecord, type StackState } from '../../../model/stack.ts';
 import type { StackStep, Step } from '../../../model/step.ts';
 import { isStandingStill } from '../moves/move.ts';
 import { isLive, type Situation } from '../situation.ts';
+import { withRestoreGate } from './awaiting-data.ts';
 import { judgeDeployed, renewLogin } from './deployed.ts';
 import { judgeNew, unwell } from './deploying.ts';
 import { differing, servicesOf } from './differences.ts';
@@ -20,6 +22,8 @@ export interface StacksPlan {
   readonly drift: readonly Drift[];
   /** The subjects that the steps correct, for the record. */
   readonly corrected: readonly string[];
+  /** A deployment waits for a listing of the backup repository. */
+  readonly needsListing: boolean;
 }
 
 /**
@@ -53,6 +57,7 @@ export function planStacks(at: Situation, isBorn: boolean, beside: readonly Step
     steps,
     states,
     notes,
+    needsListing: verdicts.some((v) => v.needsListing),
     drift: verdicts.flatMap((v) => v.drift ?? []),
     corrected: verdicts.flatMap(({ isAgain, steps: some = [] }) => (isAgain ? some.map(subjectOf) : [])),
   };
@@ -81,13 +86,15 @@ function judge(look: ObservedStack, at: Situation, before: readonly StackState[]
     return { state: 'Waiting', because, recheckMs: UNDER_WAY_MS };
   }
   const note = at.record.deployments?.[look.name];
-  return note?.hash === one.desired.hash ? judgeAgain(one, note, before) : judgeNew(one, note, before);
+  const verdict = note?.hash === one.desired.hash ? judgeAgain(one, note, before) : judgeNew(one, note, before);
+  return withRestoreGate(one, verdict);
 }
 
 /** The services that skep has stopped, since it works on their data. Null: none. */
 function whyStandsStill({ record }: Situation): { readonly services: readonly string[]; readonly what: string } | null {
-  const { work, move } = record.backups ?? {};
-  if (work?.still) return { services: [work.service], what: 'stands still while skep works on its files' };
+  const { operation, work, move } = record.backups ?? {};
+  const stopped = [...servicesStoppedBy(operation), ...(work?.still ? [work.service] : [])];
+  if (stopped.length > 0) return { services: stopped, what: `is stopped for a ${operation?.kind ?? 'backup'}` };
   if (!move || !isStandingStill(move)) return null;
   return { services: movingWith(move), what: `is on its way from ${move.from} to ${move.to} with its data` };
 }

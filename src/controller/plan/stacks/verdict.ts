@@ -12,6 +12,8 @@ import type { LiveSituation, Situation } from '../situation.ts';
 
 /** What follows for one stack. A note of null is removed from the record; without one it stays as it is. */
 export interface StackPlan {
+  /** The deployment waits for a listing of the backup repository. */
+  readonly needsListing?: true;
   readonly state: StackState['state'] | null;
   readonly because: string;
   readonly recheckMs?: number;

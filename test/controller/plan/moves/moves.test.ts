@@ -86,7 +86,7 @@ describe('a move', () => {
     expect(await service()).toMatchObject({ replicas: 0 });
     const pause = { id: 'pause', kind: 'pause', by: 'ada', at: keeper.clock.now(), reason: null, until: null } as const;
     keeper.intents.push(pause as Intent);
-    expect(await until('tidy')).toMatchObject({ why: 'somebody paused skep' });
+    expect(await until('tidy')).toMatchObject({ why: 'the cluster was paused' });
     expect(await service()).toMatchObject({ replicas: 1, constraints: [`node.hostname==${w1}`] });
     expect(keeper.status().status.holds).toMatchObject([{ reason: 'Paused' }]);
   });

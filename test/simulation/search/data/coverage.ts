@@ -1,4 +1,6 @@
 import type { Move } from '../../../../src/model/data/move.ts';
+import { isAwaitingRestore } from '../../../../src/model/policy/home.ts';
+import type { ServiceView } from '../../../../src/model/swarm/swarm-view.ts';
 import type { Ran } from '../../../../src/simulation/run-schedule.ts';
 import { looksOf } from '../../../../src/simulation/trace.ts';
 import type { About } from '../about.ts';
@@ -12,15 +14,19 @@ const isEver = ({ trace }: Ran, check: (move: Move) => boolean): boolean =>
 const works = ({ trace }: Ran) =>
   looksOf(trace).flatMap(({ observed: { record } }) => (record.ok && record.value?.backups?.work) || []);
 
+const isWaitingForData = (service: ServiceView): boolean => isAwaitingRestore(service) && service.replicas !== 0;
+
 export const ABOUT: About = {
   'old backups are removed': { least: 400, isIn: (ran) => works(ran).some(({ act }) => act.kind === 'forget') },
-  'a service stands still for a backup': {
+  'a service is stopped for a backup': {
     least: 400,
-    isIn: (ran) => works(ran).some(({ act, still }) => act.kind === 'backup' && still?.version !== undefined),
+    isIn: (ran) => works(ran).some(({ act }) => act.kind === 'backup' && act.sources !== undefined),
   },
-  'files are restored': {
-    least: 60,
-    isIn: (ran) => works(ran).some(({ act, still }) => act.kind === 'restore' && still?.version !== undefined),
+  'files are restored': { least: 60, isIn: (ran) => works(ran).some(({ act }) => act.kind === 'swap') },
+  'a service waits for a restore': {
+    least: 120,
+    isIn: ({ trace }) =>
+      looksOf(trace).some(({ observed: { swarm } }) => swarm.ok && swarm.value?.services.some(isWaitingForData)),
   },
   'a service moves with its data': { least: 700, isIn: (ran) => isEver(ran, ({ phase }) => phase === 'aside') },
   'services that share a volume move together': {

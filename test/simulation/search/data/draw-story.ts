@@ -23,6 +23,7 @@ export function drawDataStory(seed: number): Story {
   const compose = ['web', 'api'].map((name) =>
     composeName(name, 1, shares ? 'shared' : pick(['home', 'saved', 'rested'])),
   );
+  const services = compose.filter((file) => /saved|rested/.test(file)).map((file) => `shop_${file.split('.')[0]}`);
   const document: Written = {
     apiVersion: 'skep/v1alpha1',
     kind: 'ClusterSpec',
@@ -49,6 +50,11 @@ export function drawDataStory(seed: number): Story {
   }
   const kinds = [...AIMED, ...AIMED, ...(chance(0.5) ? NATURE : []), ...CONTROLLER, ...(chance(0.3) ? FAULTS : [])];
   for (let n = pick([0, 1, 2, 3, 5]); n > 0; n -= 1) happen(between(STANDS_MS, quietAt), pick(kinds)(dice));
+  if (chance(0.3)) {
+    happen(REBUILT_MS, { kind: 'old-backups', services, of: 'a lost swarm' });
+    if (chance(0.9)) happen(between(15_000, STANDS_MS), { kind: 'restore-waiting', empty: chance(0.3) });
+  }
+  happen(STANDS_MS, { kind: 'old-backups', services, of: 'this swarm' });
   return {
     seed,
     files: { 'alpha.yaml': JSON.stringify(document) },
@@ -56,6 +62,9 @@ export function drawDataStory(seed: number): Story {
     quietAt,
   };
 }
+
+/** The record exists by then, and no machine has booted. */
+const REBUILT_MS = 1_500;
 
 /** A move takes about as long, when nothing comes between. */
 const MOVE_MS = 15_000;
@@ -81,7 +90,7 @@ const AIMED: readonly ((dice: Dice) => EventKind)[] = [
   ({ pick, between }) => ({
     kind: 'fault',
     fault: {
-      on: pick(['data.begin', 'data.begin', 'data.look', 'swarm.place']),
+      on: pick(['data.begin', 'data.begin', 'data.look', 'data.list', 'swarm.place']),
       how: pick(FAULT_KINDS.slice(0, 7)),
       calls: pick([1, 2, 5]),
       ms: between(500, 20_000),

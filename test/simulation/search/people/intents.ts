@@ -1,9 +1,11 @@
 import { leaveIntent } from '../../../../src/controller/store/inbox.ts';
 import { type ClusterName, MANAGERS } from '../../../../src/model/ids.ts';
+import { isAwaitingRestore } from '../../../../src/model/policy/home.ts';
 import type { Intent } from '../../../../src/model/record.ts';
 import type { Recovery } from '../../../../src/model/recovery.ts';
 import { REBOOT_FOR_MS } from '../../../../src/model/restart.ts';
 import type { StatusFile } from '../../../../src/model/status/status.ts';
+import { snapshotsIn } from '../../../../src/providers/simulated/data-work.ts';
 import type { World, WorldMachine } from '../../../../src/providers/simulated/world.ts';
 import { type Performed, victim } from '../../../../src/simulation/machine-acts.ts';
 import { PATHS, type Simulation } from '../../../../src/simulation/simulation.ts';
@@ -24,7 +26,8 @@ type IntentAct = Extract<
       | 'reboot'
       | 'agree'
       | 'move-service'
-      | 'restore-service';
+      | 'restore-service'
+      | 'restore-waiting';
   }
 >;
 
@@ -83,6 +86,14 @@ export async function performIntent(sim: Simulation, cluster: ClusterName, act: 
       if (service === undefined || from === undefined) return { what: `skep restore ${cluster}: there is no backup` };
       await leave('restore', { service, from });
       return { what: `skep restore ${cluster} ${service}` };
+    }
+    case 'restore-waiting': {
+      const waiting = (world?.swarms[0]?.services ?? []).filter(isAwaitingRestore);
+      for (const { name: service } of waiting) {
+        const snapshot = world && snapshotsIn(world).findLast((one) => one.service === service);
+        if (snapshot) await leave('restore', act.empty ? { service, empty: true } : { service, snapshot });
+      }
+      return { what: `skep restore ${cluster}${act.empty ? ' --empty' : ''}: ${waiting.length} waiting` };
     }
     case 'reboot': {
       const machine = victim(world, 'any', act.roll)?.id;

@@ -56,6 +56,7 @@ export function createPeople(stage: Stage): People & Judge {
         case 'agree':
         case 'move-service':
         case 'restore-service':
+        case 'restore-waiting':
           return performIntent(sim, name, act);
         case 'outage':
         case 'reinstall':

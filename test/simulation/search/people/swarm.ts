@@ -8,6 +8,7 @@ import type { World, WorldMember, WorldSwarm } from '../../../../src/providers/s
 import { type Acts, type Performed, victim } from '../../../../src/simulation/machine-acts.ts';
 import type { Simulation } from '../../../../src/simulation/simulation.ts';
 import type { StoryEvent } from '../../../../src/simulation/story.ts';
+import { addOldBackups } from './old-backups.ts';
 
 type SwarmAct = Extract<
   StoryEvent,
@@ -28,6 +29,7 @@ type SwarmAct = Extract<
       | 'remove-service'
       | 'scale-service'
       | 'small-backups'
+      | 'old-backups'
       | 'unbind-service'
       | 'end-tasks'
       | 'bad-update';
@@ -62,6 +64,9 @@ export async function performOnSwarm(sim: Simulation, acts: Acts, c: ClusterName
         undo: () => onWorld(sim, c, (world) => void delete world.dumpBytes),
         afterMs: act.undoMs,
       };
+    case 'old-backups':
+      await onWorld(sim, c, (world) => addOldBackups(world, act));
+      return { what: `${c}: the repository has old backups of ${act.of}` };
     case 'unbind-service': {
       const services = (sim.worlds.read(c)?.swarms[0]?.services ?? []).filter(({ labels }) => labels[LABEL.home]);
       const name = services[Math.floor(act.roll * services.length)]?.name;

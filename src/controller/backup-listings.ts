@@ -1,0 +1,56 @@
+import type { Clock } from '../base/clock.ts';
+import { fail, type Result } from '../base/result.ts';
+import type { Listing, ObservedListing } from '../model/data/data-work.ts';
+import type { MachineId } from '../model/ids.ts';
+import { describeProblem } from '../model/problem.ts';
+import type { ClusterRef, ServiceData } from '../providers/provider.ts';
+import type { BackupStores } from './backup-stores.ts';
+
+/**
+ * Lists repositories in the background, because a node may have to pull the restic image first. Results are kept in
+ * memory only: a new controller lists again.
+ */
+export interface BackupListings {
+  /** Does nothing while a listing of this cluster's repository is running. */
+  start(ref: ClusterRef, machine: MachineId, data: ServiceData, signal: AbortSignal): void;
+  /** Undefined: the repository that the spec names now has not been listed. */
+  observe(ref: ClusterRef): ObservedListing | undefined;
+}
+
+export function createBackupListings(stores: BackupStores, clock: Clock): BackupListings {
+  const byCluster = new Map<string, { readonly repository: string | undefined; state: ObservedListing }>();
+
+  function observe({ cluster, spec }: ClusterRef): ObservedListing | undefined {
+    const entry = byCluster.get(cluster);
+    return entry?.repository === spec.spec.backups?.to ? entry?.state : undefined;
+  }
+
+  async function list(
+    ref: ClusterRef,
+    machine: MachineId,
+    data: ServiceData,
+    signal: AbortSignal,
+  ): Promise<Result<Listing, string>> {
+    const store = await stores.read(ref, signal);
+    if (!store.ok) return store;
+    const listed = await data.list(ref, machine, ref.cluster, store.value, signal);
+    return listed.ok ? listed : fail(describeProblem(listed.problem));
+  }
+
+  return {
+    observe,
+    start(ref, machine, data, signal) {
+      const before = observe(ref);
+      if (before?.isRunning) return;
+      const entry = { repository: ref.spec.spec.backups?.to, state: { ...before, isRunning: true } as ObservedListing };
+      byCluster.set(ref.cluster, entry);
+      void list(ref, machine, data, signal)
+        // A listing that was cancelled says nothing about the repository.
+        .catch((error: Error) => (signal.aborted ? null : fail(error.message)))
+        .then((result) => {
+          const last = result ? { at: clock.now(), machine, result } : before?.last;
+          entry.state = { isRunning: false, ...(last && { last }) };
+        });
+    },
+  };
+}

@@ -1,0 +1,124 @@
+import type { BackupMethod } from '../../../model/data/backup-method.ts';
+import type { ServiceNote } from '../../../model/data/backups.ts';
+import type { NotedAct } from '../../../model/data/noted-work.ts';
+import type { BackupOperation, RequestRef } from '../../../model/data/operation.ts';
+import { TAG } from '../../../model/data/snapshot.ts';
+import { homeIn } from '../../../model/policy/home.ts';
+import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
+import type { LiveSituation } from '../situation.ts';
+import { afterBackup, withFailedBackup } from './backup-result.ts';
+import type { DataNode } from './data-nodes.ts';
+import {
+  BACKUPS_REMOVED,
+  hasStopped,
+  type PhaseInput,
+  placeStep,
+  serviceNamed,
+  type Transition,
+} from './transition.ts';
+import { troubleOf } from './work.ts';
+
+/**
+ * The phases of a backup. With `skep.backup: stop`, the record says that the service is being stopped before it is, so
+ * the next reconciliation starts it again whatever happens to the backup or the controller.
+ */
+
+/** Maximum downtime for the final incremental copy. Shorter when the repository returns errors. */
+const MAX_DOWNTIME_MS = { normal: 10 * 60_000, withErrors: 60_000 };
+/** The minimum pause before the snapshot is attempted again. It grows with the downtime. */
+const RETRY_MS = 1_000;
+
+interface BackupStart {
+  readonly service: ServiceView;
+  readonly method: BackupMethod;
+  readonly on: DataNode;
+  readonly note: ServiceNote;
+  readonly isScheduled: boolean;
+  readonly request?: RequestRef;
+}
+
+export function startBackup(start: BackupStart, { now, swarm }: LiveSituation): Transition {
+  const { service, method, on, note, isScheduled, request } = start;
+  // `skep backup` shows both sizes and asks for confirmation only in the state Shrank.
+  const isAccepted = note.acceptsNextSize || (request && note.shrunk && !note.failed);
+  const marks = [TAG.swarm(swarm.id), TAG.node(on.node), ...(isAccepted ? [TAG.accepted] : [])];
+  const act: NotedAct = { kind: 'backup', way: method.way, marks, ...(method.mode === 'freeze' && { freeze: true }) };
+  const common = { kind: 'backup', service: service.name, ...on, startedAt: now, since: now, isScheduled } as const;
+  const operation = { ...common, ...(request && { request }) };
+  const tried = { ...note, triedAt: now };
+  if (method.mode !== 'stop') return { next: { ...operation, phase: 'snapshot', act }, work: act, note: tried };
+  const sources = service.localData;
+  return {
+    next: { ...operation, phase: 'precopy', act: { ...act, sources } },
+    work: { kind: 'copy', sources, round: 'first' },
+    note: tried,
+  };
+}
+
+export function advanceBackup(operation: BackupOperation, input: PhaseInput): Transition {
+  const { at, declared, result } = input;
+  const service = serviceNamed(operation.service, at.swarm);
+  if (operation.phase === 'start') return resume(operation, service, at.now);
+  if (!declared) return fail(operation, BACKUPS_REMOVED, input);
+  if (!service) return fail(operation, `${operation.service} was removed`, input);
+  if (operation.phase === 'stop') return stop(operation, service, input);
+  if (operation.phase === 'precopy') {
+    if (result === null) return {};
+    if (result.problem !== null) return fail(operation, result.problem, input);
+    const stopping = { replicas: service.replicas ?? 1, stoppedAt: at.now };
+    return { next: { ...operation, ...stopping, phase: 'stop', since: at.now }, work: null };
+  }
+  const guard = operation.stoppedAt === undefined ? null : limitDowntime(operation, service, input);
+  if (guard) return guard;
+  if (result === null) return {};
+  const note = afterBackup(input.note, operation, result, declared, at.now);
+  return { next: afterSnapshot(operation, at.now, note.failed?.why), work: null, note };
+}
+
+function stop(operation: BackupOperation, service: ServiceView, input: PhaseInput): Transition {
+  const { now, swarm } = input.at;
+  if (now - operation.since > MAX_DOWNTIME_MS.normal)
+    return fail(operation, `the task of ${service.name} did not stop`, input);
+  if ((service.replicas ?? 0) > 0) {
+    const to = { replicas: 0, ...(homeIn(service) === null && { home: operation.node }) };
+    return { steps: [placeStep(service, to, 'its files must not change during the backup')] };
+  }
+  if (!hasStopped(service, swarm)) return {};
+  return { next: { ...operation, phase: 'snapshot', since: now, version: service.version }, work: operation.act };
+}
+
+/** Null: the snapshot of the stopped service may continue, or its result counts. */
+function limitDowntime(operation: BackupOperation, service: ServiceView, input: PhaseInput): Transition | null {
+  const { at, work, result } = input;
+  if (service.version !== operation.version)
+    return fail(operation, `${service.name} was updated during the backup`, input);
+  if (result !== null && !result.isInUse) return null;
+  const downtimeMs = at.now - (operation.stoppedAt ?? at.now);
+  const trouble = work ? troubleOf(work, at) : null;
+  if (downtimeMs > MAX_DOWNTIME_MS[trouble === null ? 'normal' : 'withErrors'])
+    return fail(operation, trouble ?? result?.problem ?? 'the final copy took longer than 10 minutes', input);
+  if (result === null || !work) return {};
+  // The swarm forgets a task before its container has exited.
+  return at.now - work.at < Math.max(RETRY_MS, downtimeMs / 10) ? {} : { work: operation.act };
+}
+
+function resume(operation: BackupOperation, service: ServiceView | undefined, now: number): Transition {
+  const { replicas = 1, node } = operation;
+  const isPinned = service !== undefined && homeIn(service) === node;
+  if (!service || (isPinned && (service.replicas ?? 0) >= replicas))
+    return { next: { ...operation, phase: 'finish', since: now } };
+  return { steps: [placeStep(service, { replicas, ...(!isPinned && { home: node }) }, 'its backup has ended')] };
+}
+
+const fail = (operation: BackupOperation, why: string, { at: { now }, note }: PhaseInput): Transition => ({
+  next: afterSnapshot(operation, now, why),
+  work: null,
+  note: withFailedBackup(note, why, now),
+});
+
+const afterSnapshot = (operation: BackupOperation, now: number, problem: string | undefined): BackupOperation => ({
+  ...operation,
+  phase: operation.stoppedAt === undefined ? 'finish' : 'start',
+  since: now,
+  ...(problem !== undefined && { problem }),
+});

@@ -1,0 +1,89 @@
+import type { ServiceNote } from '../../../model/data/backups.ts';
+import type { MachineId } from '../../../model/ids.ts';
+import { homeIn, homeOf, isAwaitingRestore, withoutHome } from '../../../model/policy/home.ts';
+import { meetsConstraints } from '../../../model/swarm/constraints.ts';
+import type { ServiceView, SwarmView } from '../../../model/swarm/swarm-view.ts';
+import { takesTasks } from '../drains/placement.ts';
+import type { LiveSituation } from '../situation.ts';
+
+/** Where the data of a service is, and where a restore puts it. */
+
+/** A node whose engine responds. */
+export interface DataNode {
+  readonly machine: MachineId;
+  /** Its host name. */
+  readonly node: string;
+}
+
+/** The volumes and bind mounts that a restore replaces. */
+export const sourcesOf = ({ localData, pluginData = [] }: ServiceView): readonly string[] => [
+  ...localData,
+  ...pluginData,
+];
+
+/** The other services that use one of this service's volumes or bind mounts. */
+export function sharersOf(service: ServiceView, { services }: SwarmView): readonly ServiceView[] {
+  const sources = sourcesOf(service);
+  return services.filter((one) => one.id !== service.id && sourcesOf(one).some((source) => sources.includes(source)));
+}
+
+/** Null: no such node is in the swarm, or its engine does not respond. */
+export function reachableNode(hostname: string, { nodes }: LiveSituation): DataNode | null {
+  const found = nodes.find(
+    ({ machine, member }) => machine.engine !== null && member?.hostname === hostname && member.state !== 'down',
+  );
+  return found ? { machine: found.machine.id, node: hostname } : null;
+}
+
+/** The host names of the nodes on which the service has a running task. */
+export const runningOn = ({ id }: ServiceView, { tasks, members }: SwarmView): readonly string[] =>
+  members
+    .filter((member) =>
+      tasks.some((one) => one.serviceId === id && one.nodeId === member.id && one.state === 'running'),
+    )
+    .map(({ hostname }) => hostname);
+
+/** A reachable node on which the service runs, preferably that of its last backup. */
+export function runningNode(service: ServiceView, note: ServiceNote, at: LiveSituation): DataNode | null {
+  const nodes = runningOn(service, at.swarm).flatMap((hostname) => reachableNode(hostname, at) ?? []);
+  return nodes.find(({ node }) => node === note.good?.node) ?? nodes[0] ?? null;
+}
+
+/** The only node that the service may run on, apart from waiting for a restore. */
+export const pinOf = (service: ServiceView): string | null =>
+  homeIn(isAwaitingRestore(service) ? withoutHome(service) : service) ?? homeOf(service.labels);
+
+/**
+ * The node that holds the service's data. If the node of the last backup is unreachable, it is that node even when
+ * Docker has restarted the service on an empty volume elsewhere.
+ */
+export function dataNodeOf(service: ServiceView, note: ServiceNote, at: LiveSituation): string | null {
+  const backedUp = note.good?.node;
+  const isLost = backedUp !== undefined && reachableNode(backedUp, at) === null;
+  const running = isLost ? null : runningNode(service, note, at)?.node;
+  return note.halfSwappedOn ?? pinOf(service) ?? running ?? backedUp ?? null;
+}
+
+/**
+ * The default target of a restore: where the service or a sharer of its volumes is, else the node of the backup, else
+ * the eligible node with the most free disk space. Null: no node can run the service and its sharers.
+ */
+export function restoreTarget(service: ServiceView, backedUpOn: string | null, at: LiveSituation): string | null {
+  const { swarm, nodes } = at;
+  const group = [service, ...sharersOf(service, swarm)];
+  const current = group.flatMap((one) => [pinOf(one) ?? [], runningOn(one, swarm)].flat());
+  const here = current.find((hostname) => reachableNode(hostname, at) !== null);
+  if (here !== undefined) return here;
+  // A constraint on the host name of a lost node is replaced by the restore.
+  const constraints = group.flatMap((one) =>
+    one.constraints.filter((text) => homeIn({ constraints: [text] }) === null),
+  );
+  const eligible = nodes
+    .flatMap(({ machine, member }) =>
+      machine.engine !== null && member && takesTasks(member) && meetsConstraints(constraints, member)
+        ? [{ hostname: member.hostname, free: machine.disk?.free ?? 0, isManager: member.manager !== null }]
+        : [],
+    )
+    .sort((a, b) => b.free - a.free || Number(a.isManager) - Number(b.isManager));
+  return (eligible.find(({ hostname }) => hostname === backedUpOn) ?? eligible[0])?.hostname ?? null;
+}

@@ -1,0 +1,41 @@
+import type { ClusterSpec } from '../../../model/cluster-spec/schema.ts';
+import { type BackupMethod, declaredMethod } from '../../../model/data/backup-method.ts';
+import { LABEL } from '../../../model/swarm/labels.ts';
+import type { ServiceView, SwarmView } from '../../../model/swarm/swarm-view.ts';
+import { isKeeper } from '../drains/local-data.ts';
+import { isJob } from '../drains/placement.ts';
+
+/** Null: the service is not backed up. */
+export function backupMethodOf(service: ServiceView): BackupMethod | null {
+  // A job without a volume only uses the client tools of its database image.
+  const isClient = isJob(service) && service.localData.length === 0 && service.labels[LABEL.backup] === undefined;
+  return isClient ? null : declaredMethod(service.labels, service.image);
+}
+
+const hasOptedOut = ({ labels }: ServiceView): boolean => labels[LABEL.backup] === 'none';
+
+/** The service has data or an invalid `skep.backup` label, and no backup method. */
+export const lacksMethod = (service: ServiceView): boolean =>
+  backupMethodOf(service) === null &&
+  !hasOptedOut(service) &&
+  (service.labels[LABEL.backup] !== undefined || (service.localData.length > 0 && isKeeper(service)));
+
+/** Why `skep.backup: stop` cannot work for this service. Null: it can. */
+export function reasonCannotStop(
+  { id, name, mode, replicas, localData }: ServiceView,
+  { services }: SwarmView,
+): string | null {
+  if (mode !== 'replicated' || (replicas ?? 0) > 1) return `${name} is not a replicated service with one replica`;
+  const sharer = services.find((one) => one.id !== id && one.localData.some((data) => localData.includes(data)));
+  if (sharer) return `${sharer.name} uses the same volume`;
+  return localData.some((data) => data.includes('{{')) ? `${name} has a separate volume for each task` : null;
+}
+
+/** The names of services with volumes, except those labelled `skep.backup: none`. */
+export const worthABackup = (services: readonly ServiceView[]): readonly string[] =>
+  services
+    .filter((one) => isKeeper(one) && !hasOptedOut(one) && one.localData.some((data) => !data.startsWith('/')))
+    .map(({ name }) => name)
+    .sort();
+
+export const lacksStore = (document: ClusterSpec): boolean => !document.spec.backups;

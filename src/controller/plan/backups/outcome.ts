@@ -1,0 +1,70 @@
+import { bytesInWords } from '../../../model/bytes.ts';
+import { SKEP } from '../../../model/commands.ts';
+import type { ServiceNote } from '../../../model/data/backups.ts';
+import type { BackupOperation, Operation, RequestResult, RestoreOperation } from '../../../model/data/operation.ts';
+import { timeInWords } from '../../../model/iso-time.ts';
+
+/** Describes an operation for operators: what it is doing, and how it ended. */
+
+type Outcome = Pick<RequestResult, 'hasSucceeded' | 'message'>;
+
+export function describePhase(operation: Operation): string {
+  const { service, node } = operation;
+  if (operation.phase === 'finish' || operation.phase === 'discard') return `cleaning up on ${node}`;
+  if (operation.kind === 'verify') return `testing a restore of ${service} on ${node}`;
+  if (operation.kind === 'prune') return `pruning old backups of ${service}`;
+  const services = (operation.kind === 'restore' && Object.keys(operation.stopped).join(', ')) || service;
+  const retry = operation.kind === 'restore' && operation.failures > 0 ? ` (attempt ${operation.failures + 1})` : '';
+  return {
+    run: '',
+    precopy: `copying the files of ${service} on ${node} while it runs`,
+    snapshot: `backing up ${service} on ${node}`,
+    stage: `restoring the backup of ${service} next to the live data on ${node}${retry}`,
+    stop: `stopping ${services}`,
+    swap: `swapping the data of ${service} on ${node}${retry}`,
+    start: `starting ${services}`,
+    check: `waiting for ${services} to run on ${node}`,
+  }[operation.phase];
+}
+
+export function outcomeOf(operation: Operation, note: ServiceNote, cluster: string): Outcome {
+  return operation.kind === 'restore'
+    ? restoreOutcome(operation, note, cluster)
+    : backupOutcome(operation, note, cluster);
+}
+
+function backupOutcome(
+  { service, problem }: Pick<BackupOperation, 'service' | 'problem'>,
+  { good, shrunk, caveat }: ServiceNote,
+  cluster: string,
+): Outcome {
+  if (problem !== undefined || !good)
+    return { hasSucceeded: false, message: `the backup of ${service} failed: ${problem}` };
+  if (shrunk)
+    return {
+      hasSucceeded: false,
+      message: `the backup of ${service} has only ${bytesInWords(shrunk.bytes)}, and the last good one has ${bytesInWords(good.bytes)}. If data was lost, run ${SKEP.restore(cluster, service)}. To accept the new size, run ${SKEP.backUp(cluster, service)} again`,
+    };
+  const message = `backed up ${service}: snapshot ${good.id.slice(0, 8)}, ${bytesInWords(good.bytes)}`;
+  return { hasSucceeded: true, message: caveat === undefined ? message : `${message}. Warning: ${caveat}` };
+}
+
+function restoreOutcome(operation: RestoreOperation, { aside }: ServiceNote, cluster: string): Outcome {
+  const { service, node, from, problem, data, request } = operation;
+  const isUndo = request?.kind === 'Undo';
+  const undo = aside?.replaced?.length === 0 ? '' : `. To undo this, run ${SKEP.undoRestore(cluster, service)}`;
+  const done = isUndo
+    ? `undid the last restore of ${service}`
+    : `restored ${service} on ${node} from the backup of ${timeInWords(from)}`;
+  if (problem === undefined) {
+    const kept = aside?.replaced?.length ? `. The replaced data is in ${aside.replaced.join(', ')}` : '';
+    return { hasSucceeded: true, message: `${done}${kept}${undo}` };
+  }
+  const failed = `the ${isUndo ? 'undo' : 'restore'} of ${service} failed: ${problem}`;
+  const message = {
+    old: `${failed}. The live data was not changed`,
+    unknown: `${failed}. The data on ${node} may be a mix of old and new, so skep does not start services on it. Run ${SKEP.restore(cluster, service)} again`,
+    new: `skep ${done}, but ${problem}${undo}`,
+  }[data];
+  return { hasSucceeded: false, message };
+}

@@ -1,0 +1,187 @@
+import type { ServiceNote } from '../../../model/data/backups.ts';
+import type { DataResult } from '../../../model/data/data-work.ts';
+import type { RestoreOperation } from '../../../model/data/operation.ts';
+import { AWAITING_RESTORE, homeIn, isAwaitingRestore } from '../../../model/policy/home.ts';
+import type { Step } from '../../../model/step.ts';
+import type { SwarmView } from '../../../model/swarm/swarm-view.ts';
+import { sourcesOf } from './data-nodes.ts';
+import { servicesToStop } from './restore-group.ts';
+import {
+  BACKUPS_REMOVED,
+  hasStopped,
+  type PhaseInput,
+  placeStep,
+  serviceNamed,
+  type Transition,
+} from './transition.ts';
+
+/**
+ * The phases of a restore. The live data changes only in the `swap` phase, while every service that uses it is scaled to
+ * zero and pinned to no node. They start again only once the data is known to be all old or all new.
+ */
+
+/** An interrupted `stage` is attempted this often, with a pause that doubles. */
+const STAGE_RETRY = { attempts: 3, firstPauseMs: 30_000 };
+/** How long the services may take to stop, and how long a failing swap is repeated. */
+const MAX_DOWNTIME_MS = 10 * 60_000;
+/** The minimum pause before a swap is repeated. It grows with the downtime. */
+const SWAP_RETRY_MS = 1_000;
+/** How long the services may take to start on the restored data. */
+const START_TIMEOUT_MS = 5 * 60_000;
+/** A task that crashes on the restored data is briefly reported as running. This is Docker's default update monitor. */
+const STABLE_MS = 5_000;
+
+export function advanceRestore(operation: RestoreOperation, input: PhaseInput): Transition {
+  switch (operation.phase) {
+    case 'stage':
+      return stage(operation, input);
+    case 'stop':
+      return stop(operation, input);
+    case 'swap':
+      return swap(operation, input);
+    case 'start':
+      return start(operation, input);
+    case 'check':
+      return check(operation, input);
+    case 'discard':
+      return input.result === null ? {} : { next: enter(operation, 'finish', input), work: null };
+    case 'finish':
+      return {};
+  }
+}
+
+function stage(operation: RestoreOperation, input: PhaseInput): Transition {
+  const { at, declared, result } = input;
+  const { retryAt, ...resumed } = operation;
+  if (!declared) return fail(operation, BACKUPS_REMOVED, input);
+  if (retryAt !== undefined) return at.now < retryAt ? {} : { next: resumed, work: operation.stage ?? null };
+  if (result === null && operation.stage) return {};
+  if (result && result.problem !== null) {
+    const failures = operation.failures + 1;
+    if (!result.isCut || failures >= STAGE_RETRY.attempts) return fail(operation, result.problem, input);
+    const pauseMs = STAGE_RETRY.firstPauseMs * 2 ** operation.failures;
+    return { next: { ...operation, failures, retryAt: at.now + pauseMs }, work: null };
+  }
+  const service = serviceNamed(operation.service, at.swarm);
+  if (!service) return fail(operation, `${operation.service} was removed`, input);
+  if (sourcesOf(service).join() !== operation.sources.join())
+    return fail(operation, `the volumes of ${service.name} changed during the restore`, input);
+  // skep 0.6 restored databases by renaming them in the running server, and its restores are undone the same way.
+  if (!('sources' in operation.swap)) return { next: enter(operation, 'swap', input), work: operation.swap };
+  const stopped = servicesToStop(service, operation.node, at);
+  if (!stopped.ok) return fail(operation, stopped.problem, input);
+  return { next: { ...enter(operation, 'stop', input), stopped: stopped.value }, work: null };
+}
+
+function stop(operation: RestoreOperation, input: PhaseInput): Transition {
+  const { now, swarm } = input.at;
+  if (!input.declared) return fail(operation, BACKUPS_REMOVED, input);
+  const steps = stopSteps(operation, swarm);
+  const running = Object.keys(operation.stopped).filter((name) => {
+    const service = serviceNamed(name, swarm);
+    return service && !hasStopped(service, swarm);
+  });
+  if (steps.length + running.length === 0) return { next: enter(operation, 'swap', input), work: operation.swap };
+  if (now - operation.since <= MAX_DOWNTIME_MS) return { steps };
+  return fail(operation, `${running.join(', ') || operation.service} did not stop within 10 minutes`, input);
+}
+
+const stopSteps = ({ stopped }: RestoreOperation, swarm: SwarmView): readonly Step[] =>
+  Object.entries(stopped).flatMap(([name, { replicas }]) => {
+    const service = serviceNamed(name, swarm);
+    if (!service || (isAwaitingRestore(service) && !service.replicas)) return [];
+    const to = { home: AWAITING_RESTORE, ...(replicas !== null && { replicas: 0 }) };
+    return [placeStep(service, to, 'its data is about to be replaced by a restore')];
+  });
+
+function swap(operation: RestoreOperation, input: PhaseInput): Transition {
+  const { at, note, result } = input;
+  const { retryAt, ...resumed } = operation;
+  // Someone may have started a service by hand.
+  const steps = stopSteps(operation, at.swarm);
+  if (retryAt !== undefined) return at.now < retryAt ? { steps } : { next: resumed, work: operation.swap, steps };
+  if (result === null) return { steps };
+  if (result.problem === null) {
+    const next = { ...enter(operation, 'start', input), data: 'new' } as const;
+    return { next, work: null, note: afterSwap(note, operation, result, at.now) };
+  }
+  // The scripts of skep 0.6 roll back a failure themselves, unless they are interrupted.
+  const isUnchanged = result.isUnchanged || (operation.swap.kind !== 'swap' && !result.isCut && !result.isInUse);
+  if (isUnchanged && !result.isInUse) return fail({ ...operation, data: 'old' }, result.problem, input);
+  const data = result.isInUse ? operation.data : 'unknown';
+  const downtimeMs = at.now - operation.since;
+  if (downtimeMs <= MAX_DOWNTIME_MS) {
+    const again = { data, failures: operation.failures + 1, retryAt: at.now + Math.max(SWAP_RETRY_MS, downtimeMs / 5) };
+    return { next: { ...operation, ...again }, work: null, steps };
+  }
+  const isHalfSwapped = data === 'unknown' && Object.keys(operation.stopped).length > 0;
+  const failed = fail({ ...operation, data }, result.problem, input);
+  return isHalfSwapped ? { ...failed, note: { ...note, halfSwappedOn: operation.node } } : failed;
+}
+
+function afterSwap(before: ServiceNote, operation: RestoreOperation, result: DataResult, now: number): ServiceNote {
+  const { failed, shrunk, halfSwappedOn, notRestored, rowsLost, ...note } = before;
+  const { mark, from, node } = operation;
+  const place = operation.swap.kind === 'swap' && { node, replaced: result.replaced ?? [] };
+  return {
+    ...note,
+    // Older data may well have fewer rows, so the next restore test starts a new comparison.
+    ...(note.proof && { proof: { at: note.proof.at, of: note.proof.of, count: note.proof.count } }),
+    ...(!note.good && { since: now }),
+    aside: { mark, from, ...place },
+    acceptsNextSize: true,
+  };
+}
+
+function start(operation: RestoreOperation, input: PhaseInput): Transition {
+  const { data, stopped, sources, mark } = operation;
+  const steps = Object.entries(stopped).flatMap(([name, was]) => {
+    const service = serviceNamed(name, input.at.swarm);
+    const home = { old: was.home, new: was.next, unknown: AWAITING_RESTORE }[data];
+    if (!service) return [];
+    const isPinned = home === null ? !isAwaitingRestore(service) : homeIn(service) === home;
+    if (isPinned && (service.replicas ?? 0) >= (was.replicas ?? 0)) return [];
+    const to = { home, ...(was.replicas !== null && { replicas: was.replicas }) };
+    return [placeStep(service, to, data === 'new' ? 'its data has been restored' : 'its restore failed')];
+  });
+  if (steps.length > 0) return { steps };
+  if (data === 'new') return { next: enter(operation, 'check', input) };
+  // After an interrupted swap, the staged data may be needed to complete it.
+  if (data === 'unknown' || !operation.stage) return { next: enter(operation, 'finish', input) };
+  return { next: enter(operation, 'discard', input), work: { kind: 'discard', sources, mark } };
+}
+
+/** A restore succeeds only once its services are seen to keep running on the restored data. */
+function check(operation: RestoreOperation, input: PhaseInput): Transition {
+  const { now, swarm } = input.at;
+  const node = swarm.members.find(({ hostname, state }) => hostname === operation.node && state !== 'down');
+  const services = Object.entries(operation.stopped)
+    .filter(([, { replicas, next }]) => replicas !== 0 && next !== AWAITING_RESTORE)
+    .flatMap(([name]) => serviceNamed(name, swarm) ?? []);
+  const tasks = services.map(({ id }) =>
+    swarm.tasks.find(
+      (task) =>
+        task.serviceId === id && task.nodeId === node?.id && task.desired === 'running' && task.state === 'running',
+    ),
+  );
+  const down = services.filter((_, index) => tasks[index] === undefined);
+  const ids = tasks.map((task) => task?.id).join();
+  const since = operation.running?.tasks === ids ? operation.running.since : now;
+  if (down.length === 0 && (services.length === 0 || now - since >= STABLE_MS))
+    return { next: enter(operation, 'finish', input) };
+  if (now - operation.since <= START_TIMEOUT_MS) return { next: { ...operation, running: { tasks: ids, since } } };
+  const [service = services[0]] = down;
+  const detail = service?.deployment?.error?.why ?? swarm.tasks.find((one) => one.serviceId === service?.id)?.detail;
+  const problem = `${service?.name} did not keep running on ${operation.node} within 5 minutes${detail ? ` (${detail})` : ''}`;
+  return { next: { ...enter(operation, 'finish', input), problem } };
+}
+
+const fail = (operation: RestoreOperation, problem: string, input: PhaseInput): Transition => ({
+  next: { ...enter(operation, 'start', input), problem },
+  work: null,
+});
+
+function enter(operation: RestoreOperation, phase: RestoreOperation['phase'], { at }: PhaseInput): RestoreOperation {
+  const { retryAt, running, ...rest } = operation;
+  return { ...rest, phase, since: at.now, failures: 0 };
+}

@@ -1,0 +1,46 @@
+import type { Keep } from '../../../model/cluster-spec/backups-schema.ts';
+import type { ServiceNote } from '../../../model/data/backups.ts';
+import { goodSnapshots, type Snapshot, swarmOf } from '../../../model/data/snapshot.ts';
+import { isoTime } from '../../../model/iso-time.ts';
+
+const DAY_MS = 86_400_000;
+/** Every snapshot is retained this long, so a backup taken just after a mistake never displaces the one before it. */
+const MIN_AGE_MS = 2 * DAY_MS;
+/** 1 January 1970 was a Thursday. */
+const DAYS_SINCE_MONDAY = 3;
+
+/** The UTC day, week or month of a time. */
+const PERIODS: Readonly<Record<keyof Exclude<Keep, 'All'>, (at: number) => string>> = {
+  daily: (at) => isoTime(at).slice(0, 10),
+  weekly: (at) => String(Math.floor((at / DAY_MS + DAYS_SINCE_MONDAY) / 7)),
+  monthly: (at) => isoTime(at).slice(0, 7),
+};
+
+/** Whether this swarm took the snapshot. The snapshots of any other swarm stay until a person removes them. */
+export function isOwn(snapshot: Snapshot, { swarm, untagged = [] }: ServiceNote): boolean {
+  const origin = swarmOf(snapshot);
+  return origin === null ? untagged.includes(snapshot.id) : origin === swarm;
+}
+
+/**
+ * The IDs of the snapshots to remove. Call this only when the newest backup is good (rule S28).
+ * @param snapshots all backups of one service
+ */
+export function expiredSnapshots(
+  snapshots: readonly Snapshot[],
+  note: ServiceNote,
+  keep: Keep,
+  now: number,
+): readonly string[] {
+  if (keep === 'All') return [];
+  const own = snapshots.filter((snapshot) => isOwn(snapshot, note));
+  const retained = new Set([note.good?.id, note.provedId, note.rowsLost?.before]);
+  // A suspiciously small backup never represents its period.
+  const candidates = goodSnapshots(own).toReversed();
+  for (const period of ['daily', 'weekly', 'monthly'] as const) {
+    const newest = new Map<string, string>();
+    for (const { id, at } of candidates) if (!newest.has(PERIODS[period](at))) newest.set(PERIODS[period](at), id);
+    for (const id of [...newest.values()].slice(0, keep[period])) retained.add(id);
+  }
+  return own.flatMap(({ id, at }) => (retained.has(id) || now - at < MIN_AGE_MS ? [] : [id]));
+}

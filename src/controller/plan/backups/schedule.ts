@@ -1,0 +1,135 @@
+import type { BackupsSpec } from '../../../model/cluster-spec/backups-schema.ts';
+import { startsOf } from '../../../model/cluster-spec/cron.ts';
+import { DURATION_PATTERN, durationMs } from '../../../model/cluster-spec/duration.ts';
+import type { ServiceNote } from '../../../model/data/backups.ts';
+import type { NotedAct } from '../../../model/data/noted-work.ts';
+import { LABEL } from '../../../model/swarm/labels.ts';
+import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
+import type { LiveSituation } from '../situation.ts';
+import { startBackup } from './backup.ts';
+import { runningNode } from './data-nodes.ts';
+import { backupMethodOf, reasonCannotStop } from './method.ts';
+import type { Transition } from './transition.ts';
+
+/** When backups, pruning and restore tests are due. */
+
+const MINUTE_MS = 60_000;
+/** The image of a new database may still be running its init scripts. */
+const FIRST_BACKUP_DELAY_MS = 2 * MINUTE_MS;
+/** The pause after a failure doubles up to the maximum. */
+const BACKOFF_MS = { first: 10 * MINUTE_MS, max: 360 * MINUTE_MS };
+const MIN_INTERVAL_MS = 5 * MINUTE_MS;
+/** Frequent backups take at most a tenth of the time. */
+const INTERVAL_PER_DURATION = 10;
+/** With `skep.backup.every`, backups are overdue after this many intervals, and never sooner than the minimum. */
+const OVERDUE = { intervals: 3, minMs: 30 * MINUTE_MS };
+/** Lets the weekly test follow the nightly backup, although that ends at a slightly different time each week. */
+const TEST_SLACK_MS = 720 * MINUTE_MS;
+
+/** The two most recent times of `spec.backups.at`, and the next one. */
+interface Schedule {
+  readonly previous: number | null;
+  readonly last: number | null;
+  readonly next: number | null;
+}
+
+/** Evaluating a cron expression takes milliseconds, and the result holds until its next time. */
+const schedules = new Map<string, Schedule>();
+
+function scheduleOf({ at }: BackupsSpec, { desired, now }: LiveSituation): Schedule {
+  const { timeZone } = desired.spec.spec.maintenance;
+  const key = `${timeZone} ${at}`;
+  const known = schedules.get(key);
+  if (known && (known.last ?? now + 1) <= now && now < (known.next ?? 0)) return known;
+  const starts = startsOf(at, timeZone);
+  const last = starts.last(now);
+  const schedule = { previous: last === null ? null : starts.last(last - MINUTE_MS), last, next: starts.next(now) };
+  schedules.set(key, schedule);
+  return schedule;
+}
+
+/** The label `skep.backup.every` in ms. Null: it is missing, invalid, or set on a service that stops for its backups. */
+export function declaredInterval(service: ServiceView): number | null {
+  const label = service.labels[LABEL.backupEvery] ?? '';
+  return DURATION_PATTERN.test(label) && backupMethodOf(service)?.mode !== 'stop' ? durationMs(label) : null;
+}
+
+/** The time between additional backups, in ms. Null: there are none. */
+export function intervalOf(service: ServiceView, { tookMs = 0 }: ServiceNote): number | null {
+  const declared = declaredInterval(service);
+  const needed = Math.round((tookMs * INTERVAL_PER_DURATION) / MINUTE_MS) * MINUTE_MS;
+  return declared === null ? null : Math.max(declared, MIN_INTERVAL_MS, needed);
+}
+
+/** Starts the routine operation that is most urgent: pruning, then backups, then restore tests. Null: none is due. */
+export function nextRoutine(
+  notes: Readonly<Record<string, ServiceNote>>,
+  declared: BackupsSpec,
+  at: LiveSituation,
+): Transition | null {
+  const { now, swarm } = at;
+  const scheduled = scheduleOf(declared, at).last ?? 0;
+  const due = swarm.services.flatMap((service): readonly { order: number; transition: Transition }[] => {
+    const note = notes[service.name];
+    const method = backupMethodOf(service);
+    const on = note && runningNode(service, note, at);
+    if (!note || !method || !on || (method.mode === 'stop' && reasonCannotStop(service, swarm) !== null)) return [];
+    const run = (kind: 'prune' | 'verify', work: NotedAct): Transition => ({
+      next: { kind, phase: 'run', service: service.name, ...on, startedAt: now, since: now },
+      work,
+    });
+    if (note.expired) return [{ order: 0, transition: run('prune', { kind: 'forget', backups: note.expired }) }];
+    if (backupDueAt(service, note, scheduled) <= now) {
+      const isScheduled = (note.scheduledAt ?? -1) < scheduled;
+      return [
+        { order: 1 + (note.triedAt ?? 0), transition: startBackup({ service, method, on, note, isScheduled }, at) },
+      ];
+    }
+    if (!note.good || !isTestDue(service, note, declared, now)) return [];
+    const test = run('verify', { kind: 'prove', way: note.good.way ?? method.way, backup: note.good.id });
+    return [{ order: Number.MAX_SAFE_INTEGER, transition: test }];
+  });
+  return due.sort((a, b) => a.order - b.order)[0]?.transition ?? null;
+}
+
+/** The time until the next backup is due, in ms. Null: no service is backed up. */
+export function msUntilDue(
+  notes: Readonly<Record<string, ServiceNote>>,
+  declared: BackupsSpec,
+  at: LiveSituation,
+): number | null {
+  const { now, swarm } = at;
+  const schedule = scheduleOf(declared, at);
+  const times = swarm.services.flatMap((service) => {
+    const note = notes[service.name];
+    return note ? [backupDueAt(service, note, schedule.last ?? 0)] : [];
+  });
+  const next = Math.min(schedule.next ?? Number.POSITIVE_INFINITY, ...times.filter((time) => time > now));
+  return Number.isFinite(next) && times.length > 0 ? next - now : null;
+}
+
+/** Whether two scheduled times in a row, or three intervals, have passed without a good backup. */
+export function isOverdue(service: ServiceView, note: ServiceNote, declared: BackupsSpec, at: LiveSituation): boolean {
+  const lastGood = note.good?.at ?? note.since;
+  const interval = intervalOf(service, note);
+  if (interval !== null && at.now - lastGood > Math.max(interval * OVERDUE.intervals, OVERDUE.minMs)) return true;
+  const { previous } = scheduleOf(declared, at);
+  return previous !== null && lastGood < previous;
+}
+
+/** @param scheduled the most recent time of the schedule. Infinity: not before its next time. */
+function backupDueAt(service: ServiceView, note: ServiceNote, scheduled: number): number {
+  const { since, triedAt = 0, scheduledAt, failed } = note;
+  const interval = intervalOf(service, note) ?? Number.POSITIVE_INFINITY;
+  if (failed) return failed.at + Math.min(BACKOFF_MS.first * 2 ** (failed.count - 1), BACKOFF_MS.max, interval);
+  if (scheduledAt === undefined) return since + FIRST_BACKUP_DELAY_MS;
+  return scheduledAt < scheduled ? scheduled : triedAt + interval;
+}
+
+/** A test follows a new good backup. After a failed test, the next backup is tested, but not every frequent one. */
+function isTestDue(service: ServiceView, note: ServiceNote, { prove }: BackupsSpec, now: number): boolean {
+  const { good, proof, unproved, shrunk, failed, scheduledAt = 0 } = note;
+  if (!good || shrunk || failed || good.at <= Math.max(proof?.at ?? 0, unproved?.at ?? 0)) return false;
+  if (unproved) return intervalOf(service, note) === null || scheduledAt > unproved.at;
+  return now - (proof?.at ?? 0) > durationMs(prove) - TEST_SLACK_MS;
+}

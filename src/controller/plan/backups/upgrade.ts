@@ -1,0 +1,80 @@
+import type { BackupsNote, ServiceNote } from '../../../model/data/backups.ts';
+import type { NotedWork } from '../../../model/data/noted-work.ts';
+import type { Operation } from '../../../model/data/operation.ts';
+import type { LiveSituation } from '../situation.ts';
+import { sourcesOf } from './data-nodes.ts';
+import { serviceNamed } from './transition.ts';
+
+/** Migrates what skep 0.6 recorded, and what was recorded about an earlier swarm. */
+
+/** The record entry of a service, for the current swarm. */
+export function noteForSwarm(note: ServiceNote, swarm: string): ServiceNote {
+  if (note.swarm === swarm) return note;
+  // 0.6 may have marked the backups of a lost swarm as expired, and its own are those of a lost swarm after a recovery.
+  const { expired, untagged, ...rest } = note;
+  if (note.swarm !== undefined) return { ...rest, swarm };
+  // 0.6 listed every snapshot in the repository. Those from before this entry existed came from another swarm.
+  const own = (note.kept ?? []).filter(({ at }) => at >= note.since).map(({ id }) => id);
+  const scheduledAt = note.good || note.shrunk ? note.triedAt : undefined;
+  return {
+    ...rest,
+    swarm,
+    ...(own.length > 0 && { untagged: own }),
+    ...(scheduledAt !== undefined && { scheduledAt }),
+  };
+}
+
+/**
+ * The operation that completes work which 0.6 started. Only a restore that may be changing live data continues. Other
+ * work is abandoned, and its service is started again.
+ */
+export function adoptWork(
+  work: NotedWork,
+  notes: BackupsNote['services'],
+  at: LiveSituation,
+): Pick<BackupsNote, 'operation' | 'work'> {
+  const { service, machine, act, still, isOver } = work;
+  const node = at.nodes.find((one) => one.machine.id === machine)?.member?.hostname ?? still?.home ?? machine;
+  const common = { service, machine, node, startedAt: work.at, since: at.now };
+  const restored = notes[service]?.restored;
+  const isChangingData = (act.kind === 'restore' && !('isAhead' in act)) || act.kind === 'undo';
+  if (isChangingData && restored && !isOver) {
+    const live = serviceNamed(service, at.swarm);
+    const isSwapping = !still || still.version !== undefined;
+    const operation: Operation = {
+      ...common,
+      kind: 'restore',
+      phase: isSwapping ? 'swap' : 'stop',
+      request: { id: work.id, kind: act.kind === 'undo' ? 'Undo' : 'Restore', at: restored.asked },
+      from: restored.from,
+      mark: restored.mark,
+      sources: live ? sourcesOf(live) : [],
+      swap: act,
+      failures: 0,
+      stopped: still ? { [service]: { replicas: still.replicas, home: still.home, next: node } } : {},
+      data: 'old',
+    };
+    return { operation, ...(isSwapping && { work }) };
+  }
+  if (still?.since === undefined) return { operation: { ...common, kind: 'verify', phase: 'finish' } };
+  const stopped = { node: still.home, replicas: still.replicas, stoppedAt: still.since };
+  return { operation: { ...common, ...stopped, kind: 'backup', phase: 'start', isScheduled: false, act } };
+}
+
+/** Ends the restores that 0.6 accepted and that no operation continues, so that none of them vanishes without a result. */
+export function endAbandonedRestores(note: BackupsNote, now: number): BackupsNote {
+  const found = Object.entries(note.services).find(([, { restored }]) => restored && restored.endedAt === undefined);
+  const [service, entry] = found ?? [];
+  if (service === undefined || !entry?.restored) return note;
+  const { asked, undoes } = entry.restored;
+  const { results = [] } = note;
+  const services = { ...note.services, [service]: { ...entry, restored: { ...entry.restored, endedAt: now } } };
+  if (results.some((result) => result.service === service && result.at === asked)) return { ...note, services };
+  const request = { id: `${asked}-${service}`, kind: undoes === undefined ? 'Restore' : 'Undo', at: asked } as const;
+  const message = `skep was upgraded before the restore of ${service} replaced any data. Request it again`;
+  return {
+    ...note,
+    services,
+    results: [...results, { ...request, service, endedAt: now, hasSucceeded: false, message }],
+  };
+}

@@ -1,0 +1,50 @@
+import { describeDuration } from '../../../model/cluster-spec/duration.ts';
+import { SKEP } from '../../../model/commands.ts';
+import type { BackupWarning, ServiceNote } from '../../../model/data/backups.ts';
+import { timeInWords } from '../../../model/iso-time.ts';
+import { LABEL } from '../../../model/swarm/labels.ts';
+import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
+import { backupMethodOf } from './method.ts';
+import { declaredInterval, intervalOf } from './schedule.ts';
+
+/** Reasons to doubt the backups of a service, whatever its state. Each message names the service. */
+export function warningsOf(service: ServiceView, note: ServiceNote, cluster: string): readonly BackupWarning[] {
+  const { name } = service;
+  const { testCaveat, rowsLost, databaseFiles, caveat, usedLegacyPassword, unremoved, otherSwarm } = note;
+  const files = backupMethodOf(service)?.mode === 'live' && databaseFiles?.map((one) => `${one.engine} (${one.path})`);
+  const messages: Readonly<Record<BackupWarning['reason'], string | false | undefined>> = {
+    VerificationIncomplete: testCaveat && `the last restore test of ${name} was incomplete: ${testCaveat}`,
+    RowsLost:
+      rowsLost &&
+      `tables of ${name} lost most of their rows between two restore tests: ${rowsLost.tables}. Snapshot ${rowsLost.before.slice(0, 8)} has the rows, and is retained until the next test`,
+    DatabaseFiles:
+      files &&
+      `${name} has database files that can be corrupt when copied during a write: ${files.join(', ')}. Set the label skep.backup: freeze`,
+    PartialBackup: caveat && `the backup of ${name} is partial: ${caveat}`,
+    LegacyPassword:
+      usedLegacyPassword &&
+      'the repository does not open with RESTIC_PASSWORD as written, only as skep 0.6 interpolated it. See docs/guides/backups.md#repository-password',
+    PruneFailed:
+      unremoved &&
+      `old backups of ${name} could not be removed: ${unremoved}. For an append-only repository, set spec.backups.keep: All`,
+    OtherSwarmActive:
+      otherSwarm &&
+      `another swarm (${otherSwarm}) also backs up ${name} as cluster ${cluster}. If this cluster replaced it, shut it down`,
+    NotRestored:
+      note.notRestored !== undefined &&
+      `${name} started without being restored, and the repository has a backup of ${timeInWords(note.notRestored)} from an earlier swarm. To list it, run ${SKEP.listBackups(cluster, name)}. To keep the current data, run ${SKEP.backUp(cluster, name)}`,
+    IntervalAdjusted: describeInterval(service, note),
+  };
+  return Object.entries(messages).flatMap(([reason, message]) =>
+    message ? [{ reason: reason as BackupWarning['reason'], message }] : [],
+  );
+}
+
+function describeInterval(service: ServiceView, note: ServiceNote): string | false {
+  const label = service.labels[LABEL.backupEvery];
+  const interval = intervalOf(service, note);
+  if (label === undefined || (interval !== null && interval === declaredInterval(service))) return false;
+  return interval === null
+    ? `skep.backup.every: ${label} on ${service.name} is ignored. It needs a duration such as 15m, and does not work with skep.backup: stop`
+    : `${service.name} is backed up every ${describeDuration(interval)} instead of ${label}: the interval is at least 5m, and ten times the duration of a backup`;
+}

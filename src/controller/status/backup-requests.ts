@@ -1,0 +1,42 @@
+import type { RequestRef } from '../../model/data/operation.ts';
+import { pendingRequests } from '../../model/data/requests.ts';
+import { isoTime } from '../../model/iso-time.ts';
+import type { ClusterStatus } from '../../model/status/status.ts';
+import { describePhase } from '../plan/backups/outcome.ts';
+import { isUnderWay } from '../plan/moves/moves.ts';
+import type { StatusInput } from './status-input.ts';
+
+type Request = NonNullable<ClusterStatus['backupRequests']>[number];
+
+/** The requested backups and restores, from the record: so a success is reported only once it is stored. */
+export function backupRequestsOf(input: StatusInput): Pick<ClusterStatus, 'backupRequests'> {
+  const { record, observed, before } = input;
+  if (!record) return before?.status.backupRequests ? { backupRequests: before.status.backupRequests } : {};
+  const { results = [], operation, work } = record.backups ?? {};
+  const helper = observed.data?.helper.ok ? observed.data.helper.value : null;
+  const detail = helper && helper.id === work?.id && !helper.result ? (helper.trouble ?? helper.progress) : undefined;
+  const phase = operation && `${describePhase(operation)}${detail === undefined ? '' : `: ${detail}`}`;
+  const backupRequests = [
+    ...results.map((one) => entry(one, one.service, one.hasSucceeded ? 'Succeeded' : 'Failed', one.message)),
+    ...(operation?.request && phase ? [entry(operation.request, operation.service, 'Running', phase)] : []),
+    ...pendingRequests(record).map(({ ref, service }) => entry(ref, service, 'Queued', whyQueued(input))),
+  ];
+  return backupRequests.length > 0 ? { backupRequests } : {};
+}
+
+const entry = ({ id, kind, at }: RequestRef, service: string, state: Request['state'], message: string): Request => ({
+  id,
+  kind,
+  service,
+  requestedAt: isoTime(at),
+  state,
+  message,
+});
+
+function whyQueued({ record, plan }: StatusInput): string {
+  const { operation, move } = record?.backups ?? {};
+  if (operation) return `waiting while skep is ${describePhase(operation)}`;
+  if (move && isUnderWay(move)) return `waiting for the move of ${move.service}`;
+  const [hold] = plan.backups ? [] : plan.holds;
+  return hold ? `waiting while the cluster is held (${hold.reason})` : 'waiting to start';
+}

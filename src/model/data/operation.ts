@@ -1,0 +1,106 @@
+import { z } from 'zod';
+import { actSchema, machineSchema } from './noted-work.ts';
+
+/** The backup, restore, restore test or pruning in progress. A cluster runs one at a time. */
+
+export const REQUEST_KINDS = ['Backup', 'Restore', 'Undo', 'StartEmpty'] as const;
+
+/** Identifies the intent that an operator left. */
+const requestSchema = z.object({ id: z.string(), kind: z.enum(REQUEST_KINDS), at: z.number() });
+
+/** How a request ended. A command that waits for the request reads this from the status. */
+export const requestResultSchema = requestSchema.extend({
+  service: z.string(),
+  endedAt: z.number(),
+  hasSucceeded: z.boolean(),
+  message: z.string(),
+});
+
+const common = {
+  service: z.string(),
+  machine: machineSchema,
+  /** The host name of that machine. */
+  node: z.string(),
+  startedAt: z.number(),
+  /** When the current phase started. */
+  since: z.number(),
+  request: z.exactOptional(requestSchema),
+  /** Why the operation failed. The remaining phases only clean up. */
+  problem: z.exactOptional(z.string()),
+};
+
+/** `precopy`, `stop` and `start` are used only with `skep.backup: stop`. */
+const backupSchema = z.object({
+  ...common,
+  kind: z.literal('backup'),
+  phase: z.enum(['precopy', 'stop', 'snapshot', 'start', 'finish']),
+  /** Only a backup at a time of `spec.backups.at` is followed by pruning. */
+  isScheduled: z.boolean(),
+  /** The work of the `snapshot` phase. */
+  act: actSchema,
+  /** The replicas to start again. Left out: the service keeps running. */
+  replicas: z.exactOptional(z.int()),
+  /** When the service was told to stop. */
+  stoppedAt: z.exactOptional(z.number()),
+  /** The version of the stopped service. With another version, someone may have started the service. */
+  version: z.exactOptional(z.number()),
+});
+
+/** A service as it was before a restore stopped it. */
+const stoppedSchema = z.object({
+  /** Null for a global service. */
+  replicas: z.int().nullable(),
+  /** The pin that returns the service to its old data. Null: no pin. */
+  home: z.string().nullable(),
+  /** The pin after a successful swap. */
+  next: z.string().nullable(),
+});
+
+/** The order is stage, stop, swap, start, check, finish. After a failure it is start, discard, finish. */
+const restoreSchema = z.object({
+  ...common,
+  kind: z.literal('restore'),
+  phase: z.enum(['stage', 'stop', 'swap', 'start', 'check', 'discard', 'finish']),
+  /** When the restored backup was taken. */
+  from: z.number(),
+  /** Identifies the staged data, and then the replaced data. */
+  mark: z.string(),
+  sources: z.array(z.string()).readonly(),
+  /** The work of the `stage` phase. Left out for an undo. */
+  stage: z.exactOptional(actSchema),
+  /** The work of the `swap` phase. */
+  swap: actSchema,
+  /** How often the work of this phase has failed, and when it runs again. */
+  failures: z.int(),
+  retryAt: z.exactOptional(z.number()),
+  /** The services that use the data, by name. Recorded before they are stopped. */
+  stopped: z.record(z.string(), stoppedSchema),
+  /** `unknown`: a swap was interrupted, so no service may start on the data. */
+  data: z.enum(['old', 'unknown', 'new']),
+  /** In the `check` phase: the tasks that are running, and since when exactly these have been. */
+  running: z.exactOptional(z.object({ tasks: z.string(), since: z.number() })),
+});
+
+const maintenanceSchema = z.object({
+  ...common,
+  kind: z.enum(['verify', 'prune']),
+  phase: z.enum(['run', 'finish']),
+});
+
+export const operationSchema = z.discriminatedUnion('kind', [backupSchema, restoreSchema, maintenanceSchema]);
+
+export type Operation = Readonly<z.output<typeof operationSchema>>;
+export type BackupOperation = Readonly<z.output<typeof backupSchema>>;
+export type RestoreOperation = Readonly<z.output<typeof restoreSchema>>;
+export type MaintenanceOperation = Readonly<z.output<typeof maintenanceSchema>>;
+export type StoppedService = Readonly<z.output<typeof stoppedSchema>>;
+export type RequestRef = Readonly<z.output<typeof requestSchema>>;
+export type RequestResult = Readonly<z.output<typeof requestResultSchema>>;
+
+/** The services that the operation keeps stopped. Nothing else may change or start them. */
+export function servicesStoppedBy(operation: Operation | undefined): readonly string[] {
+  if (operation?.kind === 'backup')
+    return operation.stoppedAt !== undefined && operation.phase !== 'finish' ? [operation.service] : [];
+  const isStopping = operation?.kind === 'restore' && ['stop', 'swap', 'start'].includes(operation.phase);
+  return isStopping ? Object.keys(operation.stopped) : [];
+}

@@ -1,0 +1,200 @@
+import { expect } from 'vitest';
+import { fail, ok } from '../../../../../src/base/result.ts';
+import { planCluster } from '../../../../../src/controller/plan/plan-cluster.ts';
+import type { BackupsNote } from '../../../../../src/model/data/backups.ts';
+import type { DataAct, DataHelper, DataResult, ObservedListing } from '../../../../../src/model/data/data-work.ts';
+import type { Snapshot } from '../../../../../src/model/data/snapshot.ts';
+import type { Plan } from '../../../../../src/model/plan.ts';
+import { homeIn, isAwaitingRestore, type Placement, withHome } from '../../../../../src/model/policy/home.ts';
+import { readRecord } from '../../../../../src/model/read-record.ts';
+import type { Intent } from '../../../../../src/model/record.ts';
+import type { Step } from '../../../../../src/model/step.ts';
+import type { ServiceView } from '../../../../../src/model/swarm/swarm-view.ts';
+import { aService, aTask, START } from '../../../../support/planner/builders.ts';
+import { aSituation, FACTS, seen } from '../../../../support/planner/worlds.ts';
+
+export const MINUTE = 60_000;
+export const DAY = 86_400_000;
+export const BACKUPS = { to: 'rest:http://store.example.com/', env: 'backup.env' };
+export const HOME = 'demo-web-0001';
+export const OTHER = 'demo-web-0002';
+export const DB = aService('shop_db', { image: 'postgres:17', localData: ['shop_pg'] });
+export const FILES = aService('shop_db', { localData: ['pictures'], labels: { 'skep.backup': 'files' } });
+export const STOPS = { ...FILES, labels: { 'skep.backup': 'stop' } };
+
+/** How container work ends. Null: it keeps running. */
+export type Ending = (Partial<DataResult> & { readonly bytes?: number }) | null;
+type Endings = Partial<Record<DataAct['kind'], Ending>>;
+
+export const aSnapshot = (id: string, at: number, more: Partial<Snapshot> = {}): Snapshot => ({
+  ...{ id, at, service: 'shop_db', bytes: 1e6, way: 'postgres', marks: [] },
+  ...more,
+});
+
+/** The real planner on a swarm that obeys its steps, with a repository. The record is stored and read like a real one. */
+export function aBackupWorld(services: readonly ServiceView[] = [DB], backups: object | null = BACKUPS) {
+  const situation = (spec: Record<string, unknown>) =>
+    aSituation({ managers: 1, web: 2 }, { workers: { web: 2 }, spec });
+  let at = situation(backups ? { backups } : {});
+  let helper: DataHelper | null = null;
+  let act: DataAct | null = null;
+  let listing: ObservedListing | undefined;
+  let lost: string | null = null;
+
+  function reschedule(all: readonly ServiceView[]): void {
+    const runs = (one: ServiceView) => world.tasksRun && one.replicas !== 0 && !isAwaitingRestore(one);
+    const placed = all.filter(runs).map((one) => aTask(one.name, `n-${homeIn(one) ?? HOME}`));
+    at = { ...at, swarm: { ...at.swarm, services: all, tasks: placed.filter(({ nodeId }) => nodeId !== `n-${lost}`) } };
+  }
+
+  function perform(step: Step): void {
+    if (step.kind === 'write-record') world.store(step.next);
+    if (step.kind === 'end-data-work') helper = null;
+    if (step.kind === 'list-backups') {
+      const { repository: snapshots, listingError } = world;
+      const result =
+        listingError === null ? ok({ hasRepository: snapshots.length > 0, snapshots }) : fail(listingError);
+      listing = { isRunning: false, last: { at: world.now, machine: step.machine, result } };
+      world.listedOn.push(step.machine);
+    }
+    if (step.kind === 'place-service') {
+      world.placed.push(step.to);
+      world.update(step.name, step.to);
+    }
+    if (step.kind !== 'begin-data-work') return;
+    act = step.work.act;
+    const changesFiles = act.kind === 'swap' || (act.kind === 'backup' && act.sources);
+    if (changesFiles) expect(at.swarm.tasks.filter(({ nodeId }) => nodeId === `n-${step.machine}`)).toEqual([]);
+    helper = { id: step.work.id, result: null };
+    world.begun.push({ ...act, on: step.machine });
+  }
+
+  function resultOf(done: DataAct, { bytes = 1e6, ...ending }: NonNullable<Ending>): DataResult {
+    if (ending.problem) return { problem: null, ...ending };
+    if (done.kind === 'forget') world.repository = world.repository.filter(({ id }) => !done.backups.includes(id));
+    const made =
+      done.kind === 'backup' &&
+      aSnapshot(`b${world.now}`, world.now, { bytes, way: done.way, marks: done.marks ?? [] });
+    if (made) world.repository = [...world.repository, made];
+    const common = { problem: null, backups: world.repository, replaced: ['shop_pg.replaced'] };
+    return { ...common, proof: { of: 'rows', count: 7 }, ...(made && { made }), ...ending };
+  }
+
+  const world = {
+    now: START,
+    swarm: at.swarm.id,
+    repository: [] as readonly Snapshot[],
+    listingError: null as string | null,
+    tasksRun: true,
+    begun: [] as (DataAct & { readonly on: string })[],
+    placed: [] as Placement[],
+    listedOn: [] as string[],
+    kinds: () => world.begun.map(({ kind }) => kind),
+    stored: () => world.repository.map(({ id }) => id),
+    record: () => at.record,
+    service: (name = 'shop_db') => at.swarm.services.find((one) => one.name === name) as ServiceView,
+    state: (name = 'shop_db') => world.reconcile().backups?.find(({ service }) => service === name),
+    /** How the last request ended. */
+    result: () => at.record.backups?.results?.at(-1),
+    store(record: object): void {
+      const read = readRecord(at.record.cluster, JSON.stringify(record));
+      if (!read.ok) throw new Error(JSON.stringify(read.problem));
+      at = { ...at, record: read.value };
+    },
+    /** Replaces what the record says about backups. */
+    note: (note: BackupsNote | object) => world.store({ ...at.record, backups: note }),
+    /** @param applies false for the steps that a crash of the controller prevents */
+    reconcile(trouble: string | null = null, applies: (step: Step) => boolean = () => true): Plan {
+      reschedule(at.swarm.services);
+      const silence = { kind: 'unreachable', what: 'skep-data', detail: 'no answer' } as const;
+      const isLost = lost !== null && at.record.backups?.work?.machine === lost;
+      const data = { helper: isLost ? fail(silence) : ok(helper), trouble, ...(listing && { listing }) };
+      const recorded = at.record.backups?.work?.id;
+      const plan = planCluster(at.declared, seen(at, { now: world.now, data }), { ...FACTS, listedAt: world.now });
+      for (const step of plan.batch) {
+        // A crash must repeat the work under the same ID.
+        if (step.kind === 'begin-data-work') expect(step.work.id).toBe(recorded);
+        if (applies(step)) perform(step);
+      }
+      return plan;
+    },
+    /** Lets the running work end. */
+    end(endings: Endings = {}): void {
+      const ending = act && endings[act.kind];
+      if (act && helper?.result === null && ending !== null)
+        helper = { ...helper, result: resultOf(act, ending ?? {}) };
+    },
+    /** Reconciles until nothing changes. Time passes only while a restore checks that its services run. */
+    settle(endings: Endings = {}): void {
+      for (let quiet = 0, passes = 0; quiet < 2; passes += 1) {
+        expect(passes).toBeLessThan(200);
+        const { batch } = world.reconcile();
+        const isChecking = world.tasksRun && at.record.backups?.operation?.phase === 'check';
+        if (isChecking) world.now += 1_000;
+        quiet = isChecking || batch.some(({ kind }) => OWN_STEPS.includes(kind)) ? 0 : quiet + 1;
+        world.end(endings);
+      }
+    },
+    /** Settles once a day, or at this interval. */
+    repeat(times: number, endings: Endings = {}, everyMs = DAY): void {
+      for (let n = 0; n < times; n += 1) {
+        world.now += everyMs;
+        world.settle(endings);
+      }
+    },
+    update(name: string, { home, replicas }: Placement): void {
+      const updated = (one: ServiceView): ServiceView => ({
+        ...one,
+        ...(home !== undefined && withHome(one, home)),
+        replicas: replicas ?? one.replicas,
+        version: one.version + 1,
+      });
+      reschedule(at.swarm.services.map((one) => (one.name === name ? updated(one) : one)));
+    },
+    /** Neither the node's engine nor the swarm hears from it. */
+    lose(hostname: string): void {
+      lost = hostname;
+      const members = at.swarm.members.map((one) => (one.hostname === lost ? { ...one, state: 'down' as const } : one));
+      at = { ...at, swarm: { ...at.swarm, members } };
+    },
+    report(trouble: string): void {
+      if (helper) helper = { ...helper, trouble };
+    },
+    declare(changed: object | null): void {
+      at = { ...at, declared: situation(changed ? { backups: changed } : {}).declared };
+    },
+    request(kind: Intent['kind'], more: Partial<Intent> = {}): void {
+      world.now += 1_000;
+      const common = { id: `i${world.now}`, kind, by: 'me', at: world.now, reason: null, until: null };
+      at = {
+        ...at,
+        record: { ...at.record, intents: [...at.record.intents, { ...common, service: 'shop_db', ...more }] },
+      };
+    },
+    /** Requests a restore of the newest snapshot. */
+    restore: (more: Partial<Intent> = {}) =>
+      world.request('restore', { snapshot: world.repository.at(-1) as Snapshot, ...more }),
+  };
+  reschedule(services);
+  world.reconcile(null, ({ kind }) => kind === 'write-record');
+  world.now += 3 * MINUTE;
+  return world;
+}
+
+const OWN_STEPS: readonly Step['kind'][] = [
+  'write-record',
+  'place-service',
+  'list-backups',
+  'begin-data-work',
+  'end-data-work',
+];
+
+/** A world whose services have had their first backup and restore test. */
+export function aBackedUpWorld(...args: Parameters<typeof aBackupWorld>): ReturnType<typeof aBackupWorld> {
+  const world = aBackupWorld(...args);
+  world.settle();
+  world.now += MINUTE;
+  world.begun.length = 0;
+  world.placed.length = 0;
+  return world;
+}
