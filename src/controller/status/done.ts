@@ -17,9 +17,14 @@ const TOLD: readonly StepKind[] = [
 const TOGETHER_MS = 3_600_000;
 
 /** The last things that skep did for a cluster, latest first. */
-export function doneOf({ done = [], before, observed, record }: StatusInput): Pick<ClusterStatus, 'done'> {
+export function doneOf({ done = [], before, observed, record, plan }: StatusInput): Pick<ClusterStatus, 'done'> {
+  /** The same files were already being deployed, so another deployment is only a retry. */
+  function isUnfinished(stack: string): boolean {
+    const [was, is] = [before?.status.stacks, plan.stacks].map((all) => all?.find(({ name }) => name === stack));
+    return (was?.state === 'Deploying' || was?.state === 'Failed') && was.hash === is?.hash;
+  }
   const steps = done.reduce<readonly Done[]>(
-    (known, step) => withStep(known, step, observed.now),
+    (known, step) => withStep(known, step, observed.now, isUnfinished),
     before?.status.done ?? [],
   );
   const requests = requestsOver(record).filter(({ at, what }) => !steps.some((o) => o.at === at && o.what === what));
@@ -27,12 +32,19 @@ export function doneOf({ done = [], before, observed, record }: StatusInput): Pi
   return all.length > 0 ? { done: all.slice(0, DONE_SHOWN) } : {};
 }
 
-function withStep(known: readonly Done[], step: Step, now: number): readonly Done[] {
+function withStep(
+  known: readonly Done[],
+  step: Step,
+  now: number,
+  isUnfinished: (stack: string) => boolean,
+): readonly Done[] {
   if (!isTold(step, known)) return known;
   const entry: Done = { at: isoTime(now), what: describeDone(step).replace(' by force', ''), why: step.why };
   const [last, ...rest] = known;
   if (!last || now - fromIsoTime(last.at) > TOGETHER_MS) return [entry, ...known];
-  // A step may be taken again before its effect is seen, and a stack is deployed in several.
+  if (step.kind === 'deploy' && last.what === entry.what)
+    return last.why === entry.why && isUnfinished(step.stack) ? known : [entry, ...known];
+  // A step may be taken again before its effect is seen.
   if (last.what === entry.what) return known;
   if (last.why !== entry.why || verbOf(last) !== verbOf(entry)) return [entry, ...known];
   return [{ ...entry, others: (last.others ?? 0) + 1 }, ...rest];

@@ -52,6 +52,23 @@ describe('what skep did last', () => {
     expect(toldAfter([0, forgot('w1')])).toMatchObject([{ what: 'removed member w1' }]);
   });
 
+  it.each([
+    ['another reason', 'Deploying', 'h1', 'changed: shop_db', 2],
+    ['another commit with the same reason', 'Deploying', 'h2', 'changed: shop_web', 2],
+    ['the same correction of a stack that was healthy in between', 'Healthy', 'h1', 'changed: shop_web', 2],
+    ['a retry', 'Failed', 'h1', 'changed: shop_web', 1],
+  ])('lists a second deployment, unless it is a retry: %s', (_, state, hash, why, count) => {
+    const first = { at: '1970-01-01T00:00:00.000Z', what: 'deployed stack shop', why: 'changed: shop_web' };
+    const input = {
+      done: [{ kind: 'deploy', stack: 'shop', hash, why }],
+      before: { status: { done: [first], stacks: [{ name: 'shop', state, hash: 'h1' }] } },
+      plan: { stacks: [{ name: 'shop', hash }] },
+      observed: { now: 60_000 },
+      record: null,
+    };
+    expect(doneOf(input as unknown as StatusInput).done).toHaveLength(count);
+  });
+
   it('has what people asked for, also when skep died before it could tell', () => {
     const result = {
       id: 'i',
