@@ -155,6 +155,7 @@ async function perform(
     }
     case 'deploy':
     case 'clean-deployment':
+    case 'unpin-services':
     case 'renew-login':
     case 'remove-deployment':
       stacks?.begin(ref, provider, step, signal);

@@ -2,6 +2,7 @@ import { z } from 'zod';
 import { fail, ok, type Result } from '../base/result.ts';
 import { type ClusterSpec, clusterSpecSchema } from './cluster-spec/schema.ts';
 import { backupsNoteSchema } from './data/backups.ts';
+import { volumeLocationsSchema } from './data/volume-locations.ts';
 import { specHashOf } from './desired.ts';
 import { type ClusterName, MANAGERS, type MachineId, type SwarmId } from './ids.ts';
 import { jobNoteSchema } from './jobs/job.ts';
@@ -86,6 +87,7 @@ const recordSchema = z.object({
     ),
   ),
   backups: z.exactOptional(backupsNoteSchema),
+  volumes: z.exactOptional(volumeLocationsSchema),
   jobs: z.exactOptional(z.record(z.string(), jobNoteSchema)),
   renewals: z.exactOptional(z.array(z.object({ service: z.string(), forceUpdate: z.number(), at: z.number() }))),
   sizes: z.exactOptional(z.record(z.string(), poolSizeSchema)),

@@ -2,6 +2,7 @@ import { z } from 'zod';
 import type { ClusterSpec } from './cluster-spec/schema.ts';
 import type { BackupsNote } from './data/backups.ts';
 import { snapshotSchema } from './data/snapshot.ts';
+import type { VolumeLocations } from './data/volume-locations.ts';
 import type { HealthNote } from './health-note.ts';
 import type { ClusterName, MachineId, SwarmId } from './ids.ts';
 import type { JobNote } from './jobs/job.ts';
@@ -76,6 +77,8 @@ export interface ClusterRecord {
   readonly durations: Durations;
   /** Compose stacks that were deployed, by name. Left out: none. */
   readonly deployments?: Readonly<Record<string, StackRecord>>;
+  /** Where services last ran with their volumes. Left out: no service has any. */
+  readonly volumes?: VolumeLocations;
   /** The backups of services, and the work on them. Left out: the document wants none. */
   readonly backups?: BackupsNote;
   /** Services that run at set times, by name. Left out: there are none. */

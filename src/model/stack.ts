@@ -60,6 +60,12 @@ export interface DeclaredData {
   readonly hasHome?: true;
   /** True: the service has a backup method, by its label or its image. */
   readonly isBackedUp?: true;
+  /** Left out: 1. */
+  readonly replicas?: number;
+  /** True: Docker rolls a failed update back. */
+  readonly rollsBack?: true;
+  /** True: an update starts the new task first, and a host port or a limit per node keeps it off the old task's node. */
+  readonly needsSpareNode?: true;
 }
 
 /** Field of a compose service → what its files say there, or a short digest of that. Never a value that was filled in. */
@@ -81,7 +87,7 @@ export type LiveSettings = Readonly<
 
 /** What is done with a stack beside the passes. `hash`: of the desired deployment that it is done for. */
 export interface StackWork {
-  readonly kind: 'deploy' | 'clean-deployment' | 'renew-login' | 'remove-deployment';
+  readonly kind: 'deploy' | 'clean-deployment' | 'renew-login' | 'unpin-services' | 'remove-deployment';
   readonly hash: string;
   /** The services that it concerns. Left out: all of the stack. */
   readonly services?: readonly string[];

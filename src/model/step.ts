@@ -124,6 +124,17 @@ export type Step = { readonly why: string } & (
       readonly first: readonly string[];
       /** Of `services`, those whose tasks Docker no longer starts by itself: it starts them anew. Left out: none. */
       readonly anew?: readonly string[];
+      /** Of `services`, those whose running version gets the pin in `kept` first, for a rollback. Left out: none. */
+      readonly pinFirst?: readonly string[];
+    }
+  /** Removes the pin of a deployment from these services. Restarts no task. */
+  | {
+      readonly kind: 'unpin-services';
+      readonly stack: string;
+      readonly hash: string;
+      readonly services: readonly string[];
+      /** Service → its version index as seen. A service that changed since then keeps its pin. */
+      readonly versions: Readonly<Record<string, number>>;
     }
   /** Removes these services of a stack, then its configs, secrets and networks that nothing uses. */
   | {
@@ -153,7 +164,7 @@ export type StepKind = Step['kind'];
 /** These work beside the passes: the next look tells how they went. */
 export type StackStep = Extract<
   Step,
-  { readonly kind: 'deploy' | 'clean-deployment' | 'renew-login' | 'remove-deployment' }
+  { readonly kind: 'deploy' | 'clean-deployment' | 'renew-login' | 'unpin-services' | 'remove-deployment' }
 >;
 
 /** Why skep writes the record when it only notes what it saw. */
@@ -233,6 +244,8 @@ export function describeStep(step: Step): string {
       return `deploy stack ${step.stack}`;
     case 'clean-deployment':
       return `remove what stack ${step.stack} no longer needs`;
+    case 'unpin-services':
+      return `remove the temporary pin of ${step.services.join(', ')}`;
     case 'renew-login':
       return `send the registry login to ${step.services.join(', ')}`;
     case 'remove-deployment':

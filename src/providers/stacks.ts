@@ -27,12 +27,16 @@ export interface StackService
   readonly failure: string | null;
   /** All its tasks begin anew, also when nothing of it has changed. */
   readonly isAnew: boolean;
+  /** True: the version to which it is rolled back gets the same pin. */
+  readonly pinsFirst?: true;
 }
 
 /** Deploys compose stacks where no docker client can. Calls may be repeated. */
 export interface Stacks {
   /** Makes these services, or updates those that are there. */
   deploy(cluster: ClusterName, services: readonly StackService[], signal: AbortSignal): Answer<void>;
+  /** Removes the pin of a deployment from each service that still has the given version. */
+  unpin(cluster: ClusterName, versions: Readonly<Record<string, number>>, signal: AbortSignal): Answer<void>;
   /** Null: all services of the stack. */
   remove(cluster: ClusterName, stack: string, services: readonly string[] | null, signal: AbortSignal): Answer<void>;
 }

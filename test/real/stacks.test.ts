@@ -140,6 +140,49 @@ describe('a stack', () => {
     await until('Healthy');
   });
 
+  it('keeps a service on the node with its volume through an update and a rollback, and reports when it leaves', async () => {
+    // With start-first, Docker prefers a node that has no task of the service yet.
+    const deploy = {
+      update_config: { ...quick.update_config, failure_action: 'rollback' },
+      rollback_config: quick.update_config,
+    };
+    const file = (more: object) => ({
+      services: { db: service({ volumes: ['rows:/data'], stop_grace_period: '0s', deploy, ...more }) },
+      volumes: { rows: {} },
+    });
+    const history = async () => (await c.swarm('service', 'ps', '--format', '{{.Node}}', 'shop_db')).split('\n');
+    const unpinned = () =>
+      eventually(
+        'the pin is removed',
+        30_000,
+        async () => !/skep.pin|node.id/.test(await inspect('shop_db', '{{json .Spec}}')),
+      );
+    await deployed(file({}));
+    const [home = ''] = await history();
+    await deployed(file({ environment: { V: '2' } }));
+    await unpinned();
+    expect(await history(), 'one update, and no restart to unpin').toEqual([home, home]);
+    await write('stacks/shop/compose.yaml', file({ entrypoint: ['/nothing'] }));
+    await until('RolledBack');
+    await unpinned();
+    expect(new Set(await history())).toEqual(new Set([home]));
+
+    await deployed(file({ environment: { V: '2' } }));
+    await c.swarm('service', 'update', '--detach', '--force', 'shop_db');
+    const isLeft = ({ status }: StatusFile) => status.notices?.find(({ kind }) => kind === 'VolumeLeft');
+    const notice = isLeft(await c.until('the move is reported', (now) => isLeft(now) !== undefined));
+    expect(notice?.what).toMatch(new RegExp(`^shop_db runs on \\S+, but its earlier volume shop_rows is on ${home}$`));
+    const constraints = /node\.hostname==\S+/.exec(notice?.cure ?? '')?.slice(0, 1);
+    await write('stacks/shop/compose.yaml', file({ deploy: { ...deploy, placement: { constraints } } }));
+    const { change = '' } = await until('Held');
+    const confirm = startSkep(c.place, ['confirm', 'st', '--change', change], { DOCKER_HOST: c.engine.dockerHost });
+    expect(await confirm.ended, confirm.log()).toBe(0);
+    await until('Healthy');
+    await c.until('it is back', (now) => isLeft(now) === undefined);
+    const running = ['service', 'ps', '--filter', 'desired-state=running', '--format', '{{.Node}}', 'shop_db'];
+    expect(await c.swarm(...running)).toBe(home);
+  });
+
   it('gives a port from a service that goes to one that comes', async () => {
     const on = { ports: ['8080:8080'], deploy: quick };
     await deployed({ services: { old: service(on) } });

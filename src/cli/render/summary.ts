@@ -56,6 +56,7 @@ function count(step: Step, made: Set<string>, away: Set<string>, touched: Set<st
     case 'clean-deployment':
       for (const name of step.services) away.add(`service ${name}`);
       return;
+    case 'unpin-services':
     case 'renew-login':
       touched.add(`stack ${step.stack}`);
       return;

@@ -29,6 +29,7 @@ import { planPorts } from './services/ports.ts';
 import { planSpreading } from './services/rebalance.ts';
 import { isEmpty, isLive, labelHold, merge, recheckAfter, type Situation, SLOW_RECHECK_MS } from './situation.ts';
 import { planStacks } from './stacks/stacks.ts';
+import { volumeLocations } from './stacks/volume-locations.ts';
 
 /** Decides which nodes go, since they look bad, are outdated or are too many, and which stay. */
 function decideNodes(at: Situation) {
@@ -103,6 +104,7 @@ export function planLife(all: Situation): Omit<Plan, 'differences'> {
     rollout,
     rebalance: spread.next,
     ...(all.stacks.length > 0 && { stacks: stacks.notes }),
+    volumes: volumeLocations(all),
     ...(backups && { backups: backups.note }),
     ...(jobs && { jobs: jobs.notes }),
     isSpread: spread.isOver,

@@ -145,6 +145,8 @@ export interface Learnt {
   readonly isSpread?: boolean;
   /** The compose stacks as they are noted now. Left out: as it was. */
   readonly stacks?: ClusterRecord['deployments'];
+  /** Left out: as it was. */
+  readonly volumes?: ClusterRecord['volumes'];
   /** Null: the document wants no backups. Left out: as it was. */
   readonly backups?: BackupsNote | null;
   /** Left out: as it was. */
@@ -180,10 +182,12 @@ export function nextRecord(at: Situation, learnt: Learnt): ClusterRecord | null 
     renewals: renewed = [],
     backups: saved,
     jobs: scheduled = {},
+    volumes: located = {},
     ...rest
   } = record;
   const backups = learnt.backups === undefined ? saved : learnt.backups;
   const jobs = learnt.jobs ?? scheduled;
+  const volumes = learnt.volumes ?? located;
   const restarts = learnt.restarts ?? noted;
   const renewals = learnt.renewals ?? renewed;
   const sizes = learnt.sizes ?? known;
@@ -203,6 +207,7 @@ export function nextRecord(at: Situation, learnt: Learnt): ClusterRecord | null 
     ...(restarts.length > 0 && { restarts }),
     ...(backups && { backups }),
     ...(Object.keys(jobs).length > 0 && { jobs }),
+    ...(Object.keys(volumes).length > 0 && { volumes }),
     ...(renewals.length > 0 && { renewals }),
     images: { ...shared.images, ...record.images },
     hashInputs: {

@@ -1,5 +1,6 @@
 import { CURES } from '../../model/commands.ts';
 import type { ObservedData } from '../../model/data/data-work.ts';
+import { withDisplacements } from '../../model/data/volume-locations.ts';
 import type { Desired } from '../../model/desired.ts';
 import type { Hold } from '../../model/hold.ts';
 import type { InfrastructureView, Observed } from '../../model/observed.ts';
@@ -97,7 +98,7 @@ export function situationOf(
     desired,
     record,
     infrastructure,
-    swarm: listed && believed(listed, nodes, left),
+    swarm: listed && withDisplacements(believed(listed, nodes, left), record.volumes),
     silence: look.ok ? null : look.problem,
     nodes,
     left,

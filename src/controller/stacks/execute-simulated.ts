@@ -15,6 +15,10 @@ export async function carryOutSimulated(
 ): Promise<string | null> {
   const { cluster } = ref;
   if (step.kind === 'renew-login') return null;
+  if (step.kind === 'unpin-services') {
+    const unpinned = await stacks.unpin(cluster, step.versions, signal);
+    return unpinned.ok ? null : describeProblem(unpinned.problem);
+  }
   if (step.kind !== 'deploy') {
     const names = step.kind === 'clean-deployment' ? step.services : null;
     const removed = await stacks.remove(cluster, step.stack, names, signal);

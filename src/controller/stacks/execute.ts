@@ -16,6 +16,7 @@ import { allServices, listOf, removeServices, removeUnused, usedByOthers } from 
 import { detachFlag } from './detach-flag.ts';
 import { complaintOf } from './docker-words.ts';
 import { remarksIn } from './notices.ts';
+import { pinBeforeUpdate, unpinServices } from './pin-services.ts';
 import { type LivingService, withoutDigest, withPlatforms } from './registry/images.ts';
 import { createLogins } from './registry/registry-logins.ts';
 import type { Rendered } from './render.ts';
@@ -68,10 +69,11 @@ export function createCarryOut({ run, env, unseal, render }: CarryOutOptions): C
 
   async function deploy(
     ref: ClusterRef,
-    { stack, hash, services: names, kept }: Extract<StackStep, { readonly kind: 'deploy' }>,
+    step: Extract<StackStep, { readonly kind: 'deploy' }>,
     { engine, folder, docker, logIn }: Client,
     signal: AbortSignal,
   ): Promise<WorkResult> {
+    const { stack, hash, services: names, kept } = step;
     const rendered = await render(ref, stack, signal);
     if (rendered === null) return failed('the document does not name it any more');
     if (!rendered.ok) return failed(rendered.problem);
@@ -108,6 +110,7 @@ export function createCarryOut({ run, env, unseal, render }: CarryOutOptions): C
       '-',
       stack,
     ];
+    await pinBeforeUpdate(engine, step, signal);
     const text = fileToDeploy(stack, file, kept, names, images, rendered.value.written);
     const { problem, stderr } = await docker(args, text, rendered.value.values);
     if (problem !== null) {
@@ -186,6 +189,9 @@ export function createCarryOut({ run, env, unseal, render }: CarryOutOptions): C
         case 'clean-deployment':
           await removeServices(engine, step.services, signal);
           return await clean(ref, step.stack, engine, signal);
+        case 'unpin-services':
+          await unpinServices(engine, step, signal);
+          return DONE;
         case 'renew-login':
           return await renewLogins(step.services, client, signal);
         case 'remove-deployment':

@@ -25,8 +25,11 @@ interface Service {
   readonly deploy?: {
     readonly labels?: Readonly<Record<string, string>>;
     readonly mode?: string;
-    readonly placement?: { readonly constraints?: readonly string[] };
+    readonly replicas?: number | string;
+    readonly placement?: { readonly constraints?: readonly string[]; readonly max_replicas_per_node?: number };
+    readonly update_config?: { readonly order?: string; readonly failure_action?: string };
   };
+  readonly ports?: readonly { readonly published?: number; readonly mode?: string }[];
 }
 
 interface Mounts {
@@ -67,14 +70,19 @@ export function dataOf(
   service: Service,
   { volumes: declared }: { readonly volumes?: Volumes },
 ): DeclaredData | null {
-  const { labels, mode, placement } = service.deploy ?? {};
+  const { labels, mode, placement, replicas = 1, update_config: update } = service.deploy ?? {};
   if (isDiscarded(labels) || mode === 'global' || mode === 'global-job') return null;
   const { volumes, folders, pluginData } = mountsOf(stack, service, declared);
   if (volumes.length + folders.length + pluginData.length === 0) return null;
+  const isOnePerNode =
+    placement?.max_replicas_per_node === 1 || service.ports?.some((port) => port.mode === 'host' && port.published);
   return {
     sources: [...volumes, ...folders, ...pluginData],
     constraints: placement?.constraints ?? [],
     ...(declaredMethod(labels ?? {}, service.image) && { isBackedUp: true }),
     ...(labels?.[LABEL.data] === 'home' && { hasHome: true }),
+    ...(Number(replicas) !== 1 && { replicas: Number(replicas) }),
+    ...(update?.failure_action === 'rollback' && { rollsBack: true }),
+    ...(update?.order === 'start-first' && isOnePerNode && { needsSpareNode: true }),
   };
 }

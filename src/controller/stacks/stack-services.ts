@@ -37,7 +37,7 @@ const MODES = ['global', 'replicated-job', 'global-job'] as const;
 /** The services of a deployment, for a swarm without engines. Pure. */
 export function stackServices(
   { file, written }: { readonly file: StackFile; readonly written?: Written },
-  { stack, kept, services: names, anew = [] }: Extract<StackStep, { readonly kind: 'deploy' }>,
+  { stack, kept, services: names, anew = [], pinFirst = [] }: Extract<StackStep, { readonly kind: 'deploy' }>,
 ): readonly StackService[] {
   const { services } = JSON.parse(fileToDeploy(stack, file, kept, names, {}, written).replaceAll('$$', '$')) as {
     readonly services: Readonly<Record<string, Service>>;
@@ -70,6 +70,7 @@ export function stackServices(
       rollsBack: update.failure_action === 'rollback',
       failure: FAILURES[labels[LABEL.simulated] ?? '']?.(image) ?? null,
       isAnew: anew.includes(name),
+      ...(pinFirst.includes(name) && { pinsFirst: true }),
     };
   });
 }

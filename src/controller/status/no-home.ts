@@ -1,4 +1,5 @@
 import { CURES, withName } from '../../model/commands.ts';
+import { nodesWithOtherCopies } from '../../model/data/volume-locations.ts';
 import type { Desired } from '../../model/desired.ts';
 import type { Observed } from '../../model/observed.ts';
 import type { ClusterStatus } from '../../model/status/status.ts';
@@ -15,24 +16,29 @@ interface Homeless {
   readonly service: ServiceView;
   readonly volumes: readonly string[];
   readonly member: Member;
+  /** Other nodes that may have the data. */
+  readonly copies: readonly string[];
 }
 
 /**
- * Services with a volume that may start on a node that does not have it: after a failure of theirs, and with each new
- * version. A folder of the host does not count: Docker starts no task on a node that lacks it, and where all have it,
+ * Services with a volume that may start on a node that does not have it: for example after their node
+ * fails. One that has already done so gets the notice `VolumeLeft` instead. A folder of the host does not count: Docker starts no task on a node that lacks it, and where all have it,
  * they often share it.
  */
 export function noHome({ infrastructure, swarm, cluster }: Observed, desired: Desired | null): Notice[] {
   if (!swarm.ok || swarm.value === null) return [];
   const { value } = swarm;
   const machines = infrastructure.ok ? infrastructure.value.machines : [];
+  const machineOf = (node: string) => machines.find(({ engine }) => engine?.nodeId === node);
   const found = new Map<string, Homeless>();
   for (const member of value.members) {
-    const machine = machines.find(({ engine }) => engine?.nodeId === member.id) ?? null;
+    const machine = machineOf(member.id) ?? null;
     if (desired?.pools.find(({ name }) => name === machine?.pool)?.localData === 'Discard') continue;
     for (const { service, data } of leftBehind({ machine, member }, value)) {
       const volumes = data.filter((name) => !name.startsWith('/'));
-      if (volumes.length > 0 && !found.has(service.id)) found.set(service.id, { service, volumes, member });
+      if (volumes.length === 0 || service.displaced || found.has(service.id)) continue;
+      const copies = nodesWithOtherCopies(service, volumes, value, (id) => machineOf(id)?.things);
+      found.set(service.id, { service, volumes, member, copies });
     }
   }
   if (found.size === 0) return [];
@@ -45,14 +51,16 @@ export function noHome({ infrastructure, swarm, cluster }: Observed, desired: De
   return [
     {
       kind: 'NoHome',
-      what: `when a node fails or a new version comes, these may start elsewhere with an empty volume: ${what.join('; ')}${more}`,
+      what: `these services may start on another node with an empty volume, for example after a node failure: ${what.join('; ')}${more}`,
       cure: withName(said.map(cureOf).join('; '), cluster),
     },
   ];
 }
 
 /** The next deployment of a stack would take out what was changed on its living service. */
-function cureOf({ service: { name, deployment, labels }, member: { hostname } }: Homeless): string {
+function cureOf({ service: { name, deployment, labels }, member: { hostname }, copies }: Homeless): string {
+  if (copies.length > 0)
+    return `${name} may also have a volume on ${copies.join(', ')}: check which copy has the data, then constrain ${name} to that node`;
   if (deployment === undefined)
     return `${CURES.bindToNode(name, hostname)}, or if its data may go ${CURES.letServicesDataGo(name)}`;
   const isOurs = labels[LABEL.deployed] !== undefined;

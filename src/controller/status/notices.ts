@@ -1,4 +1,5 @@
 import { CURES, ON_SERVER, SKEP, withName } from '../../model/commands.ts';
+import { withDisplacements } from '../../model/data/volume-locations.ts';
 import type { Desired } from '../../model/desired.ts';
 import { isDiskLow, isInotifyShort } from '../../model/hosts/host-limits.ts';
 import { otherEngine } from '../../model/hosts/stale-engine.ts';
@@ -16,6 +17,7 @@ import { unusedDisks, whyLeft } from '../plan/drains/local-data.ts';
 import { networkNotices } from './network-notices.ts';
 import { noHome } from './no-home.ts';
 import { serverNotices } from './server-notices.ts';
+import { volumeLeft } from './volume-left.ts';
 
 export type Notice = NonNullable<ClusterStatus['notices']>[number];
 
@@ -44,13 +46,23 @@ export function noticesOf(observed: Observed, desired: Desired | null, record: C
     ...leftDisks(observed, desired),
     ...hostsAside(observed),
     ...closedPorts(observed, desired),
-    ...noHome(observed, desired),
+    ...dataNotices(observed, desired, record),
     ...host(observed),
     ...serverNotices(observed),
   ];
 }
 
 const swarmOf = ({ swarm }: Observed) => (swarm.ok ? swarm.value : null);
+
+function dataNotices(observed: Observed, desired: Desired | null, record: ClusterRecord | null): Notice[] {
+  const seen = swarmOf(observed);
+  if (seen === null) return [];
+  const swarm = withDisplacements(seen, record?.volumes);
+  return [
+    ...volumeLeft(swarm, observed.cluster),
+    ...noHome({ ...observed, swarm: { ok: true, value: swarm } }, desired),
+  ];
+}
 
 /** Until a cluster is Ready for the first time its managers join one after the other, so a missing margin is normal. */
 function noMargin(observed: Observed, desired: Desired | null, record: ClusterRecord | null): Notice[] {

@@ -1,11 +1,13 @@
 import type { NodeId } from '../ids.ts';
 import type { NetworkFault, NetworkFindings, SwarmNetworks } from '../network.ts';
+import type { LocalThing } from '../swarm/local-thing.ts';
 import type { SwarmView } from '../swarm/swarm-view.ts';
 import type { Sign } from './signs.ts';
 import type { Survey } from './survey.ts';
 
 /** A swarm as `skep doctor` sees it, whoever keeps it. */
 export interface CheckUp {
+  /** With `displaced` services, if skep manages the swarm. */
   readonly swarm: SwarmView;
   /** The manager through which skep looked. */
   readonly self: NodeId;
@@ -15,6 +17,8 @@ export interface CheckUp {
   readonly faults: readonly NetworkFault[];
   /** There is one entry for each member that the swarm calls ready. */
   readonly servers: readonly CheckedServer[];
+  /** What is on the disk of each node. Null or left out: not known. */
+  readonly things?: ReadonlyMap<NodeId, readonly LocalThing[] | null>;
 }
 
 export interface CheckedServer {

@@ -1,4 +1,5 @@
 import { LABEL } from '../swarm/labels.ts';
+import { withoutPin } from './pin.ts';
 
 /**
  * A service with a home runs on one node only, since its data is there. skep keeps it there by a constraint on its living
@@ -46,7 +47,9 @@ export const isAway = ({ constraints, labels }: Placing): boolean => {
   return home === null || !constraints.includes(at(home));
 };
 
-export function withoutHome({ constraints, labels }: Placing): Placing {
+/** Without what skep added to keep the service with its data: its home, and the pin of a deployment. */
+export function withoutHome(service: Placing): Placing {
+  const { constraints, labels } = withoutPin(service);
   const { [LABEL.home]: home, ...rest } = labels;
   return home === undefined
     ? { constraints, labels }

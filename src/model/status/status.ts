@@ -75,6 +75,7 @@ const notice = z.strictObject({
       'OlderAgent',
       'LeftDisk',
       'NoHome',
+      'VolumeLeft',
       'HostAside',
       'PortClosed',
       'DiskLow',

@@ -92,6 +92,7 @@ export const LABEL_TABLE: Readonly<
   [LABEL.drainFrom]: managed('service'),
   [LABEL.fields]: managed('service'),
   [LABEL.home]: managed('service'),
+  [LABEL.pin]: managed('service'),
   [LABEL.image]: managed('service'),
   [LABEL.run]: managed('service'),
   [LABEL.runReplicas]: managed('service'),

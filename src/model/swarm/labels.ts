@@ -47,6 +47,8 @@ export const LABEL = {
   data: 'skep.data',
   /** On a service: the host name of the node where skep keeps it, since its data is there. */
   home: 'skep.home',
+  /** On a service: the constraints that keep it on the nodes with its data until a deployment is over. */
+  pin: 'skep.pin',
 
   /** On a service: how its data is backed up: `postgres`, `mysql`, `files`, `freeze`, `stop` or `none`. */
   backup: 'skep.backup',

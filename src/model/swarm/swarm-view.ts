@@ -139,6 +139,15 @@ export interface ServiceView {
   readonly forceUpdate: number;
   /** Left out: the service is of no compose stack, or an older agent looked. */
   readonly deployment?: StackFacts;
+  /**
+   * Set from the record, not by providers: the service runs on the nodes `to`, and used its volumes on the nodes `from`
+   * before. Left out: it runs where its volumes were.
+   */
+  readonly displaced?: {
+    readonly volumes: readonly string[];
+    readonly from: readonly string[];
+    readonly to: readonly string[];
+  };
 }
 
 /** What skep must know of a service to keep its compose stack deployed. */

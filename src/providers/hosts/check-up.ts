@@ -3,6 +3,7 @@ import { createGate } from '../../base/gate.ts';
 import { ok, type Result } from '../../base/result.ts';
 import { createEngine } from '../../docker/engine.ts';
 import { answer } from '../../docker/problems.ts';
+import { withDisplacements } from '../../model/data/volume-locations.ts';
 import type { CheckedServer, CheckUp } from '../../model/hosts/check-up.ts';
 import type { SurveyOptions } from '../../model/hosts/survey.ts';
 import type { NodeId } from '../../model/ids.ts';
@@ -16,6 +17,7 @@ import type { SshTarget } from '../remote/ssh/ssh-args.ts';
 import type { Tunnels } from '../remote/ssh/tunnels.ts';
 import { examineNetworks } from '../swarm/network/examine-networks.ts';
 import { readNetworks } from '../swarm/networks-view.ts';
+import { recordedVolumes, thingsOnServer } from './check-volumes.ts';
 import { surveySwarm } from './survey.ts';
 
 /** Each question is a process of ssh here. */
@@ -85,13 +87,19 @@ export async function checkUp(
         clock,
         signal,
       );
-      return { ...seen, signs: new Map(await signs) };
+      const things = await Promise.all(
+        [...ways].map(
+          async ([node, way]) => [node, await gate(() => thingsOnServer(way, tunnels, clock, signal), signal)] as const,
+        ),
+      );
+      const volumes = await recordedVolumes(engine, signal);
+      return { ...seen, signs: new Map(await signs), things: new Map(things), volumes };
     } finally {
       engine.close();
     }
   });
   if (!examined.ok) return examined;
-  const { networks, faults, findings, signs } = examined.value;
+  const { networks, faults, findings, signs, things, volumes } = examined.value;
   const servers = hosts.map(({ node, ssh: at, trouble }): CheckedServer => {
     return {
       node,
@@ -101,5 +109,13 @@ export async function checkUp(
       network: findings.get(node) ?? null,
     };
   });
-  return ok({ self: survey.value.self, swarm, keptBy, networks, faults, servers });
+  return ok({
+    self: survey.value.self,
+    swarm: withDisplacements(swarm, volumes),
+    keptBy,
+    networks,
+    faults,
+    servers,
+    things,
+  });
 }

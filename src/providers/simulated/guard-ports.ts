@@ -64,5 +64,9 @@ export function guardData(guard: Guard, raw: ServiceData): ServiceData {
 }
 
 export function guardStacks(guard: Guard, raw: Stacks): Stacks {
-  return { deploy: guard('stacks', 'deploy', raw.deploy), remove: guard('stacks', 'remove', raw.remove) };
+  return {
+    deploy: guard('stacks', 'deploy', raw.deploy),
+    unpin: guard('stacks', 'unpin', raw.unpin),
+    remove: guard('stacks', 'remove', raw.remove),
+  };
 }

@@ -1,6 +1,7 @@
 import { ok, type Result } from '../../base/result.ts';
 import { canonicalJson, sha256 } from '../../model/hash.ts';
 import type { ClusterName } from '../../model/ids.ts';
+import { pinOf, withoutPin, withPin } from '../../model/policy/pin.ts';
 import type { Problem } from '../../model/problem.ts';
 import { STACK_LABEL } from '../../model/stack.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
@@ -43,6 +44,11 @@ export function createStacks({ owner, worlds }: SimulatedOptions): Stacks {
       onSwarm(cluster, 'deploy', signal, (swarm, world) => {
         for (const service of services) put(world, swarm, service);
       }),
+    unpin: (cluster, versions, signal) =>
+      onSwarm(cluster, 'unpin-services', signal, (swarm) => {
+        for (const service of swarm.services.filter(({ name, version }) => versions[name] === version))
+          beginUpdate(swarm, Object.assign(service, withoutPin(service)));
+      }),
     remove: (cluster, stack, names, signal) =>
       onSwarm(cluster, 'remove-deployment', signal, (swarm) => {
         const isGone = ({ name, labels }: WorldService): boolean =>
@@ -56,7 +62,7 @@ export function createStacks({ owner, worlds }: SimulatedOptions): Stacks {
 
 /** As `docker stack deploy`: a service of another mode is made anew, and `forceUpdate` stays as it is. */
 function put(world: World, swarm: WorldSwarm, request: StackService): void {
-  const { rollsBack, failure, isAnew, ...rest } = request;
+  const { rollsBack, failure, isAnew, pinsFirst, ...rest } = request;
   const old = swarm.services.find(({ name, mode }) => name === request.name && mode === request.mode);
   const program = sha256(canonicalJson([request.labels[LABEL.deployed] ?? null])).slice(0, 16);
   const service = worldService({
@@ -76,6 +82,7 @@ function put(world: World, swarm: WorldSwarm, request: StackService): void {
     swarm.services = swarm.services.filter(({ name }) => name !== request.name);
     swarm.services.push(service);
   } else {
+    if (pinsFirst) Object.assign(old, withPin(old, pinOf(request.labels)));
     const { before: _, ...stack } = old.stack ?? { program: '' };
     if (service.stack && rollsBack) service.stack.before = structuredClone({ ...old, stack });
     delete old.broken;

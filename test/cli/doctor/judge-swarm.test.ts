@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { SwarmFinding } from '../../../src/cli/doctor/swarm/finding.ts';
 import { judgeSwarm } from '../../../src/cli/doctor/swarm/judge-swarm.ts';
+import { withDisplacements } from '../../../src/model/data/volume-locations.ts';
 import type { CheckUp } from '../../../src/model/hosts/check-up.ts';
 import type { Sign } from '../../../src/model/hosts/signs.ts';
 import type { Member, TaskView } from '../../../src/model/swarm/swarm-view.ts';
@@ -96,6 +97,38 @@ describe('what skep doctor says of a swarm', () => {
     } as const;
     const restart = { type: 'skep docker NAME -- service update --force db' };
     expect(wrongIn(aCheckUp({ swarm, faults: [fault] }))[0]).toMatchObject({ cures: [bind, restart] });
+  });
+
+  describe('never pins a database to a volume that may be an empty copy', () => {
+    const db = aService('db', { id: 'db0', localData: ['data'], labels: NO_BACKUP });
+    const onW1 = aTask('db', idOf('w1'), { serviceId: 'db0' });
+    const swarm = { ...well.swarm, services: [db], tasks: [onW1] };
+    const faults = [
+      { kind: 'NameLost', key: 'k', servers: [], service: { id: 'db0', name: 'db' }, saw: '', effect: '' } as const,
+    ];
+    const things = new Map([[idOf('m1'), [{ kind: 'volume', name: 'data' } as const]]]);
+    const stopped = { ...onW1, id: 'old', nodeId: idOf('m1'), desired: 'shutdown' };
+
+    it.each<[string, Partial<CheckUp>, string, string]>([
+      [
+        'the record says that it left its volume',
+        { swarm: withDisplacements(swarm, { db: { volumes: ['data'], nodes: ['m1'] } }) },
+        'db runs on w1, but its earlier volume data is on m1',
+        'm1',
+      ],
+      ['another server has the volume too', { swarm, things }, 'db runs on w1, and data may also be on m1', 'NODE'],
+      [
+        'a server that cannot be asked ran it before',
+        { swarm: { ...swarm, tasks: [onW1, stopped] } },
+        'db runs on w1, and data may also be on m1',
+        'NODE',
+      ],
+    ])('when %s', (_, seen, saw, node) => {
+      const findings = wrongIn(aCheckUp({ ...seen, faults }));
+      expect(findings.filter(({ check }) => check === 'data')).toMatchObject([{ saw }]);
+      const pinned = JSON.stringify(findings).match(/(?<=node\.hostname==)\w+/g);
+      expect(pinned).toEqual([node, node]);
+    });
   });
 
   it('binds no service whose tasks have data on several servers', () => {

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { noHome } from '../../../src/controller/status/no-home.ts';
+import { noticesOf } from '../../../src/controller/status/notices.ts';
 import type { LocalThing } from '../../../src/model/swarm/local-thing.ts';
 import type { ServiceView } from '../../../src/model/swarm/swarm-view.ts';
 import { aDesired, aService, aTask } from '../../support/planner/builders.ts';
@@ -16,12 +17,49 @@ function noticed(over: Partial<ServiceView> = {}, pool: object = {}, things: rea
   return noHome(seen(world, { swarm }), aDesired({ spec: { workers } }));
 }
 
+describe('the notices about a service that runs on w1, while w2 has a volume of the same name', () => {
+  const W2 = 'demo-web-0002';
+  function notices(nodes: readonly string[], over: Partial<ServiceView> = {}) {
+    const world = withMachine(aSituation({ managers: 1, web: 2 }, {}), W2, {
+      things: [{ kind: 'volume', name: 'db-data' }],
+    });
+    const services = [aService('db', { localData: ['db-data'], replicas: 1, ...over })];
+    const swarm = { ok: true, value: { ...world.swarm, services, tasks: [aTask('db', `n-${W1}`)] } } as const;
+    const record = { ...world.record, volumes: { db: { volumes: ['db-data'], nodes } } };
+    const all = noticesOf(seen(world, { swarm }), null, record).filter(({ kind }) => kind !== 'OlderAgent');
+    expect(JSON.stringify(all), 'w1 may have an empty copy').not.toMatch(/hostname==demo-web-0001|skep.data: home/);
+    return all;
+  }
+
+  it('say where the earlier volume is, and how to return to it', () => {
+    expect(notices([W2])).toEqual([
+      {
+        kind: 'VolumeLeft',
+        what: `db runs on ${W1}, but its earlier volume db-data is on ${W2}`,
+        cure: `to continue without that data, remove the earlier volume on ${W2}; to return to it, run skep docker demo -- service update --constraint-add node.hostname==${W2} db`,
+      },
+    ]);
+    const deployment = { specHash: '', monitorMs: 0, startedAt: null };
+    expect(notices([W2], { deployment })[0]?.cure).toContain(`add node.hostname==${W2} to deploy.placement`);
+  });
+
+  it('say that the node with the earlier volume is gone', () => {
+    expect(notices(['lost'])[0]?.cure).toMatch(/^lost is no longer in the swarm: restore a backup of db/);
+  });
+
+  it('choose no node if the service moved before skep saw it', () => {
+    expect(notices([W1])).toMatchObject([
+      { kind: 'NoHome', cure: expect.stringContaining(`a volume on ${W2}: check`) },
+    ]);
+  });
+});
+
 describe('the notice NoHome', () => {
   it('names a service that may start without its volume, with the command that binds it to its node', () => {
     expect(noticed()).toEqual([
       {
         kind: 'NoHome',
-        what: `when a node fails or a new version comes, these may start elsewhere with an empty volume: db without db-data of ${W1}`,
+        what: `these services may start on another node with an empty volume, for example after a node failure: db without db-data of ${W1}`,
         cure: `skep docker demo -- service update --constraint-add node.hostname==${W1} db, or if its data may go skep docker demo -- service update --label-add skep.data=discard db`,
       },
     ]);

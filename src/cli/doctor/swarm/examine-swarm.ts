@@ -1,4 +1,5 @@
 import { ok, type Result } from '../../../base/result.ts';
+import { withDisplacements } from '../../../model/data/volume-locations.ts';
 import type { CheckedServer, CheckUp } from '../../../model/hosts/check-up.ts';
 import type { SurveyOptions } from '../../../model/hosts/survey.ts';
 import type { ClusterName, NodeId } from '../../../model/ids.ts';
@@ -76,5 +77,9 @@ async function lookAt(
   const servers = [...findings].map(([node, network]): CheckedServer => {
     return { node, ssh: '', trouble: null, signs: null, network };
   });
-  return ok({ swarm: swarm.value, self, keptBy: null, networks, faults, servers });
+  const things = new Map(
+    machines.flatMap(({ engine, things: own }) => (engine?.nodeId && own ? [[engine.nodeId, own] as const] : [])),
+  );
+  const view = withDisplacements(swarm.value, known?.volumes);
+  return ok({ swarm: view, self, keptBy: null, networks, faults, servers, things });
 }

@@ -9,8 +9,9 @@ import type { SwarmFinding } from './finding.ts';
 import { homeless } from './judge-services.ts';
 
 /** Whether containers reach each other. Docker shows all green while they do not. */
-export function judgeNetwork({ swarm, networks, faults, servers: checked }: CheckUp): readonly SwarmFinding[] {
-  const homes = new Map(homeless(swarm).map(({ service, member }) => [service.id, member.hostname]));
+export function judgeNetwork(seen: CheckUp): readonly SwarmFinding[] {
+  const { networks, faults, servers: checked } = seen;
+  const homes = new Map(homeless(seen).map(({ service, dataOn }) => [service.id, dataOn]));
   const bad = faults.map((fault): SwarmFinding => {
     const cures = curesOf(fault, networks, (service) => homes.get(service) ?? null);
     return { check: 'network', level: 'trouble', saw: fault.saw, effect: fault.effect, cures };

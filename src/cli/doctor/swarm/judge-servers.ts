@@ -8,7 +8,7 @@ import type { Machine, Observed } from '../../../model/observed.ts';
 import type { SwarmFinding } from './finding.ts';
 
 /** Of these `skep doctor` has words of its own. */
-const OWN: readonly string[] = ['HarmfulEngine', 'NoHome'];
+const OWN: readonly string[] = ['HarmfulEngine', 'NoHome', 'VolumeLeft'];
 
 /** What the systems of the servers show, in the words of notices: disks, memory, clocks, updates and restarts. */
 export function judgeServers(seen: CheckUp, now: number): readonly SwarmFinding[] {

@@ -1,12 +1,19 @@
 import { leftBehind } from '../../../controller/plan/drains/left-behind.ts';
+import { volumeLeft } from '../../../controller/status/volume-left.ts';
 import { CURES } from '../../../model/commands.ts';
+import { nodesWithOtherCopies } from '../../../model/data/volume-locations.ts';
+import type { CheckUp } from '../../../model/hosts/check-up.ts';
 import { listed } from '../../../model/network/judge.ts';
 import type { Member, ServiceView, SwarmView } from '../../../model/swarm/swarm-view.ts';
 import { plural } from '../../../report/words.ts';
 import type { SwarmFinding } from './finding.ts';
 
 /** Whether services run, and find their data again. */
-export const judgeServices = (swarm: SwarmView): readonly SwarmFinding[] => [...services(swarm), ...data(swarm)];
+export const judgeServices = (seen: CheckUp): readonly SwarmFinding[] => [
+  ...services(seen.swarm),
+  ...displaced(seen),
+  ...data(seen),
+];
 
 /** States of a task that has a node, on its way to run. */
 const COMING = ['assigned', 'accepted', 'preparing', 'ready', 'starting', 'running'];
@@ -42,17 +49,23 @@ interface Homeless {
   readonly service: ServiceView;
   readonly volumes: readonly string[];
   readonly member: Member;
+  /** Other nodes that may have an earlier copy of the volumes. */
+  readonly copies: readonly string[];
+  /** The node with the data, or `NODE` for the operator to fill in when skep cannot tell which copy has it. */
+  readonly dataOn: string;
 }
 
 /**
  * Services whose volumes are on one server, and that may start on another one. Several tasks on several servers have
  * data that is less dear, or that they copy themselves. Docker starts no task where a folder is missing.
  */
-export function homeless(swarm: SwarmView): readonly Homeless[] {
+export function homeless({ swarm, things }: CheckUp): readonly Homeless[] {
   const found = swarm.members.flatMap((member) =>
     leftBehind({ machine: null, member }, swarm).flatMap(({ service, data: left }) => {
       const volumes = left.filter((name) => !name.startsWith('/'));
-      return volumes.length > 0 ? [{ service, volumes, member }] : [];
+      const copies = nodesWithOtherCopies(service, volumes, swarm, (node) => things?.get(node));
+      const dataOn = service.displaced?.from[0] ?? (copies.length > 0 ? 'NODE' : member.hostname);
+      return volumes.length > 0 ? [{ service, volumes, member, copies, dataOn }] : [];
     }),
   );
   return found
@@ -60,8 +73,30 @@ export function homeless(swarm: SwarmView): readonly Homeless[] {
     .sort((a, b) => (a.service.name < b.service.name ? -1 : 1));
 }
 
-function data(swarm: SwarmView): readonly SwarmFinding[] {
-  const found = homeless(swarm);
+/** Services that run, or may run, on another copy of their volumes than the one with the data. */
+function displaced(seen: CheckUp): readonly SwarmFinding[] {
+  const known = volumeLeft(seen.swarm, 'NAME').map(({ what, cure }): SwarmFinding => {
+    const effect = 'The service may be running on an empty volume.';
+    return { check: 'data', level: 'trouble', saw: what, effect, cures: [{ to: cure }] };
+  });
+  const suspects = homeless(seen).filter(({ service, copies }) => !service.displaced && copies.length > 0);
+  const possible = suspects.map(({ service, volumes, member, copies, dataOn }): SwarmFinding => {
+    const saw = `${service.name} runs on ${member.hostname}, and ${listed(volumes)} may also be on ${listed(copies)}`;
+    const effect = 'The service may have left its data there, and can move again after a failure or an update.';
+    const to = 'check which copy has the data, then pin the service to that node, also in its stack file if it has one';
+    return {
+      check: 'data',
+      level: 'warning',
+      saw,
+      effect,
+      cures: [{ to, type: CURES.bindToNode(service.name, dataOn) }],
+    };
+  });
+  return [...known, ...possible];
+}
+
+function data(seen: CheckUp): readonly SwarmFinding[] {
+  const found = homeless(seen).filter(({ service, copies }) => !service.displaced && copies.length === 0);
   const [first] = found;
   if (!first) return [];
   const named = found.map(

@@ -16,7 +16,7 @@ export function judgeSwarm(seen: CheckUp, now: number, document: ClusterSpec | n
   const findings = [
     ...judgeNetwork(seen),
     ...judgeMembers(seen.swarm).map((finding) => (document ? { ...finding, cures: [] } : finding)),
-    ...judgeServices(seen.swarm),
+    ...judgeServices(seen),
     ...judgeBackups(seen, document),
     ...judgeServers(seen, now),
   ];

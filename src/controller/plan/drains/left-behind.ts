@@ -1,6 +1,7 @@
 import { CURES } from '../../../model/commands.ts';
 import type { Hold } from '../../../model/hold.ts';
 import type { Machine } from '../../../model/observed.ts';
+import { withoutPin } from '../../../model/policy/pin.ts';
 import { meetsConstraints } from '../../../model/swarm/constraints.ts';
 import { isDiscarded } from '../../../model/swarm/local-thing.ts';
 import type { Member, ServiceView, SwarmView } from '../../../model/swarm/swarm-view.ts';
@@ -42,7 +43,8 @@ export function leftBehind(
  * this one is back.
  */
 function isBound(service: ServiceView, member: Member, swarm: SwarmView): boolean {
-  const { id, constraints, maxReplicasPerNode: most } = service;
+  const { id, maxReplicasPerNode: most } = service;
+  const { constraints } = withoutPin(service);
   const isFull = (other: Member): boolean =>
     most > 0 && tasksOn(other.id, swarm).filter((task) => task.serviceId === id && isThere(task)).length >= most;
   // A server that joined anew is still listed as the member that it was.
@@ -92,14 +94,16 @@ export function leftBehindHold(
 
 /** The next deployment of a stack would take out what was changed on its living service. */
 function releaseOf(service: ServiceView, { id, hostname }: Member, swarm: SwarmView): string {
-  const { name, deployment } = service;
+  const { name, deployment, displaced } = service;
   const isAlone = swarm.tasks.every((task) => task.serviceId !== service.id || !isThere(task) || task.nodeId === id);
-  const constraint = `node.hostname==${hostname}`;
+  // The volume on this node may be an empty copy.
+  const target = displaced?.from[0] ?? hostname;
+  const constraint = `node.hostname==${target}`;
   if (deployment) {
     const bind = `add ${constraint} to its deploy.placement.constraints`;
     return `in the stack's file of ${name}: ${isAlone ? `${bind}, or ` : ''}add skep.data: discard to its deploy.labels, and it starts without its data`;
   }
   const discard = `let it start without its data: ${CURES.letServicesDataGo(name)}`;
   if (isJob(service)) return `${name} ends; or ${discard}`;
-  return isAlone ? `bind ${name} to its data: ${CURES.bindToNode(name, hostname)}; or ${discard}` : discard;
+  return isAlone ? `bind ${name} to its data: ${CURES.bindToNode(name, target)}; or ${discard}` : discard;
 }

@@ -339,6 +339,7 @@ function imagineStep(o: Observed, step: Step, desired: Desired): Observed {
       return withService(o, step.service, ({ forceUpdate }) => ({ forceUpdate: forceUpdate + 1 }));
     case 'deploy':
     case 'clean-deployment':
+    case 'unpin-services':
     case 'renew-login':
     case 'remove-deployment':
       return { ...o, stacks: (o.stacks ?? []).filter(({ name }) => name !== step.stack) };

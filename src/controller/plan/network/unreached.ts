@@ -35,7 +35,8 @@ function beforeRestart({ service }: SeenFault, { swarm, nodes }: Situation): str
       ? [member.hostname]
       : [],
   );
-  const [home, ...more] = homes;
+  const { displaced } = swarm.services.find(({ id }) => id === service.id) ?? {};
+  const [home, ...more] = homes.length === 1 && displaced ? displaced.from : homes;
   if (home === undefined) return '';
   return more.length > 0
     ? `see to it that its tasks stay with their data on ${listed(homes)}; then `

@@ -1,4 +1,5 @@
 import { SKEP } from '../../../model/commands.ts';
+import { describeDisplacement } from '../../../model/data/volume-locations.ts';
 import { homeIn } from '../../../model/policy/home.ts';
 import { placesOf } from './data-places.ts';
 import { confirmation, type StackSituation } from './verdict.ts';
@@ -21,23 +22,29 @@ export function dataLeftBy(one: StackSituation, names: readonly string[], agreed
   const { look, desired, seen, at } = one;
   const left = desired.services.flatMap(({ name, data }) => {
     if (!data || !names.includes(name)) return [];
-    const { isUsed, places } = placesOf(
-      data,
-      seen.find((service) => service.name === name),
-      at,
-    );
+    const service = seen.find((other) => other.name === name);
+    const { isUsed, places } = placesOf(data, service, at);
     const away = places.filter(({ isAllowed }) => !isAllowed);
     const goal = homeIn(data);
-    return isUsed || away.length === places.length ? away.map((place) => ({ ...place, name, goal })) : [];
+    const isLeft = isUsed || away.length === places.length;
+    return isLeft ? away.map((place) => ({ ...place, name, goal, displaced: service?.displaced })) : [];
   });
   if (left.length === 0) return null;
   const what = left.map(({ name, sources, hostname }) => `${name} without ${sources.join(', ')} of ${hostname}`);
   const { change, isGiven } = confirmation(at, [`deploy ${look.name} ${desired.hash}`, ...what].join(' '));
+  const confirm = SKEP.confirm('NAME', change);
+  const isHeld = !isGiven && agreed !== change;
+  // The volume that would be left may be an empty copy, so staying there is no advice.
+  const earlier = left.flatMap(({ name, displaced }) => (displaced ? describeDisplacement(name, displaced) : []));
+  if (earlier.length > 0) {
+    const because = `${earlier.join('; ')}; the files would start ${what.join(', and ')}; run ${confirm} to deploy them: no volume is deleted`;
+    return { because, change, isHeld };
+  }
   const homes = [...new Set(left.map(({ name, hostname }) => `${name} run on ${hostname}`))].join(' and ');
   // Only with a store for it.
   const moves = at.desired.spec.spec.backups
     ? left.flatMap(({ name, goal }) => (goal ? `, or take it along: ${SKEP.move('NAME', name, goal)}` : []))
     : [];
-  const because = `its files would start ${what.join(', and ')}; to keep the data let ${homes}${moves.join('')}; ${SKEP.confirm('NAME', change)} deploys it without the data, which stays where it is`;
-  return { because, change, isHeld: !isGiven && agreed !== change };
+  const because = `its files would start ${what.join(', and ')}; to keep the data let ${homes}${moves.join('')}; ${confirm} deploys it without the data, which stays where it is`;
+  return { because, change, isHeld };
 }

@@ -1,7 +1,8 @@
 import type { NodeId } from '../../../model/ids.ts';
-import { homeOf } from '../../../model/policy/home.ts';
+import { homeOf, isAway, NOWHERE } from '../../../model/policy/home.ts';
 import type { DeclaredData } from '../../../model/stack.ts';
 import { type ConstrainedNode, meetsConstraints } from '../../../model/swarm/constraints.ts';
+import { LABEL } from '../../../model/swarm/labels.ts';
 import { isDiscarded } from '../../../model/swarm/local-thing.ts';
 import type { Member, ServiceView } from '../../../model/swarm/swarm-view.ts';
 import { isNamed } from '../drains/local-data.ts';
@@ -24,6 +25,10 @@ export interface Places {
   /** Nodes on which it may run and whose engines never said what is on their disks, when it may run on others too. */
   readonly unknown: readonly string[];
 }
+
+/** Its files ask for a home, or a restore, a backup or a move gave it one. Removing `skep.data: home` releases it. */
+export const hasHome = (data: DeclaredData, service: ServiceView | undefined): boolean =>
+  data.hasHome === true || (service !== undefined && !isAway(service) && service.labels[LABEL.data] !== 'home');
 
 type MemberNode = Node & { readonly member: Member };
 
@@ -49,7 +54,7 @@ export function placesOf(
       (task) => task.serviceId === service?.id && task.desired === 'running' && isThere(task),
     );
   const using = keeping.filter(isUser);
-  const home = service && data.hasHome ? homeOf(service.labels) : null;
+  const home = service && hasHome(data, service) && homeOf(service.labels) !== NOWHERE ? homeOf(service.labels) : null;
   const placeAt = (node: MemberNode, sources: readonly string[]): readonly Place[] =>
     sources.length === 0
       ? []

@@ -12,6 +12,7 @@ import { deploy, isAtWork } from './deploying.ts';
 import { changesByHand } from './differences.ts';
 import { explained, isShort, mayLackLogin, mustBeginAnew, strengthOf, undone, weakest } from './health.ts';
 import { unsettled } from './homes.ts';
+import { withUnpinning } from './pins.ts';
 import { isAskedAgain, pauseOf, type StackPlan, type StackSituation, subjectOf, UNDER_WAY_MS } from './verdict.ts';
 
 /** How often nodes that cannot pull an image get the registry login anew. Registries give logins for some hours. */
@@ -49,7 +50,7 @@ export function judgeDeployed(one: StackSituation, before: StackRecord): StackPl
   const { rolledBack: _, ...rest } = before;
   const rolledBack = rolledBackOf(one, before);
   const note = Object.keys(rolledBack).length > 0 ? { ...rest, rolledBack } : rest;
-  return { note, ...judgeServices(one, note) };
+  return { note, ...withUnpinning(one, judgeServices(one, note)) };
 }
 
 function judgeServices(one: StackSituation, note: StackRecord): StackPlan {

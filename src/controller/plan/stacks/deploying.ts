@@ -2,17 +2,19 @@ import { SKEP } from '../../../model/commands.ts';
 import { timeInWords } from '../../../model/iso-time.ts';
 import { isScheduled } from '../../../model/jobs/schedule.ts';
 import { keptAt } from '../../../model/policy/home.ts';
+import { pinOf, withPin } from '../../../model/policy/pin.ts';
 import { surgeOf } from '../../../model/policy/surge.ts';
 import type { LiveSettings, StackRecord, StackState } from '../../../model/stack.ts';
 import type { StackStep } from '../../../model/step.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
-import { isThere } from '../drains/placement.ts';
+import { isJob, isThere } from '../drains/placement.ts';
 import type { LiveSituation } from '../situation.ts';
 import { dataLeftBy } from './data-left.ts';
 import { describeDifferent, differing, leftoversOf, restartsOf } from './differences.ts';
 import { isShort, mustBeginAnew } from './health.ts';
 import { homesOf } from './homes.ts';
+import { displacementHold, obstacleHold, pinsOf } from './pins.ts';
 import {
   confirmation,
   isAskedAgain,
@@ -109,10 +111,27 @@ export function deploy(
   before: StackRecord | undefined,
 ): StackPlan {
   const { look, desired, seen, at } = one;
+  const displaced = displacementHold(one, names);
+  if (displaced !== null) return displaced;
   const left = dataLeftBy(one, names, before?.agreed);
   if (left?.isHeld) return { state: 'Held', because: left.because, change: left.change };
   const homes = homesOf(one, names);
   if (homes.because !== null) return { state: 'Held', because: homes.because };
+  const pins = pinsOf(
+    one,
+    names.filter((name) => !homes.at.has(name)),
+  );
+  // An operator who agreed to leave data behind is not asked a second time.
+  const unpinned = left ? null : obstacleHold(one, pins, before?.agreed);
+  if (unpinned?.isHeld) return { state: 'Held', because: unpinned.because, change: unpinned.change };
+  const agreed = (left ?? unpinned)?.change;
+  const pinFirst = seen.filter(
+    (service) =>
+      pins.constraints.has(service.name) &&
+      pinOf(service.labels).length === 0 &&
+      desired.services.some(({ name, data }) => name === service.name && data?.rollsBack) &&
+      !isJob(service),
+  );
   const wanted = new Set(desired.services.flatMap(({ ports }) => ports));
   const changed = differing({ desired, seen }).map(({ name }) => name);
   const anew = seen.filter(
@@ -123,11 +142,12 @@ export function deploy(
     stack: look.name,
     hash: desired.hash,
     services: desired.services.flatMap(({ name }) => (names.includes(name) ? name : [])),
-    kept: { ...keptFor(one), ...atHome(one, homes.at) },
+    kept: withPins({ ...keptFor(one), ...atHome(one, homes.at) }, pins.constraints, one),
     first: leftoversOf({ desired, seen })
       .filter(({ ports = [] }) => ports.some((port) => wanted.has(port)))
       .map(({ name }) => name),
     ...(anew.length > 0 && { anew: anew.map(({ name }) => name) }),
+    ...(pinFirst.length > 0 && { pinFirst: pinFirst.map(({ name }) => name) }),
     why,
   };
   // Until the deployment is over, the record names no hash: so after a crash in between skep looks again and believes nothing.
@@ -142,7 +162,7 @@ export function deploy(
     services: Object.fromEntries(same),
     isClean: false,
     ...images,
-    ...(left && { agreed: left.change }),
+    ...(agreed && { agreed }),
   };
   return { state: 'Deploying', because: why, recheckMs: UNDER_WAY_MS, steps: [step], note };
 }
@@ -171,6 +191,20 @@ const atHome = (one: StackSituation, homes: ReadonlyMap<string, string>): LiveSe
     }),
   );
 };
+
+function withPins(
+  kept: LiveSettings,
+  pins: ReadonlyMap<string, readonly string[]>,
+  { desired }: StackSituation,
+): LiveSettings {
+  const pinned = [...pins].map(([name, pin]) => {
+    const declared = desired.services.find((service) => service.name === name)?.data?.constraints ?? [];
+    const before = kept[name] ?? { constraints: [], labels: {} };
+    const added = pin.filter((constraint) => !declared.includes(constraint));
+    return [name, { ...before, ...withPin(before, added) }] as const;
+  });
+  return { ...kept, ...Object.fromEntries(pinned) };
+}
 
 /** Its schedule started it. A deployment would end it half way. */
 export function isAtWork(name: string, { seen, at }: Pick<StackSituation, 'seen' | 'at'>): boolean {

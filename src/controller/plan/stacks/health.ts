@@ -1,7 +1,8 @@
 import type { StackDeclaration } from '../../../model/cluster-spec/stacks-schema.ts';
 import { SKEP } from '../../../model/commands.ts';
 import { homeOf } from '../../../model/policy/home.ts';
-import type { ServiceView, SwarmView } from '../../../model/swarm/swarm-view.ts';
+import { pinOf } from '../../../model/policy/pin.ts';
+import type { ServiceView, SwarmView, TaskView } from '../../../model/swarm/swarm-view.ts';
 import { isJob, isThere, takesTasks } from '../drains/placement.ts';
 import type { LiveSituation } from '../situation.ts';
 
@@ -55,7 +56,7 @@ export function weakest(
       const waiting = swarm.tasks.find(
         (t) => t.serviceId === service.id && t.desired === 'running' && t.state !== 'running',
       );
-      const detail = awaitedHome(service, swarm) ?? why ?? waiting?.detail;
+      const detail = awaitedHome(service, swarm) ?? why ?? withPinNamed(waiting, service);
       const end = service.deployment?.givenUp ? ', and Docker does not start them again' : '';
       return `${service.name} runs ${running} of ${declared} tasks${detail ? ` (${detail})` : ''}${end}`;
     }
@@ -94,6 +95,12 @@ function awaitedHome({ labels }: ServiceView, { members }: SwarmView): string | 
   const home = homeOf(labels);
   if (home === null || members.some((member) => member.hostname === home && takesTasks(member))) return null;
   return `it waits for ${home}, where its data is; if that is lost for good, name another node in its file: node.hostname==NODE under deploy.placement.constraints`;
+}
+
+/** Docker only says that no node meets the constraints, and the files do not have those of the pin. */
+function withPinNamed(task: TaskView | undefined, { labels }: ServiceView): string | null | undefined {
+  if (task?.state !== 'pending' || pinOf(labels).length === 0) return task?.detail;
+  return `${task.detail ?? 'pending'}; skep pinned it to its data for this deployment: ${pinOf(labels).join(', ')}`;
 }
 
 /** Whether the service lacks tasks. */

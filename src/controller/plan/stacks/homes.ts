@@ -1,11 +1,11 @@
 import { isScheduled } from '../../../model/jobs/schedule.ts';
-import { isAway } from '../../../model/policy/home.ts';
-import { placesOf } from './data-places.ts';
+import { homeOf, isAway, NOWHERE } from '../../../model/policy/home.ts';
+import { hasHome, placesOf } from './data-places.ts';
 import type { StackSituation } from './verdict.ts';
 
 /**
  * Where services run whose files say `skep.data: home`. Docker chooses the node at first; then skep keeps the service
- * there.
+ * there. A service that a restore, a backup or a move placed on a node keeps that home too.
  */
 interface Homes {
   /** Service → host name. */
@@ -17,12 +17,14 @@ interface Homes {
 export function homesOf({ desired, seen, at }: StackSituation, names: readonly string[]): Homes {
   const found = new Map<string, string>();
   for (const { name, data } of desired.services) {
-    if (!data?.hasHome || !names.includes(name)) continue;
-    const { places, unknown } = placesOf(
-      data,
-      seen.find((service) => service.name === name),
-      at,
-    );
+    const service = seen.find((one) => one.name === name);
+    if (!data || !names.includes(name)) continue;
+    if (service && homeOf(service.labels) === NOWHERE) {
+      found.set(name, NOWHERE);
+      continue;
+    }
+    if (!hasHome(data, service)) continue;
+    const { places, unknown } = placesOf(data, service, at);
     const hostnames = [...new Set(places.filter(({ isAllowed }) => isAllowed).map(({ hostname }) => hostname))];
     const [home] = hostnames;
     if (hostnames.length > 1) return { at: found, because: whichOf(name, hostnames) };

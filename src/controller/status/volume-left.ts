@@ -1,0 +1,32 @@
+import { CURES, withName } from '../../model/commands.ts';
+import { describeDisplacement } from '../../model/data/volume-locations.ts';
+import type { ClusterStatus } from '../../model/status/status.ts';
+import { LABEL } from '../../model/swarm/labels.ts';
+import type { ServiceView, SwarmView } from '../../model/swarm/swarm-view.ts';
+
+type Notice = NonNullable<ClusterStatus['notices']>[number];
+
+/** One notice for each service that runs away from the node with its earlier volume. */
+export const volumeLeft = (swarm: SwarmView, cluster: string): Notice[] =>
+  swarm.services.flatMap((service): Notice[] => {
+    const { name, displaced } = service;
+    if (!displaced) return [];
+    const cure = withName(remedyOf(service, displaced.from, swarm), cluster);
+    return [{ kind: 'VolumeLeft', what: describeDisplacement(name, displaced), cure }];
+  });
+
+function remedyOf(
+  { name, deployment, replicas }: ServiceView,
+  from: readonly string[],
+  { members }: SwarmView,
+): string {
+  const [node = ''] = from;
+  if (!members.some(({ hostname }) => hostname === node))
+    return `${node} is no longer in the swarm: restore a backup of ${name}, or label the service ${LABEL.data}=discard`;
+  const accept = `to continue without that data, remove the earlier volume on ${from.join(', ')}`;
+  if ((replicas ?? 1) > 1) return `to return to that data, constrain ${name} to the nodes that have it; ${accept}`;
+  // The next deployment of a stack would remove a constraint that its files do not have.
+  return deployment === undefined
+    ? `${accept}; to return to it, run ${CURES.bindToNode(name, node)}`
+    : `to return to that data, add node.hostname==${node} to deploy.placement.constraints of ${name} in its stack's file; ${accept}`;
+}

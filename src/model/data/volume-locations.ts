@@ -1,0 +1,66 @@
+import { z } from 'zod';
+import type { NodeId } from '../ids.ts';
+import type { LocalThing } from '../swarm/local-thing.ts';
+import type { ServiceView, SwarmView } from '../swarm/swarm-view.ts';
+
+/** By service name: the named volumes of the service, and the host names of the nodes on which it ran with them. */
+export const volumeLocationsSchema = z.record(
+  z.string(),
+  z.object({ volumes: z.array(z.string()).readonly(), nodes: z.array(z.string()).readonly() }),
+);
+export type VolumeLocations = Readonly<z.output<typeof volumeLocationsSchema>>;
+
+/** Host names of the nodes that run a task of the service, sorted. */
+export function nodesRunning({ id }: Pick<ServiceView, 'id'>, { tasks, members }: SwarmView): readonly string[] {
+  const ids = new Set(
+    tasks.flatMap(({ serviceId, desired, state, nodeId }) =>
+      serviceId === id && desired === 'running' && state === 'running' ? [nodeId] : [],
+    ),
+  );
+  return [...new Set(members.flatMap((member) => (ids.has(member.id) ? member.hostname : [])))].sort();
+}
+
+/** Sets `displaced` on each service that left a node with its volumes, and runs on a node that did not have them. */
+export function withDisplacements(swarm: SwarmView, locations: VolumeLocations = {}): SwarmView {
+  const services = swarm.services.map((service) => {
+    const known = locations[service.name];
+    if (!known) return service;
+    const running = nodesRunning(service, swarm);
+    const from = known.nodes.filter((node) => !running.includes(node));
+    const to = running.filter((node) => !known.nodes.includes(node));
+    return from.length > 0 && to.length > 0 ? { ...service, displaced: { volumes: known.volumes, from, to } } : service;
+  });
+  return services.some(({ displaced }) => displaced) ? { ...swarm, services } : swarm;
+}
+
+/** `shop_db runs on w1, but its earlier volume shop_data is on m1`. */
+export function describeDisplacement(
+  name: string,
+  { volumes, from, to }: NonNullable<ServiceView['displaced']>,
+): string {
+  const earlier = volumes.length === 1 ? `volume ${volumes[0]} is` : `volumes ${volumes.join(', ')} are`;
+  return `${name} runs on ${to.join(', ')}, but its earlier ${earlier} on ${from.join(', ')}`;
+}
+
+/**
+ * Host names of the nodes that do not run the service but may have an earlier copy of its volumes: they list one, or
+ * the swarm still lists a stopped task there. If there are any, the copy in use may be an empty one.
+ * @param thingsOn what is on a node's disk, as far as that is known
+ */
+export function nodesWithOtherCopies(
+  service: ServiceView,
+  volumes: readonly string[],
+  { members, tasks }: SwarmView,
+  thingsOn: (node: NodeId) => readonly LocalThing[] | null | undefined,
+): readonly string[] {
+  const own = tasks.filter(({ serviceId }) => serviceId === service.id);
+  const using = members.filter(({ id }) => own.some(({ nodeId, desired }) => nodeId === id && desired === 'running'));
+  const others = members.filter(({ id, hostname }) => {
+    if (using.some((member) => member.hostname === hostname)) return false;
+    const things = thingsOn(id);
+    return things
+      ? things.some(({ kind, name }) => kind === 'volume' && volumes.includes(name))
+      : own.some(({ nodeId }) => nodeId === id);
+  });
+  return [...new Set(others.map(({ hostname }) => hostname))].sort();
+}
