@@ -84,8 +84,8 @@ describe.each(pages)('%s', (page) => {
   });
 });
 
-/** Addresses that alert rules of earlier versions have. People copied them. */
-const COPIED = ['docs/monitoring.md#what-servers-show', 'docs/stacks.md#states'];
+/** Addresses that released versions print, or that their alert rules link to. */
+const RELEASED = textOf('test/released/doc-addresses.txt').trim().split('\n');
 
 it('has each page and heading that the program, its templates and copied alert rules name', () => {
   const files = ['src', 'manifests', 'programs'].flatMap((room) =>
@@ -99,7 +99,7 @@ it('has each page and heading that the program, its templates and copied alert r
     return !existsSync(join(ROOT, page)) || (anchor !== undefined && !anchorsOf(page).includes(anchor));
   };
   expect(new Set(named).size).toBeGreaterThan(20);
-  expect([...new Set([...named, ...COPIED])].filter(isMissing)).toEqual([]);
+  expect([...new Set([...named, ...RELEASED])].filter(isMissing)).toEqual([]);
 });
 
 it('docs/README.md leads to every page', () => {
