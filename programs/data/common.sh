@@ -21,6 +21,14 @@ json_string() { printf '"%s"' "$(printf %s "$1" | tr '\001-\037' ' ' | sed 's/[\
 # caveat SENTENCE: adds a sentence to DataResult.caveat.
 caveat() { report caveat "$(json_string "$1")"; }
 
+# await_release: waits until the controller allows the script to touch the data, and sets "release" to Job.release.
+# shellcheck disable=SC2034
+await_release() {
+  IFS= read -r release <&4 && return
+  echo 'the controller disconnected before it had released the data container' >&2
+  exit 75 # EX_TEMPFAIL
+}
+
 # for_each LINES COMMAND...: runs "COMMAND... LINE" in this shell for each line. Exits if a command fails.
 for_each() {
   local lines="$1" line

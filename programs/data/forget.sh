@@ -9,8 +9,7 @@ MAX_LOCK_WAIT_SECONDS=120
 
 open_repository
 progress 'removing old snapshots'
-# Intermediate copies of moves and of two-pass backups.
-restic_write forget --host "$SKEP_SERVICE" --tag "cluster=$SKEP_CLUSTER,moving" --unsafe-allow-remove-all >/dev/null
+forget_copies
 [ $? != "$LOCKED" ] || exit "$LOCKED"
 # shellcheck disable=SC2086 # one argument per ID
 if [ -n "$SKEP_SNAPSHOTS" ] && ! forget_snapshots $SKEP_SNAPSHOTS; then

@@ -1,6 +1,6 @@
 # Access to the restic repository. Source common.sh first.
 #
-# Variables: RESTIC_REPOSITORY and its credentials, SKEP_LEGACY_PASSWORD (optional), SKEP_CLUSTER, SKEP_SERVICE.
+# Variables: RESTIC_REPOSITORY and its credentials, SKEP_LEGACY_PASSWORD (optional), SKEP_CLUSTER, SKEP_SWARM, SKEP_SERVICE.
 
 # restic's exit codes.
 INCOMPLETE=3 NO_REPOSITORY=10 LOCKED=11 WRONG_PASSWORD=12
@@ -103,6 +103,11 @@ forget_snapshots() {
   for id; do
     case $ids in *"$id"*) return 1 ;; esac
   done
+}
+
+# Removes the intermediate snapshots that copy.sh created for this service in this swarm.
+forget_copies() {
+  restic_write forget --host "$SKEP_SERVICE" --tag "cluster=$SKEP_CLUSTER,moving,swarm=${SKEP_SWARM-}" --unsafe-allow-remove-all >/dev/null
 }
 
 # Whether restic's only errors were files that the service deleted between the directory listing and the read.

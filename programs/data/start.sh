@@ -4,7 +4,14 @@
 
 # The first line holds the remains of the attach request's body.
 read -r _
-eval "$(cat)"
+# Read no further than the last variable: the script reads what follows, with await_release.
+input=
+while IFS= read -r line; do
+  input="$input$line
+"
+  case $line in "export SKEP_SCRIPT='"*) break ;; esac
+done
+eval "$input"
 if [ -z "${SKEP_SCRIPT-}" ]; then
   echo 'the controller stopped before it had sent the parameters to the data container' >&2
   exit 75 # EX_TEMPFAIL
@@ -23,5 +30,7 @@ stop() {
 }
 trap 'stop 143' TERM
 
+# A background command gets /dev/null as its standard input.
+exec 4<&0
 sh "${0%/*}/$SKEP_SCRIPT" &
 wait $! || stop $?

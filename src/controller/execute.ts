@@ -171,6 +171,11 @@ async function perform(
     case 'list-backups':
       if (provider.data) listings?.start(ref, step.machine, provider.data, signal);
       return ok(undefined);
+    case 'prepare-data-work': {
+      const store = await stores?.read(ref, signal);
+      if (store?.ok) provider.data?.prepare?.({ ...ref, manager: through }, step.machine, step.work, store.value);
+      return ok(undefined);
+    }
     case 'end-data-work':
       await provider.data?.end({ ...ref, manager: through }, step.machine, signal);
       return ok(undefined);

@@ -54,8 +54,6 @@ export interface ProviderTraits {
   readonly reachesDisks: boolean;
   /** True: skep sees what fills the disks of its machines, and may remove images there. */
   readonly seesDisks: boolean;
-  /** True: skep reaches the engine of each machine, and backs up the data of services there. */
-  readonly backsUp: boolean;
   /** True: `skep doctor` has the provider look whether a document can be kept, e.g. at its servers. */
   readonly isExamined: boolean;
   /** How an operator gives a command to the Docker engine of one machine. */
@@ -125,7 +123,6 @@ const aws: ProviderTraits = {
         ],
   reachesDisks: false,
   seesDisks: false,
-  backsUp: true,
   isExamined: false,
   onMachine: (machine, command) => `docker ${command} on ${machine}`,
   newerImage: (name, { then, now }) => ({
@@ -179,7 +176,6 @@ const hosts: ProviderTraits = {
   fixed: () => [],
   reachesDisks: true,
   seesDisks: true,
-  backsUp: true,
   isExamined: true,
   onMachine: aws.onMachine,
   // No machine is made of an image, so none is ever asked about.
@@ -206,7 +202,6 @@ const cloud: ProviderTraits = {
   fixed: ({ spec }) => [{ field: 'spec.cloud.program', value: spec.cloud?.program }],
   reachesDisks: true,
   seesDisks: true,
-  backsUp: true,
   isExamined: true,
   onMachine: aws.onMachine,
   // skep names no image: that is what the program makes of its settings.
@@ -232,7 +227,6 @@ const local: ProviderTraits = {
   fixed: ({ spec }) => [{ field: 'spec.local.subnet', value: spec.local.subnet }],
   reachesDisks: true,
   seesDisks: false,
-  backsUp: true,
   isExamined: false,
   onMachine: (machine, command) => `docker exec -it ${machine} docker ${command}`,
   newerImage: (name, _, { spec }) => ({
@@ -268,7 +262,6 @@ const simulated: ProviderTraits = {
   fixed: () => [],
   reachesDisks: true,
   seesDisks: false,
-  backsUp: true,
   isExamined: false,
   onMachine: local.onMachine,
   newerImage: local.newerImage,

@@ -153,6 +153,8 @@ export type Step = { readonly why: string } & (
   | { readonly kind: 'remove-deployment'; readonly stack: string; readonly hash: string }
   /** A container on this machine does it. The next looks tell how it goes. */
   | { readonly kind: 'begin-data-work'; readonly machine: MachineId; readonly work: DataWork }
+  /** Only an optimization: a later `begin-data-work` with the same work ID starts faster. */
+  | { readonly kind: 'prepare-data-work'; readonly machine: MachineId; readonly work: DataWork }
   | { readonly kind: 'end-data-work'; readonly machine: MachineId }
   /** Lists the backup repository from this machine, in the background. */
   | { readonly kind: 'list-backups'; readonly machine: MachineId }
@@ -252,6 +254,8 @@ export function describeStep(step: Step): string {
       return `remove stack ${step.stack}`;
     case 'begin-data-work':
       return describeWork(step.work);
+    case 'prepare-data-work':
+      return `prepare ${step.machine} for the final copy of ${step.work.service}`;
     case 'end-data-work':
       return `remove the container of a backup from ${step.machine}`;
     case 'list-backups':

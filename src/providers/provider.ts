@@ -257,6 +257,8 @@ export interface BackupStore {
 /** A restore reads the spec of its service, and may start a twin of it, through this manager. */
 export interface DataRef extends SwarmRef {
   readonly manager: MachineId;
+  /** For the tag of intermediate snapshots. Missing or null: they get no swarm tag. */
+  readonly swarm?: SwarmId | null;
 }
 
 /**
@@ -271,6 +273,11 @@ export interface ServiceData {
    * Accepted: `look` tells how it goes, also when it could not begin.
    */
   begin(ref: DataRef, machine: MachineId, work: DataWork, store: BackupStore, signal: AbortSignal): Answer;
+  /**
+   * Starts a standby container in the background, so that a later `begin` with the same work ID takes less time. The
+   * container does not touch the data before that. If it fails or is lost, `begin` creates a container as usual.
+   */
+  prepare?(ref: DataRef, machine: MachineId, work: DataWork, store: BackupStore): void;
   /** Ends the work and removes its container. Succeeds when there is none. */
   end(ref: DataRef, machine: MachineId, signal: AbortSignal): Answer;
   /**

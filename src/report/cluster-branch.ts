@@ -189,7 +189,7 @@ export const moveBranches = ({ move }: ClusterStatus): Branch[] => {
   if (!move) return [];
   const { service, with: others = [], from, to, state, because, awaySeconds } = move;
   const { sign, tone } = lookOfMove(state);
-  const away = awaySeconds === undefined ? '' : `; it was away for ${awaySeconds} s`;
+  const away = awaySeconds === undefined ? '' : `; downtime ${awaySeconds} s`;
   return [branch(sign, `move of ${nameList([service, ...others])}  ${from} → ${to}`, `${because}${away}`, tone)];
 };
 

@@ -79,10 +79,10 @@ describe('a database that moves', () => {
         const said = await eventually(`move ${i + 1} begins`, 120_000, async () => {
           const moved = c.move(name, to);
           await moved.ended;
-          return !moved.log().includes('does not answer') && moved.log();
+          return !moved.log().includes('does not respond') && moved.log();
         });
-        expect(said).toMatch(/It was away for \d+ s/);
-        away.push(Number(/away for (\d+) s/.exec(said)?.[1]));
+        expect(said).toMatch(/Downtime: \d+ s/);
+        away.push(Number(/Downtime: (\d+) s/.exec(said)?.[1]));
         expect(await c.nodeOf(name)).toBe(to);
         const rows = await confirmed();
         const there = await eventually(`${name} answers on ${to}`, 60_000, async () => {

@@ -1,13 +1,24 @@
 import { spawnSync } from 'node:child_process';
-import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join, relative } from 'node:path';
+import { fileURLToPath } from 'node:url';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import type { DataAct, FilesRestore } from '../../src/model/data/data-work.ts';
-import { asideScript, filesRestoreScript, filesUndoScript } from '../../src/providers/swarm/data/volume-scripts.ts';
+import type { FilesRestore } from '../../src/model/data/data-work.ts';
+import type { Job, JobContext } from '../../src/providers/swarm/data/job.ts';
+import { moveJob } from '../../src/providers/swarm/data/move-jobs.ts';
 import { removeFolder } from '../support/remove-folder.ts';
 
-/** The scripts in a shell of this machine, on a folder. `test/real/backups.test.ts` has them with busybox and restic. */
+/** The scripts of moves and of skep 0.6's restores, in this machine's shell. test/real/move-copies.test.ts runs them with BusyBox and restic. */
 
 type Files = Readonly<Record<string, string>>;
 
@@ -30,12 +41,14 @@ while [ $# -gt 1 ]; do
   [ "$count" -lt "$DIES_AT" ] || exit 1
   mv $how "$1" "$to"; shift
 done`;
-/** `store restore ID --target FOLDER --include PATH`, as restic with `--delete`. */
-const STORE = `export MAIN=$$
-contact() { :; }
-sync() { :; }
-store() { [ ! -d "$ROOT/store/$2" ] || { rm -rf "$4$6"; mkdir -p "$4$6"; cp -a "$ROOT/store/$2/." "$4$6"; }; }
-`;
+/** `restic FLAGS restore ID --target DIRECTORY --include PATH --delete`. Other commands do nothing. */
+const RESTIC = `#!/bin/sh
+while [ "\${1#--}" != "$1" ]; do shift; done
+[ "$1" = restore ] && [ -d "$ROOT/store/$2" ] || exit 0
+rm -rf "$4$6"; mkdir -p "$4$6"; cp -a "$ROOT/store/$2/." "$4$6"`;
+/** A failing sleep ends the scripts' background watchers. */
+const COMMANDS = { mv: MV, restic: RESTIC, sync: '#!/bin/sh', sleep: '#!/bin/sh\nexit 1' };
+const SCRIPTS = fileURLToPath(new URL('../../programs/data/', import.meta.url));
 
 function aVolume(has: Files = OLD) {
   const root = mkdtempSync(join(tmpdir(), 'skep-volume-'));
@@ -47,29 +60,39 @@ function aVolume(has: Files = OLD) {
       writeFileSync(join(root, path), text, { mode: 0o755 });
     }
   };
-  put({ 'bin/mv': MV, ...within('store/one', NEW), 'store/two/a': 'two', ...within('data/v', has) });
-  function run(act: Extract<DataAct, { kind: 'aside' }> | FilesRestore | typeof UNDO, diesAt = 1_000) {
-    const script =
-      act.kind === 'aside'
-        ? asideScript(act.sources, act.mark)
-        : act.kind === 'undo'
-          ? filesUndoScript(act)
-          : filesRestoreScript(act);
+  put({ ...within('bin', COMMANDS), ...within('store/one', NEW), 'store/two/a': 'two', ...within('data/v', has) });
+  const replaced = join(root, 'volumes/replaced/_data');
+  mkdirSync(replaced, { recursive: true });
+  mkdirSync(join(root, 'volumes/v'));
+  symlinkSync(volume, join(root, 'volumes/v/_data'));
+  function runScript({ script, variables, release }: Job, diesAt: number) {
     put({ count: '0\n' });
-    const env = { ROOT: root, DIES_AT: String(diesAt), PATH: `${root}/bin:${process.env.PATH}` };
-    return spawnSync('sh', ['-c', STORE + script.replaceAll("'/data/", `'${root}/data/`)], { env, encoding: 'utf8' });
+    const paths = { SKEP_DATA: `${root}/data`, SKEP_SOURCES: volume, TMPDIR: root, ROOT: root };
+    const env = { ...variables, ...paths, DIES_AT: String(diesAt), PATH: `${root}/bin:${process.env.PATH}` };
+    const command = ['-c', 'export MAIN=$$; exec sh "$0" 4<&0', join(SCRIPTS, script)];
+    return spawnSync('sh', command, { env, input: release === undefined ? '' : `${release}\n`, encoding: 'utf8' });
   }
+  const run = async (act: FilesRestore | typeof UNDO, diesAt = 1_000) =>
+    runScript(await moveJob(act, { service: 'app' } as JobContext), diesAt);
+  const finishMove = (diesAt = 1_000) =>
+    runScript(
+      { script: 'finish-move.sh', variables: { SKEP_PAIRS: 'v replaced', SKEP_VOLUMES: `${root}/volumes` } },
+      diesAt,
+    );
   /** Without skep's own small files. */
-  const files = (): Files =>
+  const files = (directory = volume): Files =>
     Object.fromEntries(
-      readdirSync(volume, { recursive: true, withFileTypes: true })
+      readdirSync(directory, { recursive: true, withFileTypes: true })
         .filter((one) => one.isFile() && !one.name.startsWith('.skep_'))
         .map((one) => join(one.parentPath, one.name))
-        .map((path) => [relative(volume, path), readFileSync(path, 'utf8')]),
+        .map((path) => [relative(directory, path), readFileSync(path, 'utf8')]),
     );
   return {
     run,
+    finishMove,
     files,
+    replacedFiles: () => files(replaced),
+    entries: () => readdirSync(volume),
     write: (more: Files) => put(within('data/v', more)),
     remove: (path: string) => rmSync(join(volume, path), { recursive: true }),
     has: (path: string) => existsSync(join(volume, path)),
@@ -78,77 +101,109 @@ function aVolume(has: Files = OLD) {
 
 describe('a restore of files', () => {
   // The last one: it is not killed, and simply runs twice.
-  it.each([0, 1, 2, 3, 4, 5, 6, 7])('keeps what was there when it is killed at renaming %i and begun again', (at) => {
-    const { run, files } = aVolume();
-    expect(run(RESTORE, at).signal).toBe(at < 7 ? 'SIGKILL' : null);
-    expect(run(RESTORE).status).toBe(0);
-    expect(files()).toEqual({ ...NEW, ...within('.skep_before_1', OLD) });
-  });
+  it.each([0, 1, 2, 3, 4, 5, 6, 7])(
+    'keeps what was there when it is killed at renaming %i and begun again',
+    async (at) => {
+      const { run, files } = aVolume();
+      expect((await run(RESTORE, at)).signal).toBe(at < 7 ? 'SIGKILL' : null);
+      expect((await run(RESTORE)).status).toBe(0);
+      expect(files()).toEqual({ ...NEW, ...within('.skep_before_1', OLD) });
+    },
+  );
 
-  it.each([1, 6])('keeps what the service wrote after it was killed at renaming %i', (at) => {
+  it.each([1, 6])('keeps what the service wrote after it was killed at renaming %i', async (at) => {
     const { run, files, write, has } = aVolume();
-    run(RESTORE, at);
+    await run(RESTORE, at);
     const missing = ['a', 'd/b', 'only'].filter((path) => !has(path));
     write(Object.fromEntries(missing.map((path) => [path, 'between'])));
-    expect(run(RESTORE).status).toBe(0);
+    expect((await run(RESTORE)).status).toBe(0);
     expect(files()).toMatchObject(NEW);
     const count = (text: string) => Object.values(files()).filter((one) => one === text).length;
     expect([count('old'), count('between')]).toEqual([3, missing.length]);
   });
 
-  it('keeps what was there when a move brings its last copy a second time', () => {
+  it('keeps what was there when a move brings its last copy a second time', async () => {
     const { run, files } = aVolume();
-    for (const backup of ['one', 'two']) expect(run({ ...RESTORE, backup, isOfMove: true }).status).toBe(0);
+    for (const backup of ['one', 'two']) expect((await run({ ...RESTORE, backup, isOfMove: true })).status).toBe(0);
     expect(files()).toEqual({ a: 'two', ...within('.skep_before_1', OLD), ...within('.skep_before_1_2', NEW) });
   });
 
-  it('brings the backup that is asked for, whichever were brought before', () => {
+  it('brings the backup that is asked for, whichever were brought before', async () => {
     const { run, files } = aVolume();
-    for (const backup of ['one', 'two']) run({ ...RESTORE, backup, isAhead: true });
-    run(RESTORE);
+    for (const backup of ['one', 'two']) await run({ ...RESTORE, backup, isAhead: true });
+    await run(RESTORE);
     expect(files()).toEqual({ ...NEW, ...within('.skep_before_1', OLD) });
   });
 
-  it('changes nothing when the backup does not have the volume', () => {
+  it('changes nothing when the backup does not have the volume', async () => {
     const { run, files } = aVolume();
-    const { status, stderr } = run({ ...RESTORE, backup: 'other' });
-    expect([status, stderr]).toEqual([1, 'nothing was changed: the backup has no v\n']);
+    const { status, stderr } = await run({ ...RESTORE, backup: 'other' });
+    expect([status, stderr]).toEqual([1, expect.stringContaining('the snapshot contains none of the volumes')]);
     expect(files()).toEqual(OLD);
   });
 
-  it('leaves alone what a move left, which may be newer than any backup. Only the next move builds on that', () => {
-    const { run, files, has } = aVolume();
-    run({ kind: 'aside', sources: ['v'], mark: '_moved_1' });
-    run({ ...RESTORE, isAhead: true });
-    run(RESTORE);
+  it('leaves alone what a move of skep 0.6 left, which may be newer than any backup. Only the next move builds on that', async () => {
+    const { run, files, has } = aVolume(within('.skep_moved_1', OLD));
+    await run({ ...RESTORE, isAhead: true });
+    await run(RESTORE);
     expect(files()).toEqual({ ...NEW, ...within('.skep_moved_1', OLD) });
-    run({ ...RESTORE, backup: 'two', isAhead: true, isOfMove: true });
+    await run({ ...RESTORE, backup: 'two', isAhead: true, isOfMove: true });
     expect(has('.skep_moved_1')).toBe(false);
   });
 });
 
 describe('a restore of files that is taken back', () => {
-  it.each([0, 2, 3, 5, 7])('has both when it is killed at renaming %i and begun again', (at) => {
+  it.each([0, 2, 3, 5, 7])('has both when it is killed at renaming %i and begun again', async (at) => {
     const { run, files } = aVolume();
-    run(RESTORE);
-    run(UNDO, at);
-    expect(run(UNDO).status).toBe(0);
+    await run(RESTORE);
+    await run(UNDO, at);
+    expect((await run(UNDO)).status).toBe(0);
     expect(files()).toEqual({ ...OLD, ...within('.skep_before_2', NEW) });
   });
 
-  it('takes nothing of a later one that did not come to its end', () => {
+  it('takes nothing of a later one that did not come to its end', async () => {
     const { run, files } = aVolume();
-    run(RESTORE);
-    run({ ...RESTORE, backup: 'two', mark: '_before_3', isAhead: true });
-    run(UNDO);
+    await run(RESTORE);
+    await run({ ...RESTORE, backup: 'two', mark: '_before_3', isAhead: true });
+    await run(UNDO);
     expect(files()).toMatchObject(OLD);
   });
 
-  it('says so when somebody has removed what was put aside', () => {
+  it('says so when somebody has removed what was put aside', async () => {
     const { run, files, remove } = aVolume();
-    run(RESTORE);
+    await run(RESTORE);
     remove('.skep_before_1');
-    expect(run(UNDO).stderr).toMatch('nothing was changed: no volume has a folder .skep_before_1');
+    expect((await run(UNDO)).stderr).toMatch('no volume of the service has the directory .skep_before_1');
     expect(files()).toEqual(NEW);
+  });
+});
+
+describe('the end of a move', () => {
+  it.each([0, 1, 2, 3])(
+    'empties the old volume into replaced data when it is killed at rename %i and run again',
+    (at) => {
+      const before = { ...OLD, '.skep_moved_1/a': 'left by skep 0.6' };
+      const { finishMove, entries, replacedFiles } = aVolume({ ...before, '.skep_copying': '' });
+      expect(finishMove(at).signal).toBe('SIGKILL');
+      expect(finishMove()).toMatchObject({ status: 0, stdout: expect.stringContaining('"replaced":["replaced"]') });
+      expect(entries()).toEqual([]);
+      expect(replacedFiles()).toEqual(before);
+    },
+  );
+
+  it('keeps both files when a container has reused a name after an interrupted run', () => {
+    const { finishMove, write, replacedFiles } = aVolume({ a: 'old' });
+    finishMove();
+    write({ a: 'later' });
+    expect(finishMove().status).toBe(0);
+    expect(Object.values(replacedFiles()).sort()).toEqual(['later', 'old']);
+  });
+
+  it('leaves nothing on the destination of a canceled move', async () => {
+    const { run, finishMove, entries, remove } = aVolume({ a: '' });
+    remove('a');
+    await run({ ...RESTORE, isAhead: true, isOfMove: true });
+    expect(finishMove().stdout).toBe('{"removeVolume":"replaced"}\n');
+    expect(entries()).toEqual([]);
   });
 });

@@ -64,7 +64,10 @@ describe('services that move with their data', () => {
     // Nobody works with the old rows unnoticed.
     await eventually('the old rows are put aside', 60_000, async () => {
       const left = await c.engine.inNode(w1, 'run', '--rm', '-v', 'rows:/data', RESTIC_IMAGE, 'ls', '-A', '/data');
-      return /^\.skep_moved_\S+$/.test(left);
+      return left === '';
     });
+    expect(await c.engine.inNode(w1, 'volume', 'ls', '-q', '-f', 'label=skep.kind=replaced')).toMatch(
+      /^skep-replaced-db_moved_/,
+    );
   });
 });

@@ -74,6 +74,7 @@ function count(step: Step, made: Set<string>, away: Set<string>, touched: Set<st
     case 'mend-way':
     case 'remove-images':
     case 'begin-data-work':
+    case 'prepare-data-work':
     case 'end-data-work':
     case 'init-swarm':
     case 'force-new-cluster':

@@ -5,16 +5,25 @@ import { print, say } from '../command.ts';
 import type { CliContext } from '../context.ts';
 import { EXIT } from '../exit.ts';
 
-/** Our choice: status files change at most a few times a second. */
+/** Status files change at most a few times a second. */
 const POLL_MS = 250;
 
+interface AwaitedMove {
+  readonly name: string;
+  readonly service: string;
+  /** 0: the service was stopped before, and is not expected to run. */
+  readonly replicas: number;
+  /** When the move was requested, in ms since the epoch. */
+  readonly since: number;
+  readonly statusDir: string;
+}
+
 /**
- * Waits until a service that moves runs again; progress goes to stderr, one line per change. Answers the exit code. The move
- * goes on when this ends.
- * @param since when it was asked for, in ms since the epoch
+ * Waits until the moving service runs again, and returns the exit code. Prints each change of progress to stderr. The move
+ * continues if the command is interrupted.
  */
 export async function waitForMove(
-  { name, service, since, statusDir }: { name: string; service: string; since: number; statusDir: string },
+  { name, service, replicas, since, statusDir }: AwaitedMove,
   context: CliContext,
 ): Promise<number> {
   const { clock, signal } = context;
@@ -23,13 +32,13 @@ export async function waitForMove(
     const move = (await readStatus(statusDir, name))?.status.move;
     if (move?.service === service && Date.parse(move.askedAt) >= since) {
       const { state, because, from, to, awaySeconds } = move;
-      const away = awaySeconds === undefined ? '' : ` It was away for ${awaySeconds} s.`;
+      const away = awaySeconds === undefined ? '' : ` Downtime: ${awaySeconds} s.`;
       if (state === 'Moved') {
         print(context, printable(`${name}: ${service} moved from ${from} to ${to}: ${because}.${away}`));
-        return awaySeconds === undefined ? EXIT.trouble : EXIT.asWanted;
+        return awaySeconds === undefined && replicas > 0 ? EXIT.trouble : EXIT.asWanted;
       }
       if (state === 'NotMoved') {
-        say(context, printable(`${name}: ${service} is not moved: ${because}.${away}`));
+        say(context, printable(`${name}: ${service} was not moved: ${because}.${away}`));
         return EXIT.trouble;
       }
       if (because !== last) say(context, `${timeOfDay(clock.now())} ${printable(`${service}  ${because}`)}`);

@@ -3,10 +3,10 @@ import { isoTime, timeInWords } from '../../model/iso-time.ts';
 import type { ClusterStatus } from '../../model/status/status.ts';
 import type { StatusInput } from './status-input.ts';
 
-/** How long the end of a move is shown. Our choice. */
+/** How long the status shows a finished move. */
 const SHOWN_MS = 24 * 3_600_000;
 
-/** How the last service fares that was moved with its data, or is on its way. */
+/** The status of the current or latest move. */
 export function moveOf({ record, observed }: StatusInput): Pick<ClusterStatus, 'move'> {
   const move = record?.backups?.move;
   if (!move || (move.phase === 'over' && observed.now - move.since > SHOWN_MS)) return {};
@@ -20,35 +20,36 @@ type State = Pick<NonNullable<ClusterStatus['move']>, 'state' | 'because'>;
 
 function stateOf(move: Move): State {
   const { phase, why = '', trouble, rounds, from, to, replicas, stoppedAt, awayMs } = move;
-  const again = trouble === undefined ? '' : `; tried again, since ${trouble}`;
+  const again = trouble === undefined ? '' : `; retrying after an error: ${trouble}`;
   const isBack = stoppedAt === undefined || awayMs !== undefined || replicas === 0;
   switch (phase) {
     case 'copy':
     case 'bring': {
-      const what = rounds === 0 ? 'its data is copied' : `what is new of its data is copied, round ${rounds + 1}`;
-      return { state: 'Copying', because: `it runs on ${from} while ${what}${again}` };
+      const what = rounds === 0 ? `copying the data to ${to}` : `copying changes to ${to} (round ${rounds + 1})`;
+      return { state: 'Copying', because: `${what} while the service runs on ${from}${again}` };
     }
     case 'stop':
     case 'last-copy':
     case 'last-bring':
     case 'start': {
-      const since = `it stands still since ${timeInWords(stoppedAt ?? 0)}`;
-      return { state: 'Away', because: `${since}, while the last of its data is copied${again}` };
+      const since = `stopped since ${timeInWords(stoppedAt ?? 0)}`;
+      return { state: 'Away', because: `${since} for the final copy to ${to}${again}` };
     }
     case 'return':
     case 'tidy':
-      return isBack
-        ? { state: 'NotMoved', because: why }
-        : { state: 'Away', because: `it starts on ${from} again: ${why}` };
+      return isBack ? { state: 'NotMoved', because: why } : { state: 'Away', because: `restarting on ${from}: ${why}` };
     case 'aside':
-      return isBack
-        ? { state: 'Moved', because: `it runs on ${to}` }
-        : { state: 'Away', because: `it starts on ${to}` };
+      return isBack ? { state: 'Moved', because: outcomeOf(move) } : { state: 'Away', because: `starting on ${to}` };
     case 'over':
-      if (why !== '') return { state: 'NotMoved', because: why };
-      return {
-        state: 'Moved',
-        because: isBack ? `it runs on ${to}` : `its data is on ${to}, and it does not run there yet`,
-      };
+      if (why !== '') return { state: 'NotMoved', because: isBack ? why : `${why}; no task is running on ${from} yet` };
+      return { state: 'Moved', because: outcomeOf(move) };
   }
+}
+
+function outcomeOf({ phase, from, to, replicas, awayMs, trouble }: Move): string {
+  const notRunning = replicas === 0 ? 'the service remains scaled to 0' : 'no task is running there yet';
+  const outcome = awayMs === undefined ? `the data is on ${to}, and ${notRunning}` : `running on ${to}`;
+  return trouble === undefined || phase !== 'over'
+    ? outcome
+    : `${outcome}; the outdated data is still in the volume on ${from}: ${trouble}`;
 }

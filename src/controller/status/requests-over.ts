@@ -16,10 +16,10 @@ function moved(move: Move): Done {
   const { from, to, since, why, awayMs, replicas } = move;
   const service = movingWith(move).join(' and ');
   const common = { at: isoTime(since), request: 'Move' } as const;
-  const away = awayMs === undefined ? '' : `away for ${Math.round(awayMs / 1_000)} s`;
+  const away = awayMs === undefined ? '' : `downtime ${Math.round(awayMs / 1_000)} s`;
   if (why !== undefined)
-    return { ...common, what: `did not move ${service} to ${to}`, why: away === '' ? why : `${why}; it was ${away}` };
-  const rest = away || (replicas === 0 ? 'where it stays stopped' : 'where it does not run yet');
+    return { ...common, what: `did not move ${service} to ${to}`, why: away === '' ? why : `${why}; ${away}` };
+  const rest = away || (replicas === 0 ? 'still scaled to 0' : 'not running yet');
   return { ...common, what: `moved ${service} from ${from} to ${to}, ${rest}`, why: '' };
 }
 

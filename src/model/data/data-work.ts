@@ -40,7 +40,7 @@ export type DataAct =
       readonly kind: 'undo';
       readonly before: string;
     })
-  /** Puts what volumes and folders have into a folder of their own, whose name ends with `mark`. No container may use them. */
+  /** Ends a move: moves the contents of the volumes to replaced data under `mark`. No container may use them. */
   | { readonly kind: 'aside'; readonly sources: readonly string[]; readonly mark: string }
   | Copy
   /** Removes backups, and what only they need. */
@@ -204,7 +204,7 @@ export interface ObservedListing {
 }
 
 /** A swap completes even when the repository's settings have become unreadable, because its services are stopped. */
-export const needsRepository = ({ kind }: DataAct): boolean => kind !== 'swap' && kind !== 'discard';
+export const needsRepository = ({ kind }: DataAct): boolean => !['swap', 'discard', 'aside'].includes(kind);
 
 /** What a pass saw of the work that the record names. */
 export interface ObservedData {

@@ -1,6 +1,6 @@
 import { z } from 'zod';
 
-/** A service on its way to another node, with its data. The record has it until the next one is moved. */
+/** The move of a service and its data to another node. The record keeps it until the next move. */
 export const moveSchema = z.object({
   /** As Docker names it. */
   service: z.string(),
@@ -17,32 +17,34 @@ export const moveSchema = z.object({
   isFresh: z.exactOptional(z.literal(true)),
   /** When a person asked for it, in ms since the epoch. */
   asked: z.number(),
-  /** How long the service may be away, in ms. */
+  /** The downtime limit, in ms. */
   limitMs: z.number(),
-  /** In this order. `return` and `tidy` are the way back. */
+  /** In this order. `return` and `tidy` follow a cancellation. */
   phase: z.enum(['copy', 'bring', 'stop', 'last-copy', 'last-bring', 'start', 'aside', 'return', 'tidy', 'over']),
   /** When the phase began. */
   since: z.number(),
-  /** How often all was copied while the service ran, and when the present round began. */
+  /** The number of completed copy rounds while the service ran, and when the current round started. */
   rounds: z.int(),
   roundAt: z.number(),
   /** How long the last round took, in ms. */
   roundMs: z.exactOptional(z.number()),
   /** How often in a row the work of this phase failed. */
   failures: z.int(),
-  /** The last copy. */
+  /** How many times the final copy was started. */
+  finalCopies: z.exactOptional(z.int()),
+  /** The latest snapshot. */
   copied: z.exactOptional(z.object({ id: z.string(), bytes: z.number() })),
-  /** Since when the service stands still. */
+  /** When skep began to stop the service. */
   stoppedAt: z.exactOptional(z.number()),
-  /** The version of the service since it has stood still. Another one: somebody may have started it. */
+  /** The version of the stopped service. If it changes, the service may have been started. */
   version: z.exactOptional(z.number()),
-  /** True: all of its data is on the new node, so its home may be there. */
+  /** True: the destination has all the data, so the service may be pinned there. */
   isWhole: z.exactOptional(z.literal(true)),
-  /** How long it was away, in ms. */
+  /** The downtime, in ms. */
   awayMs: z.exactOptional(z.number()),
   /** Why the work of this phase failed the last time. */
   trouble: z.exactOptional(z.string()),
-  /** Why it was not moved, or is not well there. */
+  /** Why the move was canceled or refused. */
   why: z.exactOptional(z.string()),
 });
 

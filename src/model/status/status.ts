@@ -127,15 +127,15 @@ const stack = z.strictObject({
 
 const move = z.strictObject({
   service: z.string().describe('As Docker names it'),
-  with: z.array(z.string()).optional().describe('Others that use its volumes and move with it; missing: none'),
-  from: z.string().describe('The node that had its data; empty: it is not known'),
-  to: z.string().describe('The node that gets it'),
-  askedAt: time('When a person asked for it'),
+  with: z.array(z.string()).optional().describe('Services that share its volumes and move with it; missing: none'),
+  from: z.string().describe('Source node; empty: unknown'),
+  to: z.string().describe('Destination node'),
+  askedAt: time('When the move was requested'),
   state: z
     .enum(['Copying', 'Away', 'Moved', 'NotMoved'])
-    .describe('Copying: the service runs. Away: it stands still. Moved: it runs on the new node'),
-  because: z.string().describe('How far it is, or why it is not moved'),
-  awaySeconds: z.int().optional().describe('How long it ran nowhere; missing: not at all, or not yet known'),
+    .describe('Copying: the service is still running. Away: it is stopped. Moved: its data is on the destination'),
+  because: z.string().describe('Progress, or why the service was not moved'),
+  awaySeconds: z.int().optional().describe('Downtime; missing: none, or not yet known'),
 });
 
 const plannedStep = z.strictObject({

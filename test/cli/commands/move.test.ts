@@ -33,23 +33,43 @@ async function aDatabase(
 }
 
 describe('skep move', () => {
-  it('moves a service with its data, says for how long it was away, and moves it back', async () => {
+  it('moves a service with its data, reports the downtime, and moves it back', async () => {
     const place = await aDatabase();
     const { w1, w2, service, run } = place;
     expect(await run('move', 'demo', 'shop_db', w2)).toBe(0);
-    expect(said(place)).toMatch(`shop_db moved from ${w1} to ${w2}: it runs on ${w2}. It was away for`);
+    expect(said(place)).toMatch(`shop_db moved from ${w1} to ${w2}: running on ${w2}. Downtime:`);
     expect(await service()).toMatchObject({ replicas: 1, constraints: [`node.hostname==${w2}`] });
     const type = (line: string) => run(...line.split(' ').slice(1));
     expect(await obey(said(place), SKEP.move('demo', 'shop_db', w1), type)).toBe(0);
     expect(homeIn((await service()) ?? { constraints: [] })).toBe(w1);
   });
 
+  it.each(['--max-downtime', '--away'])('restarts the service on the source node when %s is reached', async (flag) => {
+    const place = await aDatabase();
+    expect(await place.run('move', 'demo', 'shop_db', place.w2, flag, '7s')).toBe(1);
+    expect(said(place)).toMatch(/shop_db was not moved: .*downtime limit of 7s/);
+    expect(await place.service()).toMatchObject({ replicas: 1, constraints: [`node.hostname==${place.w1}`] });
+  });
+
+  it('moves a service that is scaled to 0, and does not claim that it runs', async () => {
+    const place = await aDatabase();
+    const stopped = {
+      name: 'shop_db',
+      replicas: 0,
+      localData: ['shop_pg'],
+      constraints: [`node.hostname==${place.w1}`],
+    };
+    await place.keeper.acts.deployService(place.keeper.cluster, stopped);
+    expect(await place.run('move', 'demo', 'shop_db', place.w2)).toBe(0);
+    expect(said(place)).toContain(`the data is on ${place.w2}, and the service remains scaled to 0.`);
+  });
+
   it.each([
-    ['shop_bd', 'w2', 'there is no service shop_bd (allowed: shop_db, shop_files, shop_web)'],
-    ['web', 'w2', 'web has no data that would have to move'],
+    ['shop_bd', 'w2', 'service shop_bd not found (services with local data: shop_db, shop_files, shop_web)'],
+    ['web', 'w2', 'web has no local data to move'],
     ['shop_files', 'w2', 'shop_web, which uses the same volume as shop_files, has more than one replica'],
-    ['shop_db', 'w1', 'is on demo-web'],
-    ['shop_db', 'w7', 'no node w7 answers (allowed: demo-managers'],
+    ['shop_db', 'w1', 'is already on demo-web'],
+    ['shop_db', 'w7', 'node w7 does not exist or is down (available nodes: demo-managers'],
   ])('refuses to move %s to %s', async (name, to, why) => {
     const place = await aDatabase();
     const node = { w1: place.w1, w2: place.w2 }[to] ?? to;

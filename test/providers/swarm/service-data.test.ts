@@ -27,7 +27,7 @@ function aSlowPull() {
     hijack: async () => new PassThrough(),
   } as unknown as Engine;
   const data = createServiceData({ engineOf: () => engine, closed: signal });
-  const act = { kind: 'aside', sources: ['pg'], mark: '_moved_1' } as const;
+  const act = { kind: 'copy', sources: ['pg'], round: 'first' } as const;
   return {
     data,
     async begin(id: string): Promise<void> {

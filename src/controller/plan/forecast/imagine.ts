@@ -346,6 +346,7 @@ function imagineStep(o: Observed, step: Step, desired: Desired): Observed {
     // A forecast begins none.
     case 'run-job':
     case 'begin-data-work':
+    case 'prepare-data-work':
     case 'end-data-work':
     case 'list-backups':
       return o;

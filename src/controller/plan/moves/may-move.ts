@@ -9,26 +9,27 @@ import { canHold, roomsOf, taken, takesTasks } from '../drains/placement.ts';
 /** What skep would move, and from where. */
 export type Movable = Pick<Move, 'service' | 'from' | 'to' | 'sources' | 'replicas' | 'others'>;
 
-/** Whether skep can move a service with its data to a node. Otherwise a sentence for people says why not. */
+/** Checks whether skep can move a service and its data to a node. The problem is a message for the user. */
 export function mayMove(name: string, to: string, swarm: SwarmView): Result<Movable, string> {
   const service = swarm.services.find((one) => one.name === name);
   if (!service) {
     const allowed = swarm.services.filter(({ localData }) => localData.length > 0).map((one) => one.name);
-    return fail(`there is no service ${name} (allowed: ${allowed.join(', ') || 'none has data'})`);
+    return fail(`service ${name} not found (services with local data: ${allowed.join(', ') || 'none'})`);
   }
   if (service.localData.length === 0 || isDiscarded(service.labels))
-    return fail(`${name} has no data that would have to move: a constraint is enough, such as node.hostname==${to}`);
+    return fail(`${name} has no local data to move; use a placement constraint instead, such as node.hostname==${to}`);
   const group = sharing(service, swarm);
   const sources = [...new Set(group.flatMap(({ localData }) => localData))];
   const fixed = group.map((one) => whyFixed(one, service)).find((why) => why !== null);
   if (fixed) return fail(fixed);
   const from = placeOf(service, swarm);
-  if (from === null) return fail(`${name} runs nowhere, so skep does not know where its data is`);
-  if (from === to) return fail(`${name} is on ${to} already`);
+  if (from === null)
+    return fail(`${name} is neither running nor pinned to a node, so skep cannot tell which node has its data`);
+  if (from === to) return fail(`${name} is already on ${to}`);
   const other = group.find((one) => ![from, null].includes(placeOf(one, swarm)));
   if (other)
     return fail(
-      `${other.name} on ${placeOf(other, swarm)} and ${name} on ${from} have volumes of one name, with data of their own: deploy ${other.name} with another name for its volume first`,
+      `${other.name} on ${placeOf(other, swarm)} and ${name} on ${from} use separate volumes with the same name; deploy ${other.name} with a different volume name first`,
     );
   const why = whyNot(group, to, swarm);
   if (why !== null) return fail(why);
@@ -37,7 +38,7 @@ export function mayMove(name: string, to: string, swarm: SwarmView): Result<Mova
   return ok(others.length === 0 ? common : { ...common, others: Object.fromEntries(others) });
 }
 
-/** A service, and those that use its volumes, also by way of others. */
+/** A service and all services that share its volumes, directly or indirectly. */
 function sharing(service: ServiceView, swarm: SwarmView): readonly ServiceView[] {
   let group: readonly ServiceView[] = [service];
   for (;;) {
@@ -48,15 +49,15 @@ function sharing(service: ServiceView, swarm: SwarmView): readonly ServiceView[]
   }
 }
 
-/** Why nothing moves the data of one of them. Null: skep can. */
+/** Why skep cannot move one service of the group. Null: it can. */
 function whyFixed({ name, mode, replicas, localData, pluginData }: ServiceView, asked: ServiceView): string | null {
   const who = name === asked.name ? name : `${name}, which uses the same volume as ${asked.name},`;
   if (mode !== 'replicated' || (replicas ?? 0) > 1)
-    return `${who} has more than one replica, or is a job: skep moves services with one`;
+    return `${who} has more than one replica, or is a global service or a job; skep moves only replicated services with one replica`;
   const other = pluginData?.[0] ?? localData.find((source) => /^\/|\{\{/.test(source));
   return other === undefined
     ? null
-    : `${who} has data in ${other}: skep moves volumes that have a name and Docker's own driver`;
+    : `${who} stores data in ${other}; skep moves only named volumes with the local driver`;
 }
 
 function placeOf(service: ServiceView, { tasks, members }: SwarmView): string | null {
@@ -67,8 +68,8 @@ function placeOf(service: ServiceView, { tasks, members }: SwarmView): string | 
 function whyNot(group: readonly ServiceView[], to: string, swarm: SwarmView): string | null {
   const [member, twin] = swarm.members.filter(({ hostname, state }) => hostname === to && state !== 'down');
   const names = swarm.members.filter(takesTasks).map(({ hostname }) => hostname);
-  if (!member) return `no node ${to} answers (allowed: ${names.join(', ')})`;
-  if (twin) return `two nodes have the name ${to}`;
+  if (!member) return `node ${to} does not exist or is down (available nodes: ${names.join(', ')})`;
+  if (twin) return `two nodes have the host name ${to}`;
   const obstacle = whyClosed(member);
   if (obstacle !== null) return obstacle;
   let [room] = roomsOf([member], swarm);
@@ -76,12 +77,12 @@ function whyNot(group: readonly ServiceView[], to: string, swarm: SwarmView): st
     const moved = { ...service, ...withHome(service, to) };
     if (!meetsConstraints(moved.constraints, member))
       return `${to} does not meet the constraints of ${service.name}: ${moved.constraints.join(' and ')}`;
-    if (!room || !canHold(room, moved)) return `${to} lacks the CPUs, the memory or a port that ${service.name} needs`;
+    if (!room || !canHold(room, moved)) return `${to} lacks the CPU, memory or host port that ${service.name} reserves`;
     room = taken(room, moved);
   }
   return null;
 }
 
-/** Why a node cannot take the service now. Null: it can. */
+/** Why a node cannot accept the service now. Null: it can. */
 export const whyClosed = (member: Member | undefined): string | null =>
-  member && takesTasks(member) ? null : `${member?.hostname ?? 'the new node'} takes no tasks now`;
+  member && takesTasks(member) ? null : `${member?.hostname ?? 'the destination node'} is not accepting tasks`;

@@ -5,54 +5,56 @@ import type { Placement } from '../../../model/policy/home.ts';
 import { type MovingService, toFollow, toStop } from './others.ts';
 
 /**
- * Moves a service with its data to another node: copies while it runs, stops it, copies what is new, starts it there. Pure.
+ * Moves a service and its data to another node: copy while the service runs, stop it, copy the changes, start it there. Pure.
  *
- * The living service is the only truth about where the data is: its home, and how many replicas it has, change in one
- * update, at the version that was seen. That version also proves that nobody started the service since it stood still:
- * whatever starts it makes another version, and then the last copy is made anew. Others that use its volumes follow it: `others.ts`.
+ * The live service spec is the only authority on where the data is: the pinned node and the replica count change in one
+ * update, at the observed version. That version also proves that nobody has started the service since it stopped: starting
+ * it changes the version, and then the final copy is repeated. Services that share its volumes follow it: see `others.ts`.
  */
 
-/** What one look shows. */
+/** What one reconciliation observed. */
 export interface MoveSight {
   readonly now: number;
-  /** Null: it is gone. */
+  /** Null: the service was removed. */
   readonly service: (MovingService & { readonly version: number }) | null;
-  /** Those that move with it and are still there, by name. */
+  /** The services that move with it and still exist, by name. */
   readonly others: Readonly<Record<string, MovingService>>;
-  /** Tasks of them all that have not ended yet, also while they stop. */
+  /** Their tasks that have not exited, including those that are shutting down. */
   readonly tasks: readonly { readonly service: string; readonly runs: boolean }[];
-  /** How the work of this phase ended. Null: it goes on, or there is none. */
+  /** The result of this phase's work. Null: the work is running, or the phase has none. */
   readonly result: DataResult | null;
-  /** Why the new node cannot take the service now. Null: it can. */
+  /** Why the service cannot move to the destination now. Null: it can. */
   readonly obstacle: string | null;
 }
 
 export interface MovePlan {
-  /** The same object: this phase goes on. */
+  /** The same object if the phase continues. */
   readonly next: Move;
-  /** What is to be changed on the living service, in one update. */
+  /** The update to apply to the service. */
   readonly place: Placement | null;
-  /** The same for those that move with it, by name. */
+  /** The updates for the services that move with it, by name. */
   readonly others: Readonly<Record<string, Placement>>;
 }
 type OwnPlan = Omit<MovePlan, 'others'>;
 
-/** Our choice: a copy that takes no longer is followed by the standstill, which takes about as long. */
-const SHORT_MS = 20_000;
-const SHORTER = 0.7;
-/** How often all is copied at most while the service runs. Each time less is new. */
-const MOST_ROUNDS = 5;
-/** Then it is not moved. While it stands still skep tries as long as it may be away. */
-const MOST_FAILURES = 3;
-/** Then it is said that the service does not run on its new node. */
-const START_MS = 120_000;
+/** The final copy reads every file written since the previous round started, so a short catch-up round always precedes it. */
+const MIN_ROUNDS = 2;
+const MAX_ROUNDS = 5;
+/** A round that takes no longer than this is followed by the final copy. */
+const SHORT_ROUND_MS = 20_000;
+/** Another round is worthwhile while each takes less than this share of the previous one. */
+const SHRINK_FACTOR = 0.7;
+/** Consecutive failures before the move is canceled. While the service is stopped, skep retries until the downtime limit. */
+const MAX_FAILURES = 3;
+/** After this long, the move ends with the report that the service is not running. */
+const START_TIMEOUT_MS = 120_000;
 
 export function planMove(before: Move, sight: MoveSight): MovePlan {
   const plan = planService(before, sight);
   const { next, place } = plan;
   if (IN_STANDSTILL.includes(next.phase))
     return { ...plan, others: next.phase === before.phase ? toStop(next, sight) : {} };
-  // Until it has its place, nobody knows where the others belong.
+  // The others can be placed only after the service itself.
   const others = place === null && next.phase !== 'return' ? toFollow(next, sight) : {};
   const isWaiting = next.phase !== before.phase && Object.keys(others).length > 0;
   return { next: isWaiting ? before : next, place, others };
@@ -66,19 +68,19 @@ function planService(before: Move, sight: MoveSight): OwnPlan {
       : before;
   const go = (next: Move, place: Placement | null = null): OwnPlan => ({ next, place });
   if (move.phase === 'over') return go(move);
-  if (service === null) return go(enter(move, 'over', now, { why: 'it is gone' }));
-  // A person may have sent it there by hand, without its data.
+  if (service === null) return go(enter(move, 'over', now, { why: 'the service was removed' }));
+  // An operator may have pinned the service to the destination by hand, without its data.
   const isLanded = service.home === move.to && move.isWhole === true;
   if (isLanded && service.replicas < move.replicas) return go(move, { replicas: move.replicas });
   if (isLanded && move.phase !== 'aside') {
-    // It was called off too late.
+    // A cancellation came too late.
     const { why: _, ...landed } = move;
     return go(enter(landed, 'aside', now));
   }
-  // Without this it might start elsewhere while it is copied, or go back to its old data.
+  // An unpinned service could start on another node during the copy, or return to its old data.
   if (service.home === null) return go(move, { home: move.phase === 'aside' ? move.to : move.from });
   if (!isLanded && service.home !== move.from) {
-    const why = `somebody gave it another home, ${service.home}`;
+    const why = `the service was pinned to ${service.home} during the move`;
     return service.replicas < move.replicas
       ? go(move, { replicas: move.replicas })
       : go(enter(move, 'over', now, { why }));
@@ -89,7 +91,7 @@ function planService(before: Move, sight: MoveSight): OwnPlan {
       callOff(
         move,
         now,
-        `it would have been away for longer than ${describeDuration(move.limitMs)}${move.trouble ? `: ${move.trouble}` : ''}`,
+        `the downtime limit of ${describeDuration(move.limitMs)} (--max-downtime) was reached${move.trouble ? `: ${move.trouble}` : ''}`,
       ),
     );
   if (isAway && sight.obstacle !== null) return go(callOff(move, now, sight.obstacle));
@@ -98,7 +100,7 @@ function planService(before: Move, sight: MoveSight): OwnPlan {
 
 const IN_STANDSTILL: readonly Move['phase'][] = ['stop', 'last-copy', 'last-bring', 'start'];
 
-/** Whoever else changes the service now may start it. */
+/** Whether the move has stopped the service. Any other update of the service could start it. */
 export const isStandingStill = ({ phase }: Move): boolean => phase === 'return' || IN_STANDSTILL.includes(phase);
 
 function isBack({ stoppedAt, phase, service, replicas, others }: Move, sight: MoveSight): boolean {
@@ -110,7 +112,7 @@ function isBack({ stoppedAt, phase, service, replicas, others }: Move, sight: Mo
   return wanted.length > 0 && wanted.every(([name]) => runs(name));
 }
 
-/** The way back: the service keeps its home, or gets its task there again. Not once it has another home. */
+/** Cancels the move: the service keeps running on the source node, or restarts there. Has no effect after the switch. */
 export function callOff(move: Move, now: number, why: string): Move {
   if (['aside', 'return', 'tidy', 'over'].includes(move.phase)) return move;
   const { version } = move;
@@ -124,24 +126,25 @@ function enter(
   now: number,
   more: Partial<Move> = {},
 ): Move {
-  return { ...move, phase, since: now, failures: 0, ...more };
+  const counted = phase === 'last-copy' && { finalCopies: (move.finalCopies ?? 0) + 1 };
+  return { ...move, phase, since: now, failures: 0, ...counted, ...more };
 }
 
 const withoutCopy = ({ isWhole: _, ...move }: Move): Move => move;
 
-/** The same once more, or not at all: nothing has happened to the service yet. */
+/** Retries the phase, or cancels the move. The service has not been stopped yet. */
 function again(move: Move, trouble: string, now: number): Move {
   const failures = move.failures + 1;
-  return failures < MOST_FAILURES ? enter(move, move.phase, now, { failures, trouble }) : callOff(move, now, trouble);
+  return failures < MAX_FAILURES ? enter(move, move.phase, now, { failures, trouble }) : callOff(move, now, trouble);
 }
 
 function phaseOf(move: Move, sight: MoveSight, service: NonNullable<MoveSight['service']>): OwnPlan {
   const { now, tasks, obstacle } = sight;
   const { phase, version } = move;
-  // Else the copy before it would be taken for this one.
+  // Otherwise the previous snapshot would be mistaken for this one.
   const isUntold =
     (phase === 'copy' || phase === 'last-copy') && sight.result?.problem === null && !sight.result.copied;
-  const result = isUntold ? { problem: 'restic did not say which copy it made' } : sight.result;
+  const result = isUntold ? { problem: 'restic did not report the ID of its snapshot' } : sight.result;
   const stay: OwnPlan = { next: move, place: null };
   const isStarted = tasks.length > 0 || Object.keys(toStop(move, sight)).length > 0;
   const go = (to: Move['phase'], more: Partial<Move> = {}): OwnPlan => ({
@@ -156,15 +159,16 @@ function phaseOf(move: Move, sight: MoveSight, service: NonNullable<MoveSight['s
       if (phase === 'copy') return go('bring', result.copied && { copied: result.copied });
       const rounds = move.rounds + 1;
       const tookMs = now - move.roundAt;
-      // The first one copies all. Once another one is hardly shorter, the standstill will be no shorter either.
-      const isWorth = tookMs > SHORT_MS && tookMs < (move.roundMs ?? Number.POSITIVE_INFINITY) * SHORTER;
-      if (isWorth && rounds < MOST_ROUNDS) return go('copy', { rounds, roundAt: now, roundMs: tookMs });
+      const isShrinking =
+        tookMs > SHORT_ROUND_MS && tookMs < (move.roundMs ?? Number.POSITIVE_INFINITY) * SHRINK_FACTOR;
+      if (rounds < MIN_ROUNDS || (isShrinking && rounds < MAX_ROUNDS))
+        return go('copy', { rounds, roundAt: now, roundMs: tookMs });
       if (tookMs > move.limitMs)
         return {
           next: callOff(
             move,
             now,
-            `its data changes faster than it is copied: a copy of what is new takes ${describeDuration(tookMs)}`,
+            `an incremental copy takes ${describeDuration(tookMs)}, which exceeds the downtime limit of ${describeDuration(move.limitMs)}; raise --max-downtime, or retry when the service writes less`,
           ),
           place: null,
         };
@@ -173,13 +177,13 @@ function phaseOf(move: Move, sight: MoveSight, service: NonNullable<MoveSight['s
         : { next: callOff(move, now, obstacle), place: null };
     }
     case 'stop':
-      // At another version, a late request can no longer start it on the new node.
+      // Once the version has changed, a late request can no longer start the service on the destination.
       if (service.replicas > 0 || service.version === version) return { next: move, place: { replicas: 0 } };
       return isStarted ? stay : go('last-copy', { version: service.version });
     case 'last-copy':
     case 'last-bring':
     case 'start': {
-      // Somebody may have started it meanwhile, and it wrote what the copy does not have.
+      // The service may have been started meanwhile, and have written data that the copy lacks.
       if (service.version !== version || service.replicas > 0 || isStarted)
         return { next: enter(withoutCopy(move), 'stop', now, version === undefined ? {} : { version }), place: null };
       if (phase === 'start') return { next: move, place: { home: move.to, replicas: move.replicas } };
@@ -189,7 +193,7 @@ function phaseOf(move: Move, sight: MoveSight, service: NonNullable<MoveSight['s
       return go('last-bring', { version, ...(result.copied && { copied: result.copied }) });
     }
     case 'return':
-      // As above.
+      // The version must change, as in `stop`.
       return service.replicas < move.replicas || service.version === version
         ? { next: move, place: { replicas: move.replicas } }
         : { next: enter(withoutCopy(move), 'tidy', now), place: null };
@@ -197,8 +201,8 @@ function phaseOf(move: Move, sight: MoveSight, service: NonNullable<MoveSight['s
     case 'tidy': {
       if (result === null) return stay;
       const isUp = move.awayMs !== undefined || move.stoppedAt === undefined || move.replicas === 0;
-      if (!isUp && now - move.since < START_MS) return stay;
-      return go('over', move.why === undefined ? {} : { why: move.why });
+      if (!isUp && now - move.since < START_TIMEOUT_MS) return stay;
+      return go('over', result.problem === null ? {} : { trouble: result.problem });
     }
     case 'over':
       return stay;

@@ -11,27 +11,28 @@ import type { SwarmView } from '../../../model/swarm/swarm-view.ts';
 import { beginOf, endOf, resultOf, troubleOf } from '../backups/work.ts';
 import type { LiveSituation } from '../situation.ts';
 import { mayMove, whyClosed } from './may-move.ts';
-import { callOff, type MoveSight, planMove } from './move.ts';
+import { callOff, isStandingStill, type MoveSight, planMove } from './move.ts';
 import { outdatedAfter } from './outdated.ts';
 
-/** What follows for the service that is on its way. */
+/** The plan for the move in progress. */
 interface Moving {
   readonly steps: readonly Step[];
-  /** As the record should have it before anything of it begins. */
+  /** Must be on the record before the work starts. */
   readonly note: Pick<BackupsNote, 'move' | 'work' | 'outdated'>;
   readonly lookAgainMs: number;
 }
 
-/** How often skep looks, while the service runs and while it does not. Our choice. */
-const RECHECK_MS = { runs: 2_000, stands: 300 } as const;
+/** Polling intervals. Each phase of the downtime usually ends within `EAGER_MS`, and clients wait for every poll. */
+const POLL_MS = { running: 1_000, stopped: 300, eager: 50 } as const;
+const EAGER_MS = 1_500;
 
-/** After something was noted. */
-const SOON_MS = 50;
+/** The delay after a phase was recorded. */
+const SOON_MS = 1;
 
 export const isUnderWay = (move: Move | undefined): boolean => move !== undefined && move.phase !== 'over';
 
 /**
- * Moves one service at a time, and no other work on data begins meanwhile. Null: none is to be moved, or other work has to end
+ * Moves one service at a time; no backup or restore starts meanwhile. Null: no move is requested, or other work must finish
  * first.
  */
 export function planMoves(at: LiveSituation): Moving | null {
@@ -40,10 +41,10 @@ export function planMoves(at: LiveSituation): Moving | null {
   if (move && isUnderWay(move)) {
     const back = desired.spec.spec.backups
       ? calledOff(move, record.intents, now)
-      : callOff(move, now, 'its document has no spec.backups any more');
+      : callOff(move, now, 'spec.backups was removed from the cluster spec');
     return back === move ? goOn(move, at) : entered(back, at);
   }
-  // The containers of a move are on two nodes.
+  // A move has containers on both nodes.
   if (move && work?.isOver && work.service === move.service && work.act.kind === 'aside') {
     const steps = [move.from, move.to].flatMap((hostname) => endOf({ ...work, machine: machineOf(hostname, at) }, at));
     return { steps, note: { move }, lookAgainMs: SOON_MS };
@@ -52,13 +53,13 @@ export function planMoves(at: LiveSituation): Moving | null {
   return asked ? { steps: [], note: { move: begun(asked, at) }, lookAgainMs: SOON_MS } : null;
 }
 
-/** A move to where the service came from is the way back. */
+/** A request to move the service to its source node cancels the move. */
 function calledOff(move: Move, intents: readonly Intent[], now: number): Move {
   const { service, from, asked } = move;
   const back = intents.find(
     (one) => one.kind === 'move' && one.service === service && one.to === from && one.at > asked,
   );
-  const next = back ? callOff(move, now, `${back.by} called it off`) : move;
+  const next = back ? callOff(move, now, `canceled by ${back.by}`) : move;
   return next === move || !back ? move : { ...next, asked: back.at };
 }
 
@@ -74,7 +75,7 @@ function begun({ service = '', to = '', at: asked, limitMs = 0 }: Intent, at: Li
   return { ...movable.value, ...common, phase: 'copy', ...(isFresh && { isFresh }) };
 }
 
-/** The next deployment of its stack would be held there. Null: no file says otherwise. */
+/** Why the next deployment of the stack would be held after the move. Null: the compose file allows the destination. */
 function keptOffByFile(services: readonly string[], to: string, { stacks, swarm }: LiveSituation): string | null {
   const declared = stacks.flatMap(({ desired }) => (desired?.ok ? desired.value.services : []));
   const member = swarm.members.find(({ hostname }) => hostname === to);
@@ -82,8 +83,7 @@ function keptOffByFile(services: readonly string[], to: string, { stacks, swarm 
     ({ name, data }) => member && services.includes(name) && !meetsConstraints(data?.constraints ?? [], member),
   );
   if (!kept) return null;
-  const what = kept.name === services[0] ? 'it' : kept.name;
-  return `the file of its stack keeps ${what} off ${to}, by ${kept.data?.constraints.join(' and ')}; write ${to} there first: skep holds that until the data is there`;
+  return `the compose file excludes ${to} for ${kept.name} (${kept.data?.constraints.join(' and ')}); change the constraint to allow ${to} first. skep holds that deployment until the data has moved`;
 }
 
 function goOn(move: Move, at: LiveSituation): Moving {
@@ -91,7 +91,7 @@ function goOn(move: Move, at: LiveSituation): Moving {
   const result = work ? resultOf(work, at) : null;
   const trouble = work && troubleOf(work, at);
   const { next, place, others } = planMove(trouble ? { ...move, trouble } : move, sightOf(move, at, result));
-  const why = `it moves to ${move.to} with its data`;
+  const why = `${move.service} is moving to ${move.to} with its data`;
   const places = { ...others, ...(place && { [move.service]: place }) };
   const steps = at.swarm.services.flatMap(({ id, name, version }): readonly Step[] => {
     const to = places[name];
@@ -99,36 +99,52 @@ function goOn(move: Move, at: LiveSituation): Moving {
   });
   if (next.phase === move.phase && next.since === move.since && (work || actOf(move) === null)) {
     const begins = work && result === null ? beginOf(work, at) : [];
-    const lookAgainMs = RECHECK_MS[next.stoppedAt === undefined ? 'runs' : 'stands'];
-    return { steps: [...steps, ...begins], note: { move: next, ...(work && { work }) }, lookAgainMs };
+    const note = { move: next, ...(work && { work }) };
+    return { steps: [...steps, ...begins], note, lookAgainMs: pollInterval(next, at.now) };
   }
-  // A move that was called off leaves only copies on the new node.
+  // A canceled move leaves only copies on the destination.
   const left = move.phase === 'tidy' && move.isFresh ? { ...move, from: move.to, to: move.from } : move;
   const isPutAside = (move.phase === 'aside' || left !== move) && result?.problem === null;
   const { note, lookAgainMs } = entered(next, at);
   const outdated = isPutAside ? { outdated: outdatedAfter(left, at.record.backups?.outdated) } : {};
-  return { steps, note: { ...note, ...outdated }, lookAgainMs };
+  return { steps: [...steps, ...standbysFor(next, at)], note: { ...note, ...outdated }, lookAgainMs };
 }
 
-/** The record names the work of a phase with the phase, before it begins. */
+function pollInterval(move: Move, now: number): number {
+  if (move.stoppedAt === undefined) return POLL_MS.running;
+  return isStandingStill(move) && now - move.since < EAGER_MS ? POLL_MS.eager : POLL_MS.stopped;
+}
+
+/** Starts the containers of the final copy during a catch-up round, so that their startup does not add to the downtime. */
+function standbysFor(move: Move, at: LiveSituation): readonly Step[] {
+  if (move.phase !== 'bring' || move.rounds === 0) return [];
+  return (['last-copy', 'last-bring'] as const).flatMap((phase) => {
+    const first = workOf({ ...move, phase, finalCopies: 1 }, at);
+    if (!first) return [];
+    const { machine, id, service, act } = first;
+    return [{ kind: 'prepare-data-work', machine, work: { id, service, act }, why: 'this shortens the downtime' }];
+  });
+}
+
+/** The work of a phase is recorded together with the phase, before it starts. */
 function entered(move: Move, at: LiveSituation): Moving {
-  const { record, now } = at;
-  const before = record.backups?.work;
-  const next = actOf(move);
-  const id = `${record.revision}-${move.service}`;
-  const work: NotedWork | null = next && {
-    id,
-    machine: machineOf(next.on, at),
-    service: move.service,
-    act: next.act,
-    at: now,
-  };
+  const before = at.record.backups?.work;
+  const work = workOf(move, at);
   const last = move.phase === 'over' && before ? { ...before, isOver: true as const } : null;
   const noted = work ?? last;
   return { steps: [], note: { move, ...(noted && { work: noted }) }, lookAgainMs: SOON_MS };
 }
 
-/** The work of a phase, and the node that does it. Null: it has none. */
+function workOf(move: Move, at: LiveSituation): NotedWork | null {
+  const { phase, service, asked, finalCopies = 0 } = move;
+  const next = actOf(move);
+  // The ID of final work is known before the service stops, for its standby container. Every attempt has its own.
+  const attempt =
+    phase === 'last-copy' || phase === 'last-bring' ? `${phase}-${asked}-${finalCopies}` : at.record.revision;
+  return next && { id: `${attempt}-${service}`, machine: machineOf(next.on, at), service, act: next.act, at: at.now };
+}
+
+/** The work of a phase, and the node that does it. Null: the phase has none. */
 function actOf(move: Move): { readonly on: string; readonly act: NotedWork['act'] } | null {
   const { phase, from, to, sources, rounds, copied, asked } = move;
   const aside = { kind: 'aside', sources, mark: markOf('moved', asked) } as const;
@@ -147,14 +163,14 @@ function actOf(move: Move): { readonly on: string; readonly act: NotedWork['act'
     case 'aside':
       return { on: from, act: aside };
     case 'tidy':
-      // The next move builds on a folder of moves. What the node had of its own must not get into one.
+      // A later move reuses data marked as moved, so the node's own earlier data must not get that mark.
       return { on: to, act: move.isFresh ? aside : { ...aside, mark } };
     default:
       return null;
   }
 }
 
-/** By UTC, e.g. `_moved_20261223_021005`. */
+/** In UTC, for example `_moved_20261223_021005`. */
 const markOf = (what: string, at: number): string =>
   ['', what, ...isoTime(at).slice(0, 19).replaceAll(/[-:]/g, '').split('T')].join('_');
 
@@ -183,9 +199,11 @@ function sightOf(move: Move, { swarm, now }: LiveSituation, result: MoveSight['r
   };
 }
 
-/** A service that was deployed meanwhile would go on to write. Null: there is none. */
+/** A service that was deployed during the move would keep writing to the old volume. Null: there is none. */
 function newcomer(move: Move, { services }: SwarmView): string | null {
   const others = services.filter(({ name }) => !movingWith(move).includes(name));
   const found = others.find(({ localData }) => localData.some((source) => move.sources.includes(source)));
-  return found ? `${found.name} uses its volume, too, since the move began: move them again` : null;
+  return found
+    ? `${found.name} started using a volume of ${move.service} during the move; run skep move again to move both`
+    : null;
 }

@@ -2,29 +2,29 @@ import type { Move } from '../../../model/data/move.ts';
 import { NOWHERE, type Placement } from '../../../model/policy/home.ts';
 
 /**
- * Services that use the volumes of one that moves go along. They follow it: its home alone says where the data is. While it stands still
- * no node fits them, so nobody can start one of them beside the copy. Then they get their places where it is.
+ * Services that share volumes with the moving service follow it, and only its pin says where the data is. While it is stopped they are
+ * pinned to no node, so that none of them can start during the final copy. Afterwards they are pinned to the same node as the service.
  */
 
-/** A service on its way, as the swarm has it. */
+/** The placement of a moving service, as observed. */
 export interface MovingService {
   readonly home: string | null;
   readonly replicas: number;
 }
 
 interface MovingGroup {
-  /** The one that the others follow. Null: it is gone. */
+  /** The service that the others follow. Null: it was removed. */
   readonly service: MovingService | null;
   readonly others: Readonly<Record<string, MovingService>>;
 }
 
 type Places = Readonly<Record<string, Placement>>;
 
-/** Who of them could still write, and is to run nowhere. One that somebody gave another home uses other volumes by now. */
+/** The services that could still write to the source volumes. A service that was pinned elsewhere uses other volumes. */
 export const toStop = ({ from }: Move, { others }: Pick<MovingGroup, 'others'>): Places =>
   places(others, ({ home }) => (home === null || home === from ? { home: NOWHERE, replicas: 0 } : null));
 
-/** Who of them still has to get its place where the data is. */
+/** The services that are not yet pinned to the node that has the data. */
 export const toFollow = ({ from, to, isWhole, others: noted = {} }: Move, { service, others }: MovingGroup): Places => {
   const home = isWhole && service?.home === to ? to : from;
   return places(others, (one, name) => {

@@ -7,7 +7,7 @@ import type { SwarmView } from '../../../model/swarm/swarm-view.ts';
 
 type Outdated = NonNullable<BackupsNote['outdated']>;
 
-/** What a move put aside is noted: it is no reason to keep its node. */
+/** Records the volumes that a move left behind. They do not block the removal of their node. */
 export function outdatedAfter({ from, to, sources }: Move, before: Outdated = {}): Outdated {
   const { [to]: there = [], ...others } = before;
   const left = there.filter((source) => !sources.includes(source));
@@ -18,7 +18,7 @@ export function outdatedAfter({ from, to, sources }: Move, before: Outdated = {}
   };
 }
 
-/** The machines as planners see them: such a volume is free, as long as all services that use it have their home elsewhere. */
+/** The machines as planners see them: such a volume counts as free while all its services are pinned to other nodes. */
 export function withoutOutdated(
   seen: InfrastructureView,
   swarm: SwarmView | null,

@@ -26,6 +26,8 @@ export interface Job {
   readonly isOffline?: true;
   /** The script does not start while a container uses one of these sources, unless it is a task of the service `except`. */
   readonly exclusive?: { readonly sources: readonly string[]; readonly except?: string };
+  /** The line that `await_release` in common.sh reads. It is sent after the check of `exclusive`. */
+  readonly release?: string;
   /** The text of `script`, for scripts that are still generated. */
   readonly generated?: string;
 }
@@ -35,6 +37,8 @@ export interface NodeContext {
   /** The engine of the node that has the data. */
   readonly engine: Engine;
   readonly cluster: ClusterName;
+  /** The ID of the swarm, if it is known. */
+  readonly swarm?: string | null | undefined;
   readonly store: BackupStore;
   readonly signal: AbortSignal;
 }

@@ -1,36 +1,76 @@
-import type { DataAct } from '../../../model/data/data-work.ts';
-import type { Job, JobContext } from './job.ts';
-import { quoted } from './quoted.ts';
-import { GENERATED_PRELUDE } from './scripts.ts';
-import { mountsFor } from './sources.ts';
-import { asideScript, copyScript, filesRestoreScript, filesUndoScript, MOVING } from './volume-scripts.ts';
+import { posix } from 'node:path';
+import type { DataAct, FilesRestore } from '../../../model/data/data-work.ts';
+import { LABEL } from '../../../model/swarm/labels.ts';
+import { asLines, type Job, type JobContext } from './job.ts';
+import { createVolume, replacedDirectory, VOLUME_KIND } from './journal.ts';
+import { mountsFor, pathOf } from './sources.ts';
+
+/** The jobs of moves, and of the restores of files that skep 0.6 started. */
 
 type MoveAct = Extract<DataAct, { kind: 'copy' | 'aside' } | { kind: 'restore' | 'undo'; way: 'files' }>;
 
-export function moveJob(act: MoveAct, context: JobContext): Job {
+/** Where finish-move.sh sees Docker's directory of volumes. */
+const VOLUMES = '/volumes';
+
+/** Either half of the copy that a move makes while its service is stopped. */
+export const isFinalCopy = (act: DataAct): boolean =>
+  act.kind === 'copy' ? act.round === 'last' : 'isOfMove' in act && !act.isAhead;
+
+export async function moveJob(act: MoveAct, context: JobContext): Promise<Job> {
   const { sources } = act;
-  const mayBeInUse = act.kind === 'copy' && act.round !== 'last';
-  return {
-    script: 'generated.sh',
-    generated: `${GENERATED_PRELUDE}${scriptOf(act, context)}`,
-    mounts: mountsFor(sources),
-    ...(!mayBeInUse && { exclusive: { sources, ...('isAhead' in act && { except: context.service }) } }),
-  };
+  const mounts = mountsFor(sources);
+  const paths = { SKEP_SOURCES: asLines(sources.map(pathOf)) };
+  switch (act.kind) {
+    case 'copy': {
+      const final = isFinalCopy(act) && { exclusive: { sources }, release: '' };
+      return { script: 'copy.sh', variables: { ...paths, SKEP_ROUND: act.round }, mounts, ...final };
+    }
+    case 'restore':
+      return {
+        script: 'receive.sh',
+        variables: { ...paths, ...receiveVariables(act) },
+        mounts,
+        exclusive: { sources, ...(act.isAhead && { except: context.service }) },
+        ...(isFinalCopy(act) && { release: act.backup }),
+      };
+    case 'undo': {
+      const variables = { ...paths, SKEP_BEFORE: act.before, SKEP_MARK: act.mark };
+      return { script: 'undo-files.sh', variables, mounts, exclusive: { sources }, isOffline: true };
+    }
+    case 'aside':
+      return finishJob(act, context);
+  }
 }
 
-function scriptOf(act: MoveAct, { cluster, service }: JobContext): string {
-  const tag = `cluster=${cluster}`;
-  switch (act.kind) {
-    case 'restore':
-      return filesRestoreScript(act);
-    case 'undo':
-      return filesUndoScript(act);
-    case 'copy':
-      return `contact create\n${copyScript(act, service, tag)}`;
-    case 'aside': {
-      // This is the last act of a move, so its copies are no longer needed. The repository may refuse to remove them.
-      const forget = `forget --host ${quoted(service)} --tag ${quoted(`${tag},${MOVING}`)} --unsafe-allow-remove-all`;
-      return `${asideScript(act.sources, act.mark)}\ntimeout 60 restic --quiet --no-cache ${forget} >/dev/null 2>&1\nexit 0`;
-    }
+const receiveVariables = ({ backup, bytes, mark, isAhead, isOfMove }: FilesRestore) => ({
+  SKEP_SNAPSHOT: backup,
+  SKEP_BYTES: String(Math.ceil(bytes)),
+  SKEP_MARK: mark,
+  SKEP_IS_AHEAD: isAhead ? '1' : '',
+  SKEP_IS_MOVE: isOfMove ? '1' : '',
+});
+
+/** Creates the volumes for the replaced data. The script releases those that stay empty. */
+async function finishJob(
+  { sources, mark }: Extract<DataAct, { kind: 'aside' }>,
+  { engine, service, signal }: JobContext,
+): Promise<Job> {
+  // The other node has a newer version of moved data, so that data does not block the removal of this node.
+  const outdated = mark.startsWith('_moved_') && { [LABEL.data]: 'discard' };
+  const pairs: string[] = [];
+  let directory = '';
+  for (const [index, source] of sources.entries()) {
+    const Name = replacedDirectory({ service, mark }, index, { path: '', isSibling: false }).volume;
+    const restore = JSON.stringify({ service, mark, source });
+    const Labels = { [LABEL.kind]: VOLUME_KIND.replaced, [LABEL.restore]: restore, ...outdated };
+    const { Mountpoint } = await createVolume(engine, { Name, Labels }, signal);
+    directory = posix.join(Mountpoint, '../..');
+    pairs.push(`${source} ${Name}`);
   }
+  return {
+    script: 'finish-move.sh',
+    variables: { SKEP_PAIRS: asLines(pairs), SKEP_VOLUMES: VOLUMES },
+    mounts: [...mountsFor(sources), { Type: 'bind', Source: directory, Target: VOLUMES }],
+    exclusive: { sources },
+  };
 }

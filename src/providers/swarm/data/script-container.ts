@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { readdirSync, readFileSync } from 'node:fs';
-import { createContainer, putFiles, removeContainer, startContainer } from '../../../docker/containers.ts';
+import type { Duplex } from 'node:stream';
+import { createContainer, putFiles, removeContainer, startContainer, unless } from '../../../docker/containers.ts';
 import type { Engine } from '../../../docker/engine.ts';
 import { createFrameSplitter } from '../../../docker/exec-stream.ts';
 import { isStatus } from '../../../docker/problems.ts';
@@ -17,6 +18,15 @@ const SCRIPT_DIRECTORY = '/skep';
 /** For removing a short-lived container after its caller has given up. */
 const CLEANUP_TIMEOUT_MS = 30_000;
 
+/** How long a script gets to remove its repository lock before it is killed. */
+const STOP_SECONDS = 3;
+
+/** A running container whose standard input is still open. */
+export interface WaitingScript {
+  readonly id: string;
+  readonly input: Duplex;
+}
+
 export interface Output {
   readonly out: string;
   readonly err: string;
@@ -29,6 +39,50 @@ export async function startScript(
   labels: Readonly<Record<string, string>>,
   job: Job,
 ): Promise<string> {
+  const script = await startIdleContainer(context, name, labels, job);
+  await releaseScript(context, script, job, `\n${exportLines(context, job)}`);
+  return script.id;
+}
+
+/** Starts a script that calls `await_release` before it touches any data. */
+export async function startWaitingScript(...args: Parameters<typeof startScript>): Promise<WaitingScript> {
+  const [context, , , job] = args;
+  const script = await startIdleContainer(...args);
+  script.input.write(`\n${exportLines(context, job)}`);
+  return script;
+}
+
+/** Checks that the job's sources are unused, and then sends the rest of the input. */
+export async function releaseScript(
+  { engine, signal }: NodeContext,
+  { input }: WaitingScript,
+  job: Job,
+  variables = '',
+): Promise<void> {
+  try {
+    if (job.exclusive) await expectUnused(engine, job.exclusive.sources, job.exclusive.except ?? null, signal);
+    signal.throwIfAborted();
+  } catch (error) {
+    input.destroy();
+    throw error;
+  }
+  await new Promise<void>((resolve, reject) => {
+    input.on('error', reject);
+    input.end(job.release === undefined ? variables : `${variables}${job.release}\n`, resolve);
+  });
+}
+
+/** Removes a container, if it exists. A running script first gets time to remove its repository lock. */
+export async function stopAndRemove(engine: Engine, name: string, signal: AbortSignal): Promise<void> {
+  const stop = { path: `/containers/${name}/stop`, query: { t: STOP_SECONDS }, limitMs: CLEANUP_TIMEOUT_MS };
+  await engine.call({ method: 'POST', ...stop }, signal).catch(unless(404));
+  await removeContainer(engine, name, signal);
+}
+
+/** The container waits for its input, so it touches nothing yet. */
+async function startIdleContainer(
+  ...[context, name, labels, job]: Parameters<typeof startScript>
+): Promise<WaitingScript> {
   const { engine, store, signal } = context;
   const body = containerSpec(context, labels, job);
   // Later calls use the ID: after a late response, the name may belong to a newer container.
@@ -41,20 +95,13 @@ export async function startScript(
   // The request is sent only if it has a body, which Docker does not read. start.sh skips it.
   const attach = { query: { stream: true, stdin: true }, body: { stdin: true } };
   const input = await engine.hijack({ method: 'POST', path: `/containers/${Id}/attach`, ...attach }, signal);
-  try {
-    await startContainer(engine, Id, signal);
-    // The container is waiting for its input, so it has not touched anything yet.
-    if (job.exclusive) await expectUnused(engine, job.exclusive.sources, job.exclusive.except ?? null, signal);
-    signal.throwIfAborted();
-  } catch (error) {
+  // A broken connection closes the script's input, and the script then exits with an error.
+  input.on('error', () => {});
+  await startContainer(engine, Id, signal).catch((error) => {
     input.destroy();
     throw error;
-  }
-  await new Promise<void>((resolve, reject) => {
-    input.on('error', reject);
-    input.end(`\n${exportLines(context, job)}`, resolve);
   });
-  return Id;
+  return { id: Id, input };
 }
 
 /**
@@ -132,7 +179,7 @@ function scriptFiles({ script, generated }: Job): Readonly<Record<string, string
   ]);
 }
 
-function exportLines({ cluster, store }: NodeContext, job: Job): string {
+function exportLines({ cluster, swarm, store }: NodeContext, job: Job): string {
   const credentials = job.isOffline
     ? {}
     : {
@@ -144,6 +191,7 @@ function exportLines({ cluster, store }: NodeContext, job: Job): string {
     ...credentials,
     SKEP_SECRETS: Object.keys(credentials).join(' '),
     SKEP_CLUSTER: cluster,
+    SKEP_SWARM: swarm ?? '',
     ...job.variables,
     // Last, so that start.sh does not run the script on truncated input.
     SKEP_SCRIPT: job.script,

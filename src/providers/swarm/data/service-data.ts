@@ -1,24 +1,29 @@
+import { finished } from 'node:stream/promises';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { ok } from '../../../base/result.ts';
-import { removeContainer, unless } from '../../../docker/containers.ts';
+import { unless } from '../../../docker/containers.ts';
 import type { Engine } from '../../../docker/engine.ts';
 import { answer, oneLine } from '../../../docker/problems.ts';
 import type { DataHelper, DataResult, DataWork } from '../../../model/data/data-work.ts';
 import type { ClusterName, MachineId } from '../../../model/ids.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
-import type { ServiceData } from '../../provider.ts';
-import { type JobContext, JobError } from './job.ts';
+import type { BackupStore, DataRef, ServiceData } from '../../provider.ts';
+import { type Job, type JobContext, JobError } from './job.ts';
 import { prepareJob, removeJobResources } from './jobs.ts';
 import { removeReleasedVolumes } from './journal.ts';
 import { listSnapshots } from './list.ts';
+import { isFinalCopy } from './move-jobs.ts';
 import { resultOf, runningStateOf } from './result.ts';
-import { readLog, startScript } from './script-container.ts';
+import { readLog, startScript, stopAndRemove } from './script-container.ts';
+import { createStandbys, STANDBY_CONTAINER, type Standbys } from './standbys.ts';
 
 /** Container names are unique on an engine, so a node runs one operation at a time, even with two controllers. */
 const DATA_CONTAINER = 'skep-data';
-/** How long a script gets to remove its repository lock before it is killed. */
-const STOP_SECONDS = 3;
 /** The number of log lines that are searched for the latest progress message. */
 const PROGRESS_LINES = 50;
+
+/** How long `look` waits for the final copy of a move to finish. This is faster and cheaper than frequent polling. */
+const FINAL_COPY_WAIT_MS = 2_000;
 
 export interface ServiceDataOptions {
   readonly engineOf: (cluster: ClusterName, machine: MachineId) => Engine;
@@ -38,17 +43,37 @@ interface Started {
   /** Set if the container could not be started. */
   failure: DataResult | null;
   readonly canceled: AbortController;
+  /** Set for the final copy of a move: resolves when its container has exited or could not be started. */
+  exited?: Promise<unknown>;
 }
 
 /** Runs the data container. Preparation may have to pull an image, so it runs in the background. */
 export function createServiceData({ engineOf, closed }: ServiceDataOptions): ServiceData {
   const started = new Map<string, Started>();
+  const standbys = createStandbys();
   const keyOf = (cluster: ClusterName, machine: MachineId): string => `${cluster}/${machine}`;
+  const contextOf = (
+    { cluster, manager, swarm }: DataRef,
+    machine: MachineId,
+    { service }: DataWork,
+    store: BackupStore,
+    signal: AbortSignal,
+  ): JobContext => ({
+    engine: engineOf(cluster, machine),
+    manager: engineOf(cluster, manager),
+    cluster,
+    swarm,
+    service,
+    store,
+    signal,
+  });
 
   return {
     look: ({ cluster }, machine, signal) =>
       answer(`${DATA_CONTAINER} on ${machine}`, signal, async (): Promise<DataHelper | null> => {
         const own = started.get(keyOf(cluster, machine));
+        if (own?.exited !== undefined)
+          await Promise.race([own.exited, sleep(FINAL_COPY_WAIT_MS, null, { ref: false })]);
         if (own && (own.isPreparing || own.failure)) return { id: own.id, result: own.failure };
         const engine = engineOf(cluster, machine);
         const seen = await inspect(engine, signal);
@@ -63,8 +88,9 @@ export function createServiceData({ engineOf, closed }: ServiceDataOptions): Ser
         await removeReleasedVolumes(engine, out, signal);
         return { id, result: resultOf(seen.State.ExitCode, out, err) };
       }),
-    begin: ({ cluster, manager }, machine, work, store, signal) =>
+    begin: (ref, machine, work, store, signal) =>
       answer(`${DATA_CONTAINER} on ${machine}`, signal, async () => {
+        const { cluster } = ref;
         const key = keyOf(cluster, machine);
         const previous = started.get(key);
         if (previous?.id === work.id && (previous.isPreparing || previous.failure)) return;
@@ -75,30 +101,33 @@ export function createServiceData({ engineOf, closed }: ServiceDataOptions): Ser
         previous?.canceled.abort();
         const own: Started = { id: work.id, isPreparing: true, failure: null, canceled: new AbortController() };
         started.set(key, own);
-        startWork(work, {
-          engine,
-          manager: engineOf(cluster, manager),
-          cluster,
-          service: work.service,
-          store,
-          signal: AbortSignal.any([closed, own.canceled.signal]),
-        })
+        // Any other act means that the move is over. A standby container's repository lock would block pruning.
+        if (work.act.kind !== 'copy' && work.act.kind !== 'restore') standbys.dismiss(cluster);
+        const context = contextOf(ref, machine, work, store, AbortSignal.any([closed, own.canceled.signal]));
+        const preparation = startWork(work, context, standbys)
           .catch((error: Error) => {
             own.failure = { problem: oneLine(error.message), ...(error instanceof JobError && error.flags) };
           })
           .finally(() => {
             own.isPreparing = false;
           });
+        if (isFinalCopy(work.act)) own.exited = preparation.then(() => untilExit(context)).catch(() => {});
       }),
+    prepare(ref, machine, work, store) {
+      const context = contextOf(ref, machine, work, store, closed);
+      standbys.start(context, work.id, () => jobOf(work, context));
+    },
     list: ({ cluster }, machine, of, store, signal) =>
       answer(`the backup repository, from ${machine}`, signal, () =>
         listSnapshots({ engine: engineOf(cluster, machine), cluster, store, signal }, of),
       ),
     async end({ cluster, manager }, machine, signal) {
       started.get(keyOf(cluster, machine))?.canceled.abort();
-      const removed = await answer(`${DATA_CONTAINER} on ${machine}`, signal, () =>
-        removeWork(engineOf(cluster, machine), engineOf(cluster, manager), signal),
-      );
+      standbys.dismiss(cluster);
+      const removed = await answer(`${DATA_CONTAINER} on ${machine}`, signal, async () => {
+        await removeWork(engineOf(cluster, machine), engineOf(cluster, manager), signal);
+        await stopAndRemove(engineOf(cluster, machine), STANDBY_CONTAINER, signal);
+      });
       if (!removed.ok) return removed;
       started.delete(keyOf(cluster, machine));
       return ok(undefined);
@@ -111,18 +140,24 @@ async function inspect(engine: Engine, signal: AbortSignal): Promise<Inspected |
   return (await engine.call<Inspected>({ method: 'GET', path }, signal).catch(unless(404))) ?? null;
 }
 
-async function startWork({ id, service, act }: DataWork, context: JobContext): Promise<void> {
+async function untilExit({ engine, signal }: JobContext): Promise<void> {
+  const response = await engine.stream({ method: 'POST', path: `/containers/${DATA_CONTAINER}/wait` }, signal);
+  await finished(response.resume());
+}
+
+async function startWork(work: DataWork, context: JobContext, standbys: Standbys): Promise<void> {
   await removeWork(context.engine, context.manager, context.signal);
+  const job = await jobOf(work, context);
+  if (await standbys.release(context, work.id, DATA_CONTAINER, job)) return;
+  await startScript(context, DATA_CONTAINER, { [LABEL.work]: work.id }, job);
+}
+
+async function jobOf({ service, act }: DataWork, context: JobContext): Promise<Job> {
   const job = await prepareJob(act, context);
-  const variables = { SKEP_SERVICE: service, ...job.variables };
-  await startScript(context, DATA_CONTAINER, { [LABEL.work]: id }, { ...job, variables });
+  return { ...job, variables: { SKEP_SERVICE: service, ...job.variables } };
 }
 
 async function removeWork(engine: Engine, manager: Engine, signal: AbortSignal): Promise<void> {
-  if ((await inspect(engine, signal))?.State.Status === 'running') {
-    const stop = { path: `/containers/${DATA_CONTAINER}/stop`, query: { t: STOP_SECONDS }, limitMs: 30_000 };
-    await engine.call({ method: 'POST', ...stop }, signal).catch(unless(404));
-  }
-  await removeContainer(engine, DATA_CONTAINER, signal);
+  await stopAndRemove(engine, DATA_CONTAINER, signal);
   await removeJobResources(engine, manager, signal);
 }

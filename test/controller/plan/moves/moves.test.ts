@@ -64,19 +64,53 @@ describe('a move', () => {
     expect(await service()).toMatchObject({ ...here, replicas: 0 });
     await keeper.clock.step(1_000);
     ask(w1);
-    expect(await until('over')).toMatchObject({ why: 'ada called it off', awayMs: expect.any(Number) });
+    expect(await until('over')).toMatchObject({ why: 'canceled by ada', awayMs: expect.any(Number) });
     expect(await service()).toMatchObject(here);
     expect(told().done).toEqual([
-      expect.stringMatching(`^did not move db to ${w2}: ada called it off; it was away for \\d+ s$`),
+      expect.stringMatching(`^did not move db to ${w2}: canceled by ada; downtime \\d+ s$`),
     ]);
     await keeper.clock.step(1_000);
     ask(w2);
     await until('last-bring');
     await keeper.acts.drainByHand(keeper.cluster, w2 as never);
-    expect(await until('return')).toMatchObject({ why: `${w2} takes no tasks now` });
+    expect(await until('return')).toMatchObject({ why: `${w2} is not accepting tasks` });
     await keeper.clock.step(1_000);
     await keeper.pass();
     expect(await service()).toMatchObject(here);
+  });
+
+  it('catches up once more, and prepares the containers of the final copy, before it stops the service', async () => {
+    const { keeper, w1, w2, ask, until, service } = await aDatabase();
+    const prepared: (readonly [string, string, number | null | undefined])[] = [];
+    const { data } = keeper.ports.providers.simulated;
+    Object.assign(data ?? {}, {
+      prepare: (_: unknown, machine: string, { id }: { id: string }) =>
+        void prepared.push([machine, id, keeper.worlds.read(keeper.cluster)?.swarms[0]?.services[0]?.replicas]),
+    });
+    const workIn = async (phase: Move['phase']) => {
+      await until(phase);
+      const { machine, id } = (await recordOf(keeper)).backups?.work ?? {};
+      return [machine, id, 1];
+    };
+    ask(w2);
+    expect(await until('stop')).toMatchObject({ rounds: 2 });
+    const final = [await workIn('last-copy'), await workIn('last-bring')];
+    expect(prepared).toEqual(final);
+    expect(final.map(([machine]) => machine)).toEqual([w1, w2]);
+    expect(await service()).toMatchObject({ replicas: 0 });
+  });
+
+  it('repeats the final copy as new work when the service was updated meanwhile', async () => {
+    const { keeper, w1, w2, ask, until } = await aDatabase();
+    const workId = async () => (await recordOf(keeper)).backups?.work?.id;
+    ask(w2);
+    await until('last-copy');
+    const first = await workId();
+    const constraints = [`node.hostname==${w1}`];
+    await keeper.acts.deployService(keeper.cluster, { name: 'db', replicas: 1, localData: ['pg'], constraints });
+    await until('stop');
+    await until('last-copy');
+    expect(await workId()).not.toBe(first);
   });
 
   it('leaves no service stopped when somebody pauses skep', async () => {
@@ -116,7 +150,7 @@ describe('a move', () => {
     ask(w2);
     await until('over');
     for (let i = 0; i < 3; i += 1) await keeper.pass();
-    const said = expect.stringMatching(`^moved db from ${w1} to ${w2}, away for \\d+ s$`);
+    const said = expect.stringMatching(`^moved db from ${w1} to ${w2}, downtime \\d+ s$`);
     expect(told()).toEqual({ done: [said], logged: [said] });
   });
 
@@ -169,7 +203,7 @@ describe('a move', () => {
     await until('bring');
     const constraints = [`node.hostname==${w1}`];
     await keeper.acts.deployService(keeper.cluster, { name: 'cron', replicas: 1, localData: ['pg'], constraints });
-    expect(await until('over')).toMatchObject({ why: expect.stringContaining('cron uses its volume, too') });
+    expect(await until('over')).toMatchObject({ why: expect.stringContaining('cron started using a volume of db') });
     expect(await services()).toMatchObject([
       { replicas: 1, constraints },
       { replicas: 1, constraints },
@@ -209,7 +243,10 @@ describe('a service that somebody sends to the new node by hand', () => {
   const sight = { now: 1, service, others: {}, tasks: [], result: null, obstacle: null };
 
   it('keeps its data where it was', () => {
-    expect(planMove(move, sight).next).toMatchObject({ phase: 'over', why: 'somebody gave it another home, w2' });
+    expect(planMove(move, sight).next).toMatchObject({
+      phase: 'over',
+      why: 'the service was pinned to w2 during the move',
+    });
     expect(planMove({ ...move, phase: 'start', isWhole: true }, sight).next.phase).toBe('aside');
   });
 

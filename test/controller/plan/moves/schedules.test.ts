@@ -66,6 +66,8 @@ function aWorld(seed: number, names: readonly string[]) {
   const isUp = (at: string): boolean => upOn(at).length > 0;
   const intents = [{ id: 'm', kind: 'move', by: 'me', at: START, service: 'shop_db', to: W2, limitMs: 300_000 }];
   const record: { revision: number; backups: BackupsNote } = { revision: 1, backups: { services: {} } };
+  /** The work IDs in the order in which they first appeared on the record. */
+  const recordedIds: string[] = [];
   let late: { readonly at: number; readonly step: Step }[] = [];
   /** A controller looks, writes the record and acts. It may be slow or die in between. */
   let passes: { readonly at: number; readonly revision: number; readonly plan: ReturnType<typeof planMoves> }[] = [];
@@ -99,8 +101,8 @@ function aWorld(seed: number, names: readonly string[]) {
     if (step.kind !== 'begin-data-work') return;
     const { machine: at, work } = step;
     const disk = disks[at] as Disk;
-    // Its id begins with the revision. It takes several answers of the engine, so it is never later than the next work there.
-    if (Number.parseInt(helpers[at]?.work.id ?? '0', 10) >= Number.parseInt(work.id, 10)) return;
+    // Starting work takes several responses from the engine, so it never arrives after the next work on that node.
+    if (recordedIds.indexOf(helpers[at]?.work.id ?? '') >= recordedIds.indexOf(work.id)) return;
     const { act } = work;
     const needsFree = act.kind === 'aside' || act.kind === 'restore' || (act.kind === 'copy' && act.round === 'last');
     const isRefused = needsFree && isUp(at);
@@ -173,6 +175,7 @@ function aWorld(seed: number, names: readonly string[]) {
       const backups = { services: {}, ...plan.note };
       if (JSON.stringify(backups) !== JSON.stringify(record.backups))
         Object.assign(record, { backups, revision: revision + 1 });
+      if (backups.work && !recordedIds.includes(backups.work.id)) recordedIds.push(backups.work.id);
       for (const step of plan.steps) {
         if (!chance(0.15)) late.push({ at: now + (chance(0.2) ? upTo(20_000) : 0), step });
         if (chance(0.1)) late.push({ at: now + upTo(20_000), step });

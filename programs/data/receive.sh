@@ -1,0 +1,85 @@
+# Restores a snapshot into volumes incrementally, on the destination of a move. Also completes a restore of files that
+# skep 0.6 started. volume-folders.sh describes the directories.
+#
+# SKEP_SOURCES   the mount paths, one per line
+# SKEP_SNAPSHOT  the snapshot ID. In the final round of a move, it arrives with the release
+# SKEP_BYTES     the size of the snapshot
+# SKEP_MARK      names the directory for what the volumes held before
+# SKEP_IS_AHEAD  set: only download. The contents of the volumes stay as they are
+# SKEP_IS_MOVE   set: the snapshot is a copy of live data, made by copy.sh
+. "${0%/*}/common.sh"
+. "${0%/*}/repository.sh"
+. "${0%/*}/volume-folders.sh"
+
+# What must remain free on the node.
+RESERVED_BYTES=1000000000
+
+# Creates $coming. Data that a move of skep 0.6 left in the volume saves most of the download.
+create_incoming() {
+  local previous='' free needed=$((SKEP_BYTES + SKEP_BYTES / 10 + RESERVED_BYTES))
+  if [ -n "$SKEP_IS_MOVE" ] && [ -n "$SKEP_IS_AHEAD" ]; then
+    previous=$(find "$1" -mindepth 1 -maxdepth 1 -name '.skep_moved_*' | sort | tail -n 1)
+  fi
+  if [ -n "$previous" ]; then
+    mkdir -p "$coming${1%/*}" && mv "$previous" "$coming$1"
+    return
+  fi
+  free=$(($(stat -f -c '%a * %S' "$1")))
+  [ "$free" -gt "$needed" ] ||
+    fail "not enough disk space on the destination node: $((needed / 1000000)) MB are needed, and $((free / 1000000)) MB are free"
+  mkdir -p "$coming"
+}
+
+download() {
+  local marker="$coming$1/.skep_copying" overwrite=always
+  [ -d "$coming" ] || create_incoming "$1" || return
+  echo "$SKEP_SNAPSHOT" >"$coming/.skep_of" || return
+  # After a complete round, only the files that are newer than the marker of copy.sh can differ without a new size or mtime.
+  if [ "${state#* }" = whole ] && [ -e "$marker" ]; then
+    overwrite=if-changed
+    find "$coming$1" -type f -newer "$marker" -exec touch -d @0 {} + || return
+  fi
+  open_repository
+  progress 'downloading the files'
+  # shellcheck disable=SC2086 # empty or one flag
+  restic_read $no_lock restore "$SKEP_SNAPSHOT" --target "$coming" --include "$1" --delete --overwrite $overwrite >/dev/null &&
+    sync -f "$coming" && echo "$SKEP_SNAPSHOT whole" >"$coming/.skep_of"
+}
+
+fetch() {
+  local coming="$1/.skep_coming" state
+  if [ -z "$SKEP_IS_AHEAD" ] && [ -d "$1/.skep_here$SKEP_MARK" ]; then
+    put_in_place "$1" "$SKEP_MARK" || return
+    has_data=1
+  fi
+  state=$(cat "$coming/.skep_of" 2>/dev/null)
+  # A backup may lack a volume, so a restore must not build on the files of another snapshot.
+  if [ -z "$SKEP_IS_MOVE" ] && [ "${state% whole}" != "$SKEP_SNAPSHOT" ]; then rm -rf "$coming"; fi
+  if [ -e "$1/.skep$SKEP_MARK/.skep_for_$SKEP_SNAPSHOT" ] && [ ! -d "$coming" ]; then
+    has_data=1
+  elif [ "$state" != "$SKEP_SNAPSHOT whole" ]; then
+    download "$1" || return
+  fi
+  [ ! -d "$coming$1" ] || has_data=1
+}
+
+# A volume that the snapshot lacks stays as it is.
+replace() {
+  if [ -d "$1/.skep_coming$1" ]; then
+    set_aside "$1" "$SKEP_MARK"
+    [ ! -d "$1/.skep$SKEP_MARK" ] || : >"$1/.skep$SKEP_MARK/.skep_for_$SKEP_SNAPSHOT"
+    mv "$1/.skep_coming" "$1/.skep_here$SKEP_MARK" && put_in_place "$1" "$SKEP_MARK" || return
+  fi
+  rm -rf "$1/.skep_coming"
+}
+
+no_lock='' has_data=''
+if [ -n "$SKEP_IS_MOVE" ] && [ -z "$SKEP_IS_AHEAD" ]; then
+  open_repository
+  await_release
+  # Taking a lock would add to the downtime. restic verifies what it reads, so a concurrent prune can only cause a retry.
+  SKEP_SNAPSHOT=$release no_lock=--no-lock
+fi
+for_each "$SKEP_SOURCES" fetch
+[ -n "$has_data" ] || fail 'the snapshot contains none of the volumes of the service. Nothing was changed'
+[ -n "$SKEP_IS_AHEAD" ] || for_each "$SKEP_SOURCES" replace
