@@ -6,10 +6,10 @@
 # What must remain free on the node after a restore.
 RESERVED_BYTES=1000000000
 
-# require_space BYTES: fails unless each staging directory has room for that much data.
+# require_space BYTES [N]: fails unless each staging directory, or that of area N, has room for that much data.
 require_space() {
   local directory free needed=$(($1 + $1 / 10 + RESERVED_BYTES))
-  for directory in "$SKEP_STAGED"/*; do
+  for directory in "$SKEP_STAGED"/${2:-*}; do
     free=$(($(stat -f -c '%a * %S' "$directory")))
     [ $free -ge $needed ] ||
       fail "not enough disk space on the node: restoring this backup needs $((needed / 1000000)) MB, and $((free / 1000000)) MB are free. Free up space, or use another node"

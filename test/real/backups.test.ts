@@ -7,10 +7,9 @@ const DATABASE = 'skep-test-db:1';
 const PROGRAMS = {
   postgres: 'echo "$DUMP" >/dump; umask 77; echo hidden >/password; while :; do sleep 1000; done',
   pg_dumpall: '. /dump',
-  psql: 'cat >/tmp/in; case $(cat /tmp/in) in *datname*) echo shop ;; *gexec*) wc -l </tmp/rows ;; "select 1") ;; *) cp /tmp/in /tmp/rows ;; esac',
 };
 
-/** Backups on one real engine. Scripts stand for PostgreSQL's programs: `test/long/backups.test.ts` has the real ones. */
+/** Backups on one real engine. Scripts stand for PostgreSQL's programs: `databases.test.ts` has the real ones. */
 describe('backups on an engine', () => {
   let bench: BackupBench;
   let docker: BackupBench['docker'];
@@ -41,15 +40,6 @@ describe('backups on an engine', () => {
     expect(seen).not.toContain('secret');
     await bench.end();
     expect(await bench.look()).toEqual({ ok: true, value: null });
-  });
-
-  it('is restored into a database of its own, whose rows are counted', async () => {
-    const made = await bench.work('shop_db', { kind: 'backup', way: 'postgres' });
-    const proved = await bench.work('shop_db', { kind: 'prove', way: 'postgres', backup: made.made?.id ?? '' });
-    expect(proved).toEqual({ problem: null, proof: { of: 'rows', count: 5_000 } });
-    expect(await docker('inspect', '-f', '{{.HostConfig.NetworkMode}}', 'skep-data-trial')).toBe('none');
-    await bench.end();
-    expect(await docker('ps', '-a', '--format', '{{.Names}}', '--filter', 'name=skep-data')).toBe('');
   });
 
   it("gives the task's programs its password, and neither root's rights nor the keys of the store", async () => {

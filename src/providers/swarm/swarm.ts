@@ -7,6 +7,7 @@ import { answer } from '../../docker/problems.ts';
 import type { ClusterName, MachineId } from '../../model/ids.ts';
 import type { Machine } from '../../model/observed.ts';
 import { describeProblem, type Problem } from '../../model/problem.ts';
+import { LABEL } from '../../model/swarm/labels.ts';
 import type { SwarmView } from '../../model/swarm/swarm-view.ts';
 import type { Swarm } from '../provider.ts';
 import type { ApiNode, ApiService, ApiSwarm, ApiTask } from './api.ts';
@@ -86,12 +87,16 @@ async function look(
 ): Promise<SwarmView> {
   const get = <T>(path: string, filters: object = {}): Promise<T> =>
     engine.call({ method: 'GET', path, query: { filters } }, signal);
-  const [swarm, nodes, services, listed] = await Promise.all([
+  const [swarm, nodes, allServices, allTasks] = await Promise.all([
     engine.call<ApiSwarm>({ method: 'GET', path: '/swarm' }, signal).then(parseSwarm), // the tokens are dropped here
     get<readonly ApiNode[]>('/nodes'),
     get<readonly ApiService[]>('/services'),
     get<readonly ApiTask[]>('/tasks', { 'desired-state': WANTED }),
   ]);
+  // The temporary copy of a database that a restore starts is not one of the user's services.
+  const twins = allServices.filter(({ Spec }) => Spec.Labels?.[LABEL.kind] === 'data').map(({ ID }) => ID);
+  const services = allServices.filter(({ ID }) => !twins.includes(ID));
+  const listed = allTasks.filter(({ ServiceID }) => !twins.includes(ServiceID));
   const wanted = listed.some(lacksAddress)
     ? withFullNetworks(listed, services, await get<readonly ApiNetwork[]>('/networks', { scope: ['swarm'] }))
     : listed;

@@ -19,6 +19,7 @@ function aSlowPull() {
     async call({ path, body }: EngineCall, signal: AbortSignal) {
       signal.throwIfAborted();
       if (path === '/containers/json') return [];
+      if (path.startsWith('/volumes/')) throw new EngineError(404, 'no such volume');
       if (path.endsWith('/json') || (path === '/containers/create' && !hasImage)) throw new EngineError(404, 'no such');
       if (path.endsWith('/start')) started.push(path.split('/')[2] ?? '');
       return { Id: (body as { Labels?: Record<string, string> } | undefined)?.Labels?.['skep.work'] };

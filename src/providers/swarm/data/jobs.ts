@@ -1,28 +1,31 @@
 import type { Engine } from '../../../docker/engine.ts';
 import type { DataAct } from '../../../model/data/data-work.ts';
-import { databaseJob } from './database-jobs.ts';
+import { dumpJob, legacyUndoJob } from './database-jobs.ts';
+import { loadDumpJob } from './database-stage.ts';
 import { fileBackupJob } from './file-backup.ts';
 import type { Job, JobContext } from './job.ts';
 import { moveJob } from './move-jobs.ts';
 import { discardJob } from './staging.ts';
 import { swapJob } from './swap.ts';
-import { removeTrial } from './trial.ts';
+import { removeTwin } from './twin.ts';
 
 /** Prepares what the act needs on the node, and returns the script to run. Rejects with a message for the user. */
 export async function prepareJob(act: DataAct, context: JobContext): Promise<Job> {
   switch (act.kind) {
     case 'backup':
-      return act.way === 'files' ? fileBackupJob(act, context) : databaseJob(act, context);
+      return act.way === 'files' ? fileBackupJob(act, context) : dumpJob(act.way, act, context);
     case 'prove':
-      return databaseJob(act, context);
+    case 'stage':
+      if (act.way !== 'files') return loadDumpJob(act.way, act, context);
+      throw new Error(`${act.kind} is not supported`);
     case 'restore':
+      if (act.way === 'files') return moveJob(act, context);
+      throw new Error('skep no longer restores a dump into the running server. Run the restore again');
     case 'undo':
-      return act.way === 'files' ? moveJob(act, context) : databaseJob(act, context);
+      return act.way === 'files' ? moveJob(act, context) : legacyUndoJob(act, context);
     case 'copy':
     case 'aside':
       return moveJob(act, context);
-    case 'stage':
-      throw new Error(`${act.kind} is not supported`);
     case 'swap':
       return swapJob(act, context);
     case 'discard':
@@ -33,6 +36,6 @@ export async function prepareJob(act: DataAct, context: JobContext): Promise<Job
 }
 
 /** Removes what jobs create besides the data container, except staged data. Runs in `begin` and `end`. */
-export async function removeJobResources(engine: Engine, _manager: Engine, signal: AbortSignal): Promise<void> {
-  await removeTrial(engine, signal);
+export async function removeJobResources(engine: Engine, manager: Engine, signal: AbortSignal): Promise<void> {
+  await removeTwin(engine, manager, signal);
 }

@@ -31,10 +31,17 @@ export const SERVICE = 'com.docker.swarm.service.name';
 
 /** Rejects with a sentence for people when no task of the service runs on this engine. */
 export async function findTask(engine: Engine, service: string, signal: AbortSignal): Promise<TaskContainer> {
+  const task = await runningTask(engine, service, signal);
+  if (!task) throw new Error(`no task of ${service} runs there now`);
+  return task;
+}
+
+/** Null if no task of the service runs on this engine. */
+export async function runningTask(engine: Engine, service: string, signal: AbortSignal): Promise<TaskContainer | null> {
   const query = { filters: { label: [`${SERVICE}=${service}`], status: ['running'] } };
   const path = '/containers/json';
   const [first] = await engine.call<readonly { readonly Id: string }[]>({ method: 'GET', path, query }, signal);
-  if (!first) throw new Error(`no task of ${service} runs there now`);
+  if (!first) return null;
   const task = await engine.call<Inspected>({ method: 'GET', path: `/containers/${first.Id}/json` }, signal);
   const mounts = task.Mounts.flatMap(({ Type, Name, Source, RW }): readonly Mount[] => {
     const common = { ReadOnly: true };

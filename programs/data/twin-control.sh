@@ -1,0 +1,60 @@
+# The data container's side of twin.sh. Source common.sh first.
+#
+# SKEP_TWIN_COMMAND  the service's command, quoted for the shell
+
+EXCHANGE=/skep-twin
+
+# Provides the twin's scripts, and waits until the twin has opened the pipes.
+connect_twin() {
+  local attempts=0
+  {
+    chmod 777 $EXCHANGE && cp "${0%/*}"/twin*.sh "${0%/*}/$SKEP_WAY"-* $EXCHANGE/ &&
+      printf 'set -- %s\n' "$SKEP_TWIN_COMMAND" >$EXCHANGE/command && mkfifo -m 666 $EXCHANGE/steps $EXCHANGE/done $EXCHANGE/dump
+  } || exit
+  # A pipe that is open for reading and writing never blocks its peer.
+  exec 7<>$EXCHANGE/steps 9<>$EXCHANGE/done
+  exec 8<$EXCHANGE/done
+  : >$EXCHANGE/ready
+  until [ -e $EXCHANGE/started ]; do
+    [ $((attempts += 1)) -le 300 ] || twin_failed
+    sleep 0.2
+  done
+  # The twin is now the only writer, so reading ends when it exits.
+  exec 9>&-
+}
+
+try_step() { echo "$1" >&7 && read -r _ <&8; }
+
+twin_failed() {
+  [ ! -s $EXCHANGE/error ] || fail "$(head -n 1 $EXCHANGE/error)"
+  report isCut true
+  fail "the temporary database server stopped unexpectedly. Check whether the node, or the service's memory limit, ran out of memory"
+}
+
+# step NAME: runs a step in the twin, and exits if it fails.
+step() { try_step "$1" || twin_failed; }
+
+# The last lines of a complete dump: of pg_dumpall, of mysqldump, and of mysqldump without comments.
+is_complete() {
+  grep -av -e '^$' -e '^--$' -e '^\\unrestrict ' "$1" | tail -n 1 |
+    grep -aqE '^-- (PostgreSQL database cluster dump complete|Dump completed)|^/\*M?![0-9]+ SET (SQL_NOTES|NOTE_VERBOSITY)=@OLD_'
+}
+
+# load_dump SNAPSHOT PATH: streams the dump into the twin's client. Exits unless all of it was loaded.
+load_dump() {
+  local is_loaded=true pid
+  {
+    restic_read dump "$1" "$2"
+    echo $? >"$TMPDIR/download-code"
+  } 7>&- | { tee $EXCHANGE/dump 2>/dev/null && : >"$TMPDIR/delivered"; } 7>&- | tail -c 500 >"$TMPDIR/dump-end" 7>&- &
+  pid=$!
+  try_step load || is_loaded=false
+  # A dump that ends early also causes SQL errors, so report the cause instead.
+  if $is_loaded || [ -e "$TMPDIR/download-code" ]; then
+    wait $pid
+    [ -e "$TMPDIR/delivered" ] || twin_failed
+    [ "$(cat "$TMPDIR/download-code")" = 0 ] || exit 1
+    is_complete "$TMPDIR/dump-end" || fail 'the dump in this backup is truncated. Choose another backup with --at'
+  fi
+  $is_loaded || twin_failed
+}

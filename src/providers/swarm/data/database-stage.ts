@@ -1,0 +1,124 @@
+import type { DataAct, Stage } from '../../../model/data/data-work.ts';
+import type { DatabaseWay } from '../../../model/data/snapshot.ts';
+import { loginVariables, TASK_ACCESS } from './database-login.ts';
+import { asLines, type Job, type JobContext, type Mount } from './job.ts';
+import { quoted } from './quoted.ts';
+import { runScript } from './script-container.ts';
+import { mountsFor, pathOf } from './sources.ts';
+import { createStaging, STAGED } from './staging.ts';
+import { runningTask, type TaskContainer } from './task-container.ts';
+import { readTemplate, startTwin } from './twin.ts';
+import { EXCHANGE, isolatedMount, type TaskTemplate, TWIN_LABELS } from './twin-spec.ts';
+
+/** A restore and a restore test load a dump with the same job. They differ only in where the twin's files go. */
+
+/** What the twin gets instead of one of the service's volumes or bind mounts. */
+interface Area {
+  readonly source: string;
+  readonly mount: Omit<Mount, 'Target'>;
+  readonly isFile: boolean;
+  /** Paths in the data container. */
+  readonly stagedPath: string;
+  readonly livePath: string;
+}
+
+interface Space {
+  readonly areas: readonly Area[];
+  readonly mounts: readonly Mount[];
+  readonly variables: Readonly<Record<string, string>>;
+}
+
+export async function loadDumpJob(
+  way: DatabaseWay,
+  act: Extract<DataAct, { kind: 'stage' | 'prove' }>,
+  context: JobContext,
+): Promise<Job> {
+  const { engine, service, signal } = context;
+  const template = await readTemplate(context);
+  const own = template.ContainerSpec.Mounts ?? [];
+  const task = await runningTask(engine, service, signal);
+  const space =
+    act.kind === 'stage' ? await stagingSpace(template, act, context) : await scratchSpace(own, task, context);
+  const areaOf = ({ Source, ReadOnly }: Mount) =>
+    ReadOnly ? undefined : space.areas.find(({ source }) => source === Source);
+  const twinMounts = own.flatMap((mount): readonly Mount[] => {
+    const area = areaOf(mount);
+    if (!area) return isolatedMount(mount);
+    return [area.isFile ? { ...mount, ReadOnly: true } : { ...area.mount, Target: mount.Target }];
+  });
+  const command = await startTwin(context, way, template, twinMounts);
+  const areaLines = [...own]
+    .sort((a, b) => b.Target.length - a.Target.length)
+    .map((mount) => {
+      const area = areaOf(mount);
+      const paths = area && !area.isFile ? [area.stagedPath, area.livePath] : [];
+      return [mount.Target.replace(/\/+$/, ''), ...paths].join('\t');
+    });
+  return {
+    script: 'stage-database.sh',
+    variables: {
+      ...space.variables,
+      ...(task && loginVariables(way, task)),
+      SKEP_WAY: way,
+      SKEP_SNAPSHOT: act.backup,
+      SKEP_AREAS: asLines(areaLines),
+      SKEP_TWIN_COMMAND: command.map(quoted).join(' '),
+      ...(act.kind === 'stage' && act.dropDatabases && { SKEP_DROP_DATABASES: '1' }),
+    },
+    mounts: [...space.mounts, EXCHANGE],
+    hostConfig: TASK_ACCESS,
+  };
+}
+
+/** Where the official images keep their data. */
+const DATA_DIRECTORIES = /^\/var\/lib\/(postgresql(\/data|\/\d+\/docker)?|mysql)\/?$/;
+
+/**
+ * Stages the act's sources, and the volume with the data directory even if it is not local. Other remote volumes stay
+ * out: the swap would wait for containers that use them, which the planner does not stop.
+ */
+async function stagingSpace({ ContainerSpec }: TaskTemplate, act: Stage, context: JobContext): Promise<Space> {
+  const holdsData = (target: string): boolean =>
+    DATA_DIRECTORIES.test(target) ||
+    (ContainerSpec.Env ?? []).some((entry) => `${entry}/`.startsWith(`PGDATA=${target}/`));
+  const staged = (ContainerSpec.Mounts ?? []).filter(
+    ({ Source, Target, ReadOnly }) => Source && !ReadOnly && (act.sources.includes(Source) || holdsData(Target)),
+  );
+  const partial = staged.find(({ VolumeOptions }) => VolumeOptions?.Subpath);
+  if (partial) throw new Error(`cannot restore into ${partial.Source}: a mount with a volume subpath is not supported`);
+  const sources = [...new Set(staged.flatMap(({ Source }) => Source ?? []))];
+  const staging = await createStaging(context, { sources, mark: act.mark });
+  const existing = staging.areas.filter(({ exists }) => exists).map(({ source }) => source);
+  return {
+    areas: staging.areas.map(({ source, mount, fileName }, index) => ({
+      source,
+      mount,
+      isFile: fileName !== null,
+      stagedPath: `${STAGED}/${index}`,
+      livePath: pathOf(source),
+    })),
+    mounts: [...staging.mounts, ...mountsFor(existing).map((mount) => ({ ...mount, ReadOnly: true }))],
+    variables: staging.variables,
+  };
+}
+
+/** Volumes that are removed with the twin. The task's own mounts are there read-only, for their configuration files. */
+async function scratchSpace(own: readonly Mount[], task: TaskContainer | null, context: JobContext): Promise<Space> {
+  const live = task?.mounts ?? [];
+  const sources = [...new Set(own.flatMap(({ Source }) => Source ?? []))].filter((source) =>
+    live.some(({ Source }) => Source === source),
+  );
+  const binds = live.filter(({ Type }) => Type === 'bind');
+  const variables = { SKEP_PATHS: asLines(binds.map(({ Target }) => Target)) };
+  const probe: Job = { script: 'probe-mounts.sh', mounts: binds, variables, isOffline: true };
+  const files = binds.length > 0 ? (await runScript(context, probe)).split('\n') : [];
+  const areas = sources.map((source, index) => ({
+    source,
+    mount: { Type: 'volume', Source: `${EXCHANGE.Source}-${index}`, VolumeOptions: { Labels: TWIN_LABELS } },
+    isFile: files.includes(pathOf(source)),
+    stagedPath: `${STAGED}/${index}`,
+    livePath: pathOf(source),
+  }));
+  const scratch = areas.map(({ mount, stagedPath }) => ({ ...mount, Target: stagedPath }));
+  return { areas, mounts: [...live, ...scratch], variables: { SKEP_STAGED: STAGED } };
+}

@@ -1,0 +1,138 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { removeContainer, unless } from '../../../docker/containers.ts';
+import { type Engine, segment } from '../../../docker/engine.ts';
+import { isStatus } from '../../../docker/problems.ts';
+import type { DatabaseWay } from '../../../model/data/snapshot.ts';
+import { LABEL } from '../../../model/swarm/labels.ts';
+import type { ApiNode, ApiTask } from '../api.ts';
+import type { JobContext, Mount } from './job.ts';
+import { SERVICE } from './task-container.ts';
+import { commandOf, EXCHANGE, type TaskTemplate, TWIN_LABELS, twinName, twinNetwork, twinSpec } from './twin-spec.ts';
+
+/** Starts and removes the twin. It is a swarm service, because only tasks can receive secrets and configs. */
+
+const POLL_MS = 200;
+/** How long a task may wait for its node to accept it. Pulling the image is not limited. */
+const MAX_PENDING_POLLS = 300;
+/** How long a removal waits for Docker to release the twin's network and volume. */
+const MAX_REMOVAL_POLLS = 100;
+const WRITE_LIMIT_MS = 30_000;
+
+/** The service's task template. Rejects if the service does not exist. */
+export async function readTemplate({ manager, service, signal }: JobContext): Promise<TaskTemplate> {
+  const found = await manager
+    .call<{ Spec: { TaskTemplate: TaskTemplate } }>({ method: 'GET', path: `/services/${segment(service)}` }, signal)
+    .catch(unless(404));
+  if (!found) throw new Error(`the service ${service} does not exist`);
+  return found.Spec.TaskTemplate;
+}
+
+/** Starts the twin, which then waits for the data container. Returns the command that the service runs. */
+export async function startTwin(
+  { engine, manager, signal }: JobContext,
+  way: DatabaseWay,
+  template: TaskTemplate,
+  mounts: readonly Mount[],
+): Promise<readonly string[]> {
+  const nodeId = await nodeIdOf(engine, signal);
+  const create = <T>(path: string, body: Readonly<Record<string, unknown>>): Promise<T> =>
+    manager.call({ method: 'POST', path, body, limitMs: WRITE_LIMIT_MS }, signal);
+  // This volume is created first and removed last, so the node alone knows whether it may have a twin.
+  const volume = { Name: EXCHANGE.Source, Labels: TWIN_LABELS };
+  await removeAbandonedTwins(manager, nodeId, signal);
+  await engine.call({ method: 'POST', path: '/volumes/create', body: volume, limitMs: WRITE_LIMIT_MS }, signal);
+  const { Id: networkId } = await create<{ Id: string }>('/networks/create', twinNetwork(nodeId));
+  const { ID } = await create<{ ID: string }>(
+    '/services/create',
+    twinSpec(template, { way, nodeId, networkId, mounts }),
+  );
+  const container = await awaitContainer(manager, ID, template.ContainerSpec.Image, signal);
+  const { Image } = await engine.call<{ Image: string }>(
+    { method: 'GET', path: `/containers/${container}/json` },
+    signal,
+  );
+  const { Config } = await engine.call<{ Config: Parameters<typeof commandOf>[1] }>(
+    { method: 'GET', path: `/images/${Image}/json` },
+    signal,
+  );
+  return commandOf(template.ContainerSpec, Config);
+}
+
+async function awaitContainer(manager: Engine, service: string, image: string, signal: AbortSignal): Promise<string> {
+  const query = { filters: { service: [service] } };
+  for (let pendingPolls = 0; ; await sleep(POLL_MS, undefined, { signal })) {
+    const [task] = await manager.call<readonly ApiTask[]>({ method: 'GET', path: '/tasks', query }, signal);
+    const { State = 'new', Err, ContainerStatus } = task?.Status ?? {};
+    if (State === 'running' && ContainerStatus?.ContainerID) return ContainerStatus.ContainerID;
+    const isPending = ['new', 'allocated', 'pending', 'assigned'].includes(State);
+    const isStarting = ['accepted', 'preparing', 'ready', 'starting', 'running'].includes(State);
+    if (isPending ? ++pendingPolls <= MAX_PENDING_POLLS : isStarting) continue;
+    // Docker does not reveal the registry credentials of a service, so the twin cannot use them.
+    const advice = /no such image/i.test(Err ?? '')
+      ? `. If the image is private, run "docker pull ${image}" on the node`
+      : '';
+    throw new Error(`could not start the temporary database server: ${Err ?? `its task is ${State}`}${advice}`);
+  }
+}
+
+/** Removes this node's twin, also one that another controller left. Afterwards nothing writes to its mounts. */
+export async function removeTwin(engine: Engine, manager: Engine, signal: AbortSignal): Promise<void> {
+  const volume = `/volumes/${EXCHANGE.Source}`;
+  if (!(await engine.call({ method: 'GET', path: volume }, signal).catch(unless(404)))) return;
+  const name = twinName(await nodeIdOf(engine, signal));
+  await remove(manager, `/services/${name}`, signal);
+  const query = { all: true, filters: { label: [`${SERVICE}=${name}`] } };
+  await whileInUse(signal, async () => {
+    const left = await engine.call<readonly { Id: string }[]>(
+      { method: 'GET', path: '/containers/json', query },
+      signal,
+    );
+    for (const { Id } of left) await removeContainer(engine, Id, signal);
+    await remove(manager, `/networks/${name}`, signal);
+    const { Volumes } = await engine.call<{ Volumes: readonly { Name: string }[] | null }>(
+      { method: 'GET', path: '/volumes', query: { filters: { label: [`${LABEL.kind}=data`] } } },
+      signal,
+    );
+    for (const { Name } of Volumes ?? [])
+      if (Name.startsWith(`${EXCHANGE.Source}-`)) await remove(engine, `/volumes/${Name}`, signal);
+    await remove(engine, volume, signal);
+  });
+}
+
+/** Removes the twins of nodes that are down or have left the swarm, and what a late request created for this node. */
+async function removeAbandonedTwins(manager: Engine, nodeId: string, signal: AbortSignal): Promise<void> {
+  const query = { filters: { label: [`${LABEL.kind}=data`], scope: ['swarm'] } };
+  const networks = await manager.call<readonly { Name: string }[]>({ method: 'GET', path: '/networks', query }, signal);
+  if (networks.length === 0) return;
+  const nodes = await manager.call<readonly ApiNode[]>({ method: 'GET', path: '/nodes' }, signal);
+  const active = nodes
+    .filter(({ ID, Status }) => ID !== nodeId && Status.State !== 'down')
+    .map(({ ID }) => twinName(ID));
+  for (const { Name } of networks) {
+    if (!Name.startsWith(twinName('')) || active.includes(Name)) continue;
+    await remove(manager, `/services/${Name}`, signal);
+    const removal = () => remove(manager, `/networks/${Name}`, signal);
+    // The task of a node that is down may hold the network until swarm gives up on it.
+    await (Name === twinName(nodeId) ? whileInUse(signal, removal) : removal().catch(() => {}));
+  }
+}
+
+const remove = (engine: Engine, path: string, signal: AbortSignal): Promise<unknown> =>
+  engine.call({ method: 'DELETE', path, limitMs: WRITE_LIMIT_MS }, signal).catch(unless(404));
+
+/** Swarm removes a task in the background. Until then, Docker refuses to remove what the task uses. */
+async function whileInUse(signal: AbortSignal, removal: () => Promise<unknown>): Promise<void> {
+  for (let polls = 0; ; polls++) {
+    try {
+      return void (await removal());
+    } catch (error) {
+      if (polls >= MAX_REMOVAL_POLLS || ![400, 403, 409, 500].some((status) => isStatus(error, status))) throw error;
+      await sleep(POLL_MS, undefined, { signal });
+    }
+  }
+}
+
+async function nodeIdOf(engine: Engine, signal: AbortSignal): Promise<string> {
+  const info = await engine.call<{ Swarm: { NodeID: string } }>({ method: 'GET', path: '/info' }, signal);
+  return info.Swarm.NodeID;
+}

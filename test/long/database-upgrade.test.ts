@@ -1,0 +1,80 @@
+import { execFileSync } from 'node:child_process';
+import { mkdtempSync, rmSync, symlinkSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import type { createServiceData } from '../../src/providers/swarm/data/service-data.ts';
+import { createDatabase } from '../support/databases/database.ts';
+import { type DatabaseBench, databaseBench } from '../support/databases/database-bench.ts';
+import { isPostgres } from '../support/databases/servers.ts';
+
+const VERSION_0_6 = 'c8a07c68';
+const SERVERS = ['postgres-17', 'mariadb-11', 'mysql-8.4'] as const;
+const root = fileURLToPath(new URL('../..', import.meta.url));
+
+/** Runs the provider of skep 0.6 from the git history. */
+describe('what skep 0.6 left behind', () => {
+  let bench: DatabaseBench;
+  let directory: string;
+  let createOld: typeof createServiceData;
+
+  beforeAll(async () => {
+    directory = mkdtempSync(join(tmpdir(), 'skep-0.6-'));
+    const unpack = `git archive ${VERSION_0_6} src package.json | tar -x -C "$0"`;
+    execFileSync('sh', ['-ec', unpack, directory], { cwd: root });
+    symlinkSync(join(root, 'node_modules'), join(directory, 'node_modules'));
+    createOld = (await import(join(directory, 'src/providers/swarm/data/service-data.ts'))).createServiceData;
+    bench = await databaseBench('db-upgrade', SERVERS);
+  });
+  afterAll(async () => {
+    await bench?.down();
+    rmSync(directory, { recursive: true, force: true });
+  });
+
+  it.each(SERVERS)('can be restored, and undone where it restored: %s', async (server) => {
+    const service = server.replace(/\W/g, '');
+    const db = await createDatabase(bench, server, service, { hasDefaultAddress: true });
+    await db.ready();
+    await db.sql(`CREATE TABLE orders (id INT); INSERT INTO orders VALUES (1), (2), (3);
+      CREATE VIEW totals AS SELECT COUNT(*) AS n FROM orders;
+      ${isPostgres(server) ? '' : 'CREATE TRIGGER t BEFORE INSERT ON orders FOR EACH ROW SET @a = 1;'}`);
+    const original = await db.dump();
+    bench.replaceProvider(createOld);
+    let snapshot = await bench.backup(db);
+
+    // skep 0.6 could not restore MySQL.
+    if (server !== 'mysql-8.4') {
+      await db.sql('INSERT INTO orders VALUES (4)');
+      const changed = await db.dump();
+      const [first, second] = ['_before_20260101_000001', '_before_20260101_000002'];
+      const { way } = db;
+      expect(
+        (await bench.work(service, { kind: 'restore', way, backup: snapshot.id, mark: first })).problem,
+      ).toBeNull();
+      expect(await db.sql('SELECT n FROM totals')).toBe('3');
+      bench.replaceProvider();
+      // The same work may run twice.
+      for (const _ of [1, 2])
+        expect((await bench.work(service, { kind: 'undo', way, before: first, mark: second })).problem).toBeNull();
+      expect(await db.dump()).toBe(changed);
+      const again = await bench.work(service, { kind: 'undo', way, before: first, mark: '_before_20260101_000003' });
+      expect(again.problem).toBe(`nothing was changed: no database ends with ${first}`);
+      await db.sql('DELETE FROM orders WHERE id = 4');
+    }
+    if (server === 'mariadb-11') {
+      await db.sh('install -d -o mysql -m 700 /var/lib/mysql/lost+found');
+      bench.replaceProvider(createOld);
+      snapshot = await bench.backup(db);
+      expect(await bench.sh(`restic --no-cache dump ${snapshot.id} /${service}.sql | grep ^USE`)).toContain(
+        'lost+found',
+      );
+    }
+
+    bench.replaceProvider();
+    await db.sql('DELETE FROM orders');
+    await bench.restore(db, snapshot);
+    expect(await db.dump()).toBe(original);
+    await bench.docker('service', 'rm', service);
+  });
+});

@@ -1,0 +1,123 @@
+import { mkdtempSync, rmSync } from 'node:fs';
+import { connect } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect } from 'vitest';
+import { systemClock } from '../../../src/base/clock.ts';
+import { createEngine } from '../../../src/docker/engine.ts';
+import type { DataAct, DataHelper, DataResult, Stage } from '../../../src/model/data/data-work.ts';
+import type { Snapshot } from '../../../src/model/data/snapshot.ts';
+import type { ClusterName, MachineId } from '../../../src/model/ids.ts';
+import type { ServiceData } from '../../../src/providers/provider.ts';
+import { createServiceData } from '../../../src/providers/swarm/data/service-data.ts';
+import { RESTIC_IMAGE } from '../engine/backup-bench.ts';
+import { eventually } from '../engine/docker-oracle.ts';
+import { IMAGES, NODE_FLAGS, NODE_IMAGES, startEngine } from '../engine/real-engine.ts';
+import type { Database } from './database.ts';
+import { importServer, type Server } from './servers.ts';
+import { REPOSITORY, RESTIC_PASSWORD, type SwarmNode, swarmNode } from './swarm-node.ts';
+
+/** A swarm of one node, on which tests call the provider as the planner does. */
+export interface DatabaseBench extends SwarmNode {
+  /** Continues with a new provider, as after a restart of the controller. */
+  replaceProvider(create?: typeof createServiceData): void;
+  begin(service: string, act: DataAct): Promise<void>;
+  look(): Promise<DataHelper | null>;
+  ended(): Promise<DataResult>;
+  work(service: string, act: DataAct): Promise<DataResult>;
+  end(): Promise<void>;
+  backup(database: Database): Promise<Snapshot>;
+  /** Stores the output of a shell command as a dump of the service. */
+  store(service: string, command: string): Promise<Snapshot>;
+  /** Swaps in what `stage` staged last. */
+  swap(database: Database): Promise<DataResult>;
+  stage(database: Database, snapshot: Snapshot, more?: Partial<Stage>): Promise<DataResult>;
+  /** Stages the snapshot, stops the service, swaps the data, and starts the service. */
+  restore(database: Database, snapshot: Snapshot, more?: Partial<Stage>): Promise<DataResult>;
+  down(): Promise<void>;
+}
+
+const REF = { cluster: 'prod' as ClusterName, manager: 'node' as MachineId };
+const STORE = { to: REPOSITORY, env: { RESTIC_PASSWORD }, image: RESTIC_IMAGE };
+
+export async function databaseBench(name: string, servers: readonly Server[]): Promise<DatabaseBench> {
+  const outer = await startEngine(name, ['--images', IMAGES]);
+  const sockets = mkdtempSync(join(tmpdir(), 'skep-node-'));
+  await outer.docker(
+    ...['run', '-d', '--name=node', '--hostname=node', '--cgroupns=host', '--volume=/var/lib/docker', '--tmpfs=/run'],
+    ...[...NODE_FLAGS.capAdd, 'SYS_PTRACE'].map((capability) => `--cap-add=${capability}`),
+    ...NODE_FLAGS.securityOpt.map((option) => `--security-opt=${option}`),
+    ...[...NODE_FLAGS.binds, `${sockets}:/sockets`].map((bind) => `--volume=${bind}`),
+    ...[NODE_IMAGES.newest, 'dockerd', '-H', 'unix:///var/run/docker.sock', '-H', 'unix:///sockets/docker.sock'],
+  );
+  await eventually('the node is a swarm', 60_000, () => outer.inNode('node', 'swarm', 'init'));
+  const node = await swarmNode(name, 'node');
+  for (const server of servers) await importServer(node, server);
+
+  const { signal } = new AbortController();
+  const socket = join(sockets, 'docker.sock');
+  const engine = createEngine({ clock: systemClock, keep: 2, limitMs: 60_000, connect: async () => connect(socket) });
+  let closing = new AbortController();
+  let data: ServiceData;
+  let works = 0;
+  let restores = 0;
+  const mark = (): string => `_before_20270101_${String(restores).padStart(6, '0')}`;
+  const bench: DatabaseBench = {
+    ...node,
+    replaceProvider(create = createServiceData) {
+      closing.abort();
+      closing = new AbortController();
+      data = create({ engineOf: () => engine, closed: closing.signal });
+    },
+    async begin(service, act) {
+      works += 1;
+      expect(await data.begin(REF, REF.manager, { id: String(works), service, act }, STORE, signal)).toMatchObject({
+        ok: true,
+      });
+    },
+    async look() {
+      const seen = await data.look(REF, REF.manager, signal);
+      return seen.ok && seen.value?.id === String(works) ? seen.value : null;
+    },
+    ended: () => eventually('the work has ended', 300_000, async () => (await bench.look())?.result ?? null),
+    async work(service, act) {
+      await bench.begin(service, act);
+      return bench.ended();
+    },
+    async end() {
+      expect(await data.end(REF, REF.manager, signal)).toMatchObject({ ok: true });
+    },
+    async backup({ service, way }) {
+      const { problem, made } = await bench.work(service, { kind: 'backup', way });
+      expect(problem).toBeNull();
+      return made as Snapshot;
+    },
+    async store(service, command) {
+      const backup = `restic --no-cache --json --quiet backup --stdin --stdin-filename ${service}.sql --host ${service} --tag cluster=prod`;
+      const summary = JSON.parse(await node.sh(`${command} >/tmp/dump; ${backup} </tmp/dump`));
+      return { id: summary.snapshot_id, bytes: summary.total_bytes_processed } as Snapshot;
+    },
+    swap: ({ service, sources }) => bench.work(service, { kind: 'swap', sources, mark: mark() }),
+    stage({ service, way, sources }, { id, bytes }, more) {
+      restores += 1;
+      return bench.work(service, { kind: 'stage', way, backup: id, bytes, sources, mark: mark(), ...more });
+    },
+    async restore(database, snapshot, more) {
+      const staged = await bench.stage(database, snapshot, more);
+      expect(staged.problem).toBeNull();
+      await database.scale(0);
+      const swapped = await bench.swap(database);
+      expect(swapped.problem).toBeNull();
+      await database.scale(1);
+      return { ...staged, ...swapped };
+    },
+    async down() {
+      closing.abort();
+      engine.close();
+      await outer.down();
+      rmSync(sockets, { recursive: true, force: true });
+    },
+  };
+  bench.replaceProvider();
+  return bench;
+}
