@@ -32,7 +32,10 @@ describe.each(readdirSync(HERE).filter((name) => name.endsWith('.json')))('what 
   it.each(Object.entries(then.commands))('is taken still: skep %s', (name, { arguments: args, flags }) => {
     const today = now.commands[name];
     expect(flags.filter((flag) => !today?.flags.includes(flag))).toEqual([]);
-    expect(today?.arguments.slice(0, args.length)).toEqual(args);
+    // A required argument may become optional.
+    const accepts = (arg: string, index: number) =>
+      [arg, `[${arg.slice(1, -1)}]`].includes(today?.arguments[index] ?? '');
+    expect(args.filter((arg, index) => !accepts(arg, index))).toEqual([]);
     // A further argument may be left out.
     expect(today?.arguments.slice(args.length).filter((arg) => arg.startsWith('<'))).toEqual([]);
   });

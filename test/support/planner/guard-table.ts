@@ -327,8 +327,21 @@ export const GUARDS: readonly Guard[] = [
   guard(
     'S28',
     'the last good backup stays',
-    `${PLAN}backups/backups.test.ts`,
-    'never remove the last good one, and none while the newest is not good',
+    `${PLAN}backups/retention.test.ts`,
+    'removes nothing while backups are much smaller, until an operator accepts the size',
+  ),
+  guard('S33', 'snapshots of other swarms stay', `${PLAN}backups/retention.test.ts`, 'never removes a snapshot %s'),
+  guard(
+    'S33',
+    'recent snapshots stay',
+    `${PLAN}backups/retention.test.ts`,
+    'removes nothing that is younger than 48 hours, so hourly backups do not displace each other',
+  ),
+  guard(
+    'S34',
+    'a new service waits for its data',
+    `${PLAN}backups/awaiting.test.ts`,
+    'holds back a new service, and those that share its volume, when %s',
   ),
   guard(
     'S29',
