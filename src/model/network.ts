@@ -1,3 +1,4 @@
+import { NETWORK_CHECKS, type SkippedCheck, skipAll } from './hosts/skipped-check.ts';
 import type { NodeId } from './ids.ts';
 
 /**
@@ -84,13 +85,24 @@ export interface NetworkFindings {
   /** Names that lead to fewer tasks than there are. */
   readonly names: readonly (NameAsked & { readonly found: number })[];
   readonly entries: readonly EntryFound[];
-  /** What it could not be asked, for lack of rights or of a program. Left out: nothing. */
-  readonly unknown?: readonly ('ways' | 'sizes' | 'names' | 'entries')[];
+  /** Names that lead to all their tasks. Left out: none. */
+  readonly resolved?: readonly string[];
+  /** The checks that could not run. Left out: none. */
+  readonly unknown?: readonly SkippedCheck[];
   /** True: that is so because Docker has made no namespace there, as in the moment after the server started. */
   readonly isEarly?: true;
   /** How much of a core the question took there. Left out: not known. */
   readonly cpuMs?: number;
 }
+
+/** The findings of a server on which no check could run. */
+export const noFindings = (reason: SkippedCheck['reason'], detail?: string): NetworkFindings => ({
+  addresses: {},
+  ways: [],
+  names: [],
+  entries: [],
+  unknown: skipAll(NETWORK_CHECKS, reason, detail),
+});
 
 export interface WayFound {
   readonly to: NodeId;

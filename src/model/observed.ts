@@ -4,6 +4,7 @@ import type { DiskUse } from './hosts/disk-use.ts';
 import type { HostRoom } from './hosts/host-facts.ts';
 import type { Sign } from './hosts/signs.ts';
 import type { Silence } from './hosts/silence.ts';
+import type { SkippedCheck } from './hosts/skipped-check.ts';
 import type { ClusterName, MachineId, NodeId, SwarmId } from './ids.ts';
 import type { NetworkView } from './network/watch.ts';
 import type { Prices } from './prices.ts';
@@ -92,6 +93,8 @@ export interface Machine {
   };
   /** What its system shows that becomes trouble when nobody cares for it. Left out: nothing, or skep cannot tell. */
   readonly signs?: readonly Sign[];
+  /** The host checks that could not run there. Left out: none. */
+  readonly skippedChecks?: readonly SkippedCheck[];
   /** Left out: not known yet, or the document does not let skep remove images. */
   readonly disk?: DiskUse;
   /** True: skep found it in a cloud, and does not know whether it was a node before. Left out: it knows. */

@@ -1,6 +1,7 @@
 import type { Clock } from '../base/clock.ts';
 import { mapLimit } from '../base/concurrency.ts';
 import type { Hints } from '../base/hints.ts';
+import { NETWORK_CHECKS, type SkippedCheck, skipAll } from '../model/hosts/skipped-check.ts';
 import type { ClusterName, MachineId, NodeId } from '../model/ids.ts';
 import { judgeNetwork } from '../model/network/judge.ts';
 import { type LowNetwork, lowNetworks } from '../model/network/low-networks.ts';
@@ -51,6 +52,8 @@ interface Watched {
   asked: ReadonlySet<MachineId>;
   faults: readonly SeenFault[];
   low: readonly LowNetwork[];
+  /** By machine: the checks that the last look skipped, and in how many consecutive looks it skipped some without a lasting reason. */
+  skips: ReadonlyMap<MachineId, { readonly checks: readonly SkippedCheck[]; readonly looks: number }>;
   view: NetworkView;
   /** By the monotonic clock. */
   dueAt: number;
@@ -80,6 +83,7 @@ export function createNetworkWatch({ networksOf, ask, hints, clock }: NetworkWat
       asked: new Set(),
       faults: [],
       low: [],
+      skips: new Map(),
       view: { asked: [], faults: [] },
       dueAt: clock.monotonic(),
       isLooking: false,
@@ -111,7 +115,8 @@ export function createNetworkWatch({ networksOf, ask, hints, clock }: NetworkWat
       const said = await mapLimit(there, AT_ONCE, async ({ id, node }) => {
         const question = questionFor(node, networks, { findings, doubts, now: clock.now() });
         const found = await ask(cluster, id, question).catch(() => null);
-        if (found && !found.isEarly && (found.unknown || question.ways.length > 0 || there.length === 1)) asked.add(id);
+        const cannotProbe = found?.unknown?.some((skipped) => skipped.check === 'ways' && !isTransient(skipped));
+        if (found && !found.isEarly && (cannotProbe || found.ways.length > 0 || there.length === 1)) asked.add(id);
         cpuMs = Math.max(cpuMs, found?.cpuMs ?? 0);
         return found ? [[id, { node, findings: found }] as const] : [];
       });
@@ -126,7 +131,7 @@ export function createNetworkWatch({ networksOf, ask, hints, clock }: NetworkWat
     const left = known.faults.filter(({ servers }) => servers.some((server) => ready.has(server)));
     const heard = byNode(answers);
     known.faults = afterLook(left, judgeNetwork(heard, networks), new Set(heard.keys()), now);
-    Object.assign(known, { answers, asked, low: lowNetworks(networks) });
+    Object.assign(known, { answers, asked, low: lowNetworks(networks), skips: skipsAfter(known, there, answers) });
     const isPartial = machines.some(({ id, engine }) => engine !== null && !asked.has(id));
     const pauseMs = pauseAfter(known.faults, cpuMs, now, isPartial);
     Object.assign(known, { awaited, restsUntil: clock.monotonic() + pauseMs });
@@ -141,13 +146,23 @@ export function createNetworkWatch({ networksOf, ask, hints, clock }: NetworkWat
       known.faults = afterLook(known.faults, [], new Set(), clock.now());
       const over = machines.filter(({ id }) => known.asked.has(id) || isSilentOnceMore(known, id));
       known.asked = new Set(over.map(({ id }) => id));
+      known.skips = skipsAfter(known, machines, new Map());
       return pauseAfter([], 0, clock.now(), over.length < machines.length);
     });
     known.asked = new Set([...known.asked].filter((id) => !known.anew.has(id)));
     known.dueAt = clock.monotonic() + (known.anew.size === 0 ? pauseMs : 0);
     known.isLooking = false;
     const { asked, faults, low } = known;
-    const view = { asked: [...asked].sort(), faults, ...(low.length > 0 && { low }) };
+    const skipped = [...known.skips].flatMap(([id, { checks, looks }]) => {
+      const lasting = checks.filter((check) => looks >= MOST_SILENCES || !isTransient(check));
+      return lasting.length > 0 ? [[id, lasting] as const] : [];
+    });
+    const view = {
+      asked: [...asked].sort(),
+      faults,
+      ...(low.length > 0 && { low }),
+      ...(skipped.length > 0 && { skipped: Object.fromEntries(skipped) }),
+    };
     const isNews = !isSameJson(view, known.view);
     known.view = view;
     if (isNews) hints.give(cluster);
@@ -182,6 +197,19 @@ export function createNetworkWatch({ networksOf, ask, hints, clock }: NetworkWat
       knownOf(cluster).dueAt = clock.monotonic();
     },
   };
+}
+
+const isTransient = ({ reason }: SkippedCheck): boolean => reason === 'no-result';
+
+/** A machine without an answer has skipped every check. */
+function skipsAfter({ skips }: Watched, machines: readonly Pick<Machine, 'id'>[], answers: Answers): Watched['skips'] {
+  return new Map(
+    machines.map(({ id }) => {
+      const answer = answers.get(id);
+      const checks = answer ? (answer.findings.unknown ?? []) : skipAll(NETWORK_CHECKS, 'no-result');
+      return [id, { checks, looks: checks.some(isTransient) ? (skips.get(id)?.looks ?? 0) + 1 : 0 }];
+    }),
+  );
 }
 
 /** Notes a look in which a machine told nothing. True: nobody waits for it any more. */

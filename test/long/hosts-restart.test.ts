@@ -15,6 +15,8 @@ import { startLoad } from '../support/kept-cluster/request-load.ts';
 import { openTerminal } from '../support/kept-cluster/terminal.ts';
 import { obey } from '../support/obey.ts';
 
+const rebootNotice = ({ status }: StatusFile) => status.notices?.find(({ kind }) => kind === 'RebootNeeded');
+
 /** Servers with systemd that need a restart. A restart ends their container, and the test starts it again, as a board would. */
 
 const NAMES = ['alpha', 'bravo', 'charlie', 'delta', 'echo'];
@@ -100,10 +102,10 @@ it('two managers and a worker that need a restart at once restart one after the 
   const terminal = await openTerminal(place, engine.dockerHost);
   const left = new Set(POINTS);
   await killing(place, engine, left, async () => {
-    const told = await place.until('swarm', 'told', ({ status }) => status.notices !== undefined, 120_000);
-    expect(told.status.notices).toMatchObject([{ kind: 'RebootNeeded', what: expect.stringContaining('bravo') }]);
+    const told = await place.until('swarm', 'told', (file) => rebootNotice(file) !== undefined, 120_000);
+    expect(rebootNotice(told)?.what).toContain('bravo');
     expect(board.restarted).toEqual([]);
-    const cure = told.status.notices?.[0]?.cure ?? '';
+    const cure = rebootNotice(told)?.cure ?? '';
     await obey(cure, SKEP.update('swarm', 'spec.care.reboot', 'WhenNeeded'), terminal);
     await eventually('all three restarted', 600_000, async () => board.restarted.length >= 3);
     await place.until('swarm', 'well', isWell, 240_000);
@@ -130,8 +132,8 @@ it('a server that does not come back stops the others, and the command that skep
     await place.until('swarm', 'well', isWell, 120_000);
     board.dead.add('echo');
     const terminal = await openTerminal(place, engine.dockerHost);
-    const told = await place.until('swarm', 'told', ({ status }) => status.notices !== undefined, 120_000);
-    await obey(told.status.notices?.[0]?.cure ?? '', SKEP.reboot('swarm'), (line) => terminal(line, 'yes'));
+    const told = await place.until('swarm', 'told', (file) => rebootNotice(file) !== undefined, 120_000);
+    await obey(rebootNotice(told)?.cure ?? '', SKEP.reboot('swarm'), (line) => terminal(line, 'yes'));
     const isOff = async () => (await engine.docker('inspect', '-f', '{{.State.Status}}', 'echo')) === 'exited';
     await eventually('echo is off', 240_000, isOff);
     await terminal(SKEP.reboot('swarm', 'delta'), 'yes');

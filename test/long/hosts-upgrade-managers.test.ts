@@ -18,6 +18,8 @@ import { killing } from '../support/kept-cluster/killing.ts';
 import { openTerminal } from '../support/kept-cluster/terminal.ts';
 import { obey } from '../support/obey.ts';
 
+const rebootNotice = ({ status }: StatusFile) => status.notices?.find(({ kind }) => kind === 'RebootNeeded');
+
 /** Three servers of one's own, all managers. skep cannot replace them, so it brings them up to date where they stand. */
 
 const NAMES = ['alpha', 'bravo', 'charlie'];
@@ -74,10 +76,10 @@ it('one that needs a restart is drained and restarts once somebody types what sk
   const reason = 'echo linux-image-6.1.0-31 >/run/reboot-required.pkgs; touch /run/reboot-required';
   await hosts.on('bravo', 'sh', '-c', reason);
   controller = startController(place, engine.dockerHost, { SKEP_RESYNC: '5s' });
-  const { status } = await place.until('swarm', 'told', (file) => file.status.notices !== undefined, 120_000);
-  expect(status.notices).toMatchObject([{ kind: 'RebootNeeded', what: expect.stringContaining('bravo') }]);
+  const told = await place.until('swarm', 'told', (file) => rebootNotice(file) !== undefined, 120_000);
+  expect(rebootNotice(told)?.what).toContain('bravo');
   const terminal = await openTerminal(place, engine.dockerHost);
-  await obey(status.notices?.[0]?.cure ?? '', SKEP.update('swarm', 'spec.care.reboot', 'WhenNeeded'), terminal);
+  await obey(rebootNotice(told)?.cure ?? '', SKEP.update('swarm', 'spec.care.reboot', 'WhenNeeded'), terminal);
   // A restart ends the container. The test starts it again, as a board would.
   const state = () => engine.docker('inspect', '-f', '{{.State.Status}}', 'bravo');
   await eventually('bravo is off', 240_000, async () => (await state()) === 'exited');

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { createVirtualClock } from '../../src/base/virtual-clock.ts';
 import type { ClusterName, MachineId } from '../../src/model/ids.ts';
-import type { NetworkFindings, NetworkQuestion, SwarmNetworks } from '../../src/model/network.ts';
+import { type NetworkFindings, type NetworkQuestion, noFindings, type SwarmNetworks } from '../../src/model/network.ts';
 import type { Machine } from '../../src/model/observed.ts';
 import { createNetworkWatch } from '../../src/providers/network-watch.ts';
 import { INGRESS, idOf, someNetworks } from '../support/network/networks.ts';
@@ -69,9 +69,17 @@ describe('the look at networks beside the passes', () => {
     expect(asked.length / NAMES.length).toBe(8);
   });
 
-  it('finds no fault in silence, nor in a server that knows nothing', async () => {
-    const { live } = aWatch((machine) => (machine === 'w1' ? null : { unknown: ['ways', 'names', 'entries'] }));
-    expect(await live(120_000)).toEqual({ asked: NAMES, faults: [] });
+  it('finds no fault where checks cannot run, and reports a timeout only after three looks', async () => {
+    const { live } = aWatch((machine) => (machine === 'w1' ? null : noFindings('not-root')));
+    const lasting = { m1: noFindings('not-root').unknown, w2: noFindings('not-root').unknown };
+    expect((await live(10_000))?.skipped).toEqual(lasting);
+    const skipped = { ...lasting, w1: noFindings('no-result').unknown };
+    expect(await live(120_000)).toEqual({ asked: NAMES, faults: [], skipped });
+  });
+
+  it('does not count a server as asked while its probes return no result', async () => {
+    const { live } = aWatch((machine) => (machine === 'w1' ? noFindings('no-result') : {}));
+    expect((await live(10_000))?.asked).toEqual(['m1', 'w2']);
   });
 
   it('asks a server again that did not answer, before it counts as asked', async () => {
@@ -89,7 +97,7 @@ describe('the look at networks beside the passes', () => {
   });
 
   it('asks a server again whose Docker has no namespaces yet', async () => {
-    const early = { addresses: {}, ways: [], unknown: ['ways', 'names'], isEarly: true } as const;
+    const early = { ...noFindings('no-result'), isEarly: true } as const;
     const { live } = aWatch((machine) => (machine === 'w1' ? early : {}));
     expect((await live(10_000))?.asked).toEqual(['m1', 'w2']);
     expect((await live(30_000))?.asked).toEqual(NAMES);

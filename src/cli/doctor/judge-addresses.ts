@@ -42,8 +42,9 @@ function pools({ cluster, addressPools }: LocalCluster, taken: readonly Taken[])
 }
 
 function fine({ host }: EngineFacts, { cluster }: LocalCluster): Finding {
-  const beside = host === null ? "; the host's routes are not known" : ' and routes of the host';
-  return ok('addresses', `no overlap with networks of this engine${beside}`, cluster);
+  if (host?.routes) return ok('addresses', 'no overlap with networks of this engine and routes of the host', cluster);
+  const saw = "no overlap with networks of this engine; the host's routes are not known";
+  return warning('addresses', saw, 'compare the subnets with the output of ip route where the engine runs', cluster);
 }
 
 /** All other networks. The cluster's own network and the host's route to it do not count. */

@@ -29,12 +29,13 @@ export function judgeFreeServers(servers: readonly FreeServer[]): readonly Findi
     ...judgeMembers(there),
     ...judgeTogether(engines),
     ...judgePorts(engines),
-    ...(first && there.length > 1 ? [ok('network', UNTRIED(SKEP.doctor(first.ssh)))] : []),
+    ...(first && there.length > 1
+      ? [warning('network', UDP_UNCHECKED, `after creating the swarm, run: ${SKEP.doctor(first.ssh)}`)]
+      : []),
   ];
 }
 
-const UNTRIED = (doctor: string): string =>
-  `UDP 7946 and 4789 answer only in a swarm. Once there is one, this looks at them: ${doctor}`;
+const UDP_UNCHECKED = 'UDP 7946 and 4789 were not checked: they respond only in a swarm';
 
 const judgeEngine = ({ hostname, isLiveRestoring }: FreeEngine): readonly Finding[] =>
   isLiveRestoring
@@ -107,7 +108,13 @@ function judgePorts(engines: readonly FreeEngine[]): readonly Finding[] {
       );
     });
   });
-  if (found.length > 0 || asked.length < 2) return found;
+  if (engines.length < 2) return found;
+  const unchecked = engines.flatMap(({ hostname, unanswered }) => (unanswered === null ? [hostname] : []));
+  if (unchecked.length > 0) {
+    const saw = `TCP 2377 and 7946 were not checked from ${listed(unchecked)}: no working bash or nc was found, or the check timed out`;
+    return [...found, warning('network', saw, 'install bash or nc there, and run this command again')];
+  }
+  if (found.length > 0) return found;
   return [ok('network', 'TCP 2377 and 7946 of each server answer the others')];
 }
 

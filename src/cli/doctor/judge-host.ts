@@ -71,6 +71,7 @@ function memory({ host, memoryTotal }: EngineFacts, nodes: number): Finding {
   const cure = 'declare fewer nodes, or give the host more memory';
   if (has < needed) return trouble('memory', `${saw}; ${much}`, cure);
   if (has < 2 * needed) return warning('memory', `${saw}; ${much}`, cure);
+  if (free === null) return warning('memory', `${saw}; ${much}`, 'check the free memory where the engine runs');
   return ok('memory', `${saw}; ${much}`);
 }
 

@@ -17,6 +17,10 @@ export function judgeNode(trial: NodeTrial, { cluster, local }: LocalCluster): F
         'give the node what it lacks (spec.local: privileged, capAdd, securityOpt, binds), or use provider simulated',
         cluster,
       );
+    case 'unknown': {
+      const saw = `could not check whether a node runs: a request to the engine failed (${trial.why})`;
+      return warning('node', saw, `when the engine is less busy, run ${SKEP.doctor()} again`, cluster);
+    }
     case 'no-image': {
       if (trial.why !== null) {
         const saw = `${local.image} is not on the Docker engine here and could not be pulled (${trial.why})`;

@@ -1,6 +1,6 @@
 import type { Finding } from '../../model/finding.ts';
 import { ok, trouble, warning } from './local-cluster.ts';
-import type { DirectoryFacts, PlaceFacts } from './place-facts.ts';
+import type { DirectoryFacts, PlaceFacts, ProgramVersion } from './place-facts.ts';
 
 /** `docker stack config` came with it. */
 const OLDEST_FOR_STACKS = 23;
@@ -11,17 +11,25 @@ const OLDEST_FOR_STACKS = 23;
  */
 export function judgePlace({ dockerClient, git, directories }: PlaceFacts, hasStacks: boolean): readonly Finding[] {
   return [
-    client(dockerClient, hasStacks),
-    git === null
-      ? warning(
-          'git',
-          'no git program on the PATH',
-          'install git; without it skep cannot tell an older commit of the specs from a newer one',
-        )
-      : ok('git', git),
+    hasFailed(dockerClient) ? unchecked('docker-client', dockerClient) : client(dockerClient, hasStacks),
+    hasFailed(git)
+      ? unchecked('git', git)
+      : git === null
+        ? warning(
+            'git',
+            'no git program on the PATH',
+            'install git; without it skep cannot tell an older commit of the specs from a newer one',
+          )
+        : ok('git', git),
     ...directories.map(directory),
   ];
 }
+
+const hasFailed = (version: ProgramVersion): version is { readonly failure: string } =>
+  typeof version === 'object' && version !== null;
+
+const unchecked = (check: Finding['check'], { failure }: { readonly failure: string }): Finding =>
+  warning(check, `not checked: ${failure}`, 'make sure that the program runs for this user');
 
 function client(version: string | null, hasStacks: boolean): Finding {
   const none = 'no docker program on the PATH';
@@ -29,9 +37,11 @@ function client(version: string | null, hasStacks: boolean): Finding {
     return version === null
       ? warning('docker-client', none, 'install docker-cli; only stacks, skep docker and connect need it')
       : ok('docker-client', version);
-  const major = Number(/version (\d+)/.exec(version ?? '')?.[1] ?? OLDEST_FOR_STACKS);
+  const major = Number(/version (\d+)/.exec(version ?? '')?.[1]);
   if (version !== null && major >= OLDEST_FOR_STACKS) return ok('docker-client', version);
   const cure = `install docker-cli ${OLDEST_FOR_STACKS} or later where skep runs`;
+  if (version !== null && Number.isNaN(major))
+    return warning('docker-client', `${version}: cannot tell whether this version can deploy stacks`, cure);
   return trouble('docker-client', `${version ?? none}: no stack can be deployed`, cure);
 }
 

@@ -4,10 +4,12 @@ import { dirname } from 'node:path';
 import type { Paths } from '../../model/paths.ts';
 import type { CliContext } from '../context.ts';
 
+/** The first line that `--version` prints. Null: the program is not on the PATH. `failure`: it is there, but did not print its version. */
+export type ProgramVersion = string | null | { readonly failure: string };
+
 export interface PlaceFacts {
-  /** The first line that `--version` prints; null: the program is not on the PATH. */
-  readonly dockerClient: string | null;
-  readonly git: string | null;
+  readonly dockerClient: ProgramVersion;
+  readonly git: ProgramVersion;
   readonly directories: readonly DirectoryFacts[];
 }
 
@@ -64,14 +66,19 @@ async function nearest(path: string): Promise<string> {
   }
 }
 
-function versionOf(program: string, { spawn, env }: CliContext): Promise<string | null> {
+function versionOf(program: string, { spawn, env }: CliContext): Promise<ProgramVersion> {
   const child = spawn(program, ['--version'], { stdio: ['ignore', 'pipe', 'ignore'], env: { ...env }, timeout: 5_000 });
   let said = '';
   child.stdout?.setEncoding('utf8').on('data', (text: string) => {
     said += text;
   });
   return new Promise((resolve) => {
-    child.on('error', () => resolve(null));
-    child.on('close', (code) => resolve(code === 0 ? (said.trim().split('\n')[0] ?? '') : null));
+    child.on('error', ({ code, message }: NodeJS.ErrnoException) =>
+      resolve(code === 'ENOENT' ? null : { failure: message }),
+    );
+    child.on('close', (code) => {
+      if (code === 0) resolve(said.trim().split('\n')[0] ?? '');
+      else resolve({ failure: `${program} --version ${code === null ? 'timed out' : `exited with code ${code}`}` });
+    });
   });
 }

@@ -17,6 +17,7 @@ import { unusedDisks, whyLeft } from '../plan/drains/local-data.ts';
 import { networkNotices } from './network-notices.ts';
 import { noHome } from './no-home.ts';
 import { serverNotices } from './server-notices.ts';
+import { skippedNotices } from './skipped-notices.ts';
 import { volumeLeft } from './volume-left.ts';
 
 export type Notice = NonNullable<ClusterStatus['notices']>[number];
@@ -49,6 +50,7 @@ export function noticesOf(observed: Observed, desired: Desired | null, record: C
     ...dataNotices(observed, desired, record),
     ...host(observed),
     ...serverNotices(observed),
+    ...skippedNotices(observed),
   ];
 }
 

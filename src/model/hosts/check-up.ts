@@ -3,6 +3,7 @@ import type { NetworkFault, NetworkFindings, SwarmNetworks } from '../network.ts
 import type { LocalThing } from '../swarm/local-thing.ts';
 import type { SwarmView } from '../swarm/swarm-view.ts';
 import type { Sign } from './signs.ts';
+import type { SkippedCheck } from './skipped-check.ts';
 import type { Survey } from './survey.ts';
 
 /** A swarm as `skep doctor` sees it, whoever keeps it. */
@@ -29,6 +30,8 @@ export interface CheckedServer {
   readonly trouble: string | null;
   /** Null: it was not asked for them. */
   readonly signs: readonly Sign[] | null;
+  /** The host checks that could not run. Left out: none. */
+  readonly skippedChecks?: readonly SkippedCheck[];
   /** Null: it did not answer. */
   readonly network: NetworkFindings | null;
 }

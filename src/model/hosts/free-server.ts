@@ -17,7 +17,7 @@ export interface FreeEngine {
   readonly aheadMs: number;
   /** Its own address by which ssh comes in. */
   readonly address: string;
-  /** TCP ports of the other servers that gave it no answer. Null: it was not asked. */
+  /** TCP ports of the other servers that gave it no answer. Null: the check could not run. */
   readonly unanswered: readonly TcpPort[] | null;
 }
 

@@ -77,8 +77,8 @@ export interface HostFacts {
   /** The disk with the engine's data, or the fuller one of two. `at`: what of it lies there. */
   readonly disk: { readonly free: number; readonly total: number; readonly at?: string } | null;
   readonly memoryAvailable: number | null;
-  /** Networks that the host already has routes to, without the default route. */
-  readonly routes: readonly { readonly device: string; readonly network: string }[];
+  /** Networks that the host already has routes to, without the default route. Null: they could not be read. */
+  readonly routes: readonly { readonly device: string; readonly network: string }[] | null;
   /** TCP ports that programs listen on. Null: they cannot be read. `0.0.0.0` means every address. */
   readonly listening: readonly { readonly address: string; readonly port: number }[] | null;
 }
@@ -87,6 +87,8 @@ export interface HostFacts {
 export type NodeTrial =
   | { readonly kind: 'runs'; readonly imageOrigin: string; readonly further: Readonly<Record<string, unknown>> }
   | { readonly kind: 'fails'; readonly why: string }
+  /** A request to the engine failed or timed out, so the trial says nothing about nodes. */
+  | { readonly kind: 'unknown'; readonly why: string }
   /** `why`: why the image could not be pulled. Null: it was not to be pulled. */
   | { readonly kind: 'no-image'; readonly why: string | null };
 

@@ -6,7 +6,7 @@ import { type Claim, type HostsSeen, memberOf, misnomerOf, poolLabel, type SeenH
 import type { Silence } from './silence.ts';
 
 /** What skep asks only of hosts that serve the cluster. */
-export type MoreOfHost = Pick<Machine, 'things' | 'stale' | 'signs' | 'restart' | 'disk'>;
+export type MoreOfHost = Pick<Machine, 'things' | 'stale' | 'signs' | 'skippedChecks' | 'restart' | 'disk'>;
 
 export interface WhoseHosts {
   readonly ours: readonly { readonly host: SeenHost; readonly machine: Machine }[];

@@ -1,3 +1,4 @@
+import type { SkippedCheck } from '../hosts/skipped-check.ts';
 import type { MachineId, NodeId } from '../ids.ts';
 import type { NetworkFault } from '../network.ts';
 import type { LowNetwork } from './low-networks.ts';
@@ -12,6 +13,8 @@ export interface NetworkView {
   readonly faults: readonly SeenFault[];
   /** Networks that have few free addresses. Left out: there are none. */
   readonly low?: readonly LowNetwork[];
+  /** By machine: the checks that cannot run there. Left out: there are none. */
+  readonly skipped?: Readonly<Record<string, readonly SkippedCheck[]>>;
 }
 
 /** A fault, over several looks. */

@@ -94,6 +94,7 @@ const notice = z.strictObject({
       'HostSick',
       'AddressesLow',
       'PacketsTooLarge',
+      'CheckSkipped',
     ])
     .describe('Which trouble may come'),
   what: z.string().describe('What was seen'),

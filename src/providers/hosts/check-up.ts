@@ -5,11 +5,13 @@ import { createEngine } from '../../docker/engine.ts';
 import { answer } from '../../docker/problems.ts';
 import { withDisplacements } from '../../model/data/volume-locations.ts';
 import type { CheckedServer, CheckUp } from '../../model/hosts/check-up.ts';
+import { HOST_CHECKS, skipAll } from '../../model/hosts/skipped-check.ts';
 import type { SurveyOptions } from '../../model/hosts/survey.ts';
 import type { NodeId } from '../../model/ids.ts';
+import { type NetworkFindings, noFindings } from '../../model/network.ts';
 import { detailOf, type Problem } from '../../model/problem.ts';
 import { askNetwork } from '../remote/care/ask-network.ts';
-import { parseSigns } from '../remote/care/parse-signs.ts';
+import { parseSigns, skippedIn } from '../remote/care/parse-signs.ts';
 import { SIGNS_SCRIPT } from '../remote/care/signs-script.ts';
 import { withHere } from '../remote/ssh/here.ts';
 import { NeedsRoot } from '../remote/ssh/run-script.ts';
@@ -42,7 +44,8 @@ export async function checkUp(
       host.trouble === null ? [[host.node, { ssh: host.ssh, hostKey: host.newKey, options: ssh }] as const] : [],
     ),
   );
-  const silent = new Map<NodeId, string>();
+  /** Servers whose network probes failed. They are not asked again. */
+  const failed = new Map<NodeId, NetworkFindings>();
 
   const manager = ways.get(survey.value.self) ?? { ssh: here, hostKey: null, options: options.ssh };
   const engine = createEngine({ clock, keep: 4, connect: (inner) => tunnels.connect(manager, inner) });
@@ -57,7 +60,8 @@ export async function checkUp(
         return await tunnels.runAsUser(way, SIGNS_SCRIPT, SIGNS_LIMIT_MS, signal);
       }
     });
-    return asked.ok ? parseSigns(asked.value, clock.now()) : [];
+    if (!asked.ok) return { signs: [], skippedChecks: skipAll(HOST_CHECKS, 'no-result', detailOf(asked.problem)) };
+    return { signs: parseSigns(asked.value, clock.now()), skippedChecks: skippedIn(asked.value) };
   }
 
   const examined = await answer(options.at, signal, async () => {
@@ -76,12 +80,14 @@ export async function checkUp(
           now: () => clock.now() + aheadMs,
           async ask(server, question) {
             const way = ways.get(server);
-            if (!way || silent.has(server)) return null;
+            if (!way || failed.has(server)) return failed.get(server) ?? null;
             const said = await answer(way.ssh, signal, () =>
               gate(() => askNetwork(tunnels, way, question, clock, signal), signal),
             );
-            if (!said.ok) silent.set(server, detailOf(said.problem));
-            return said.ok ? said.value : null;
+            if (said.ok) return said.value;
+            const nothing = noFindings('no-result', detailOf(said.problem));
+            failed.set(server, nothing);
+            return nothing;
           },
         },
         clock,
@@ -101,13 +107,7 @@ export async function checkUp(
   if (!examined.ok) return examined;
   const { networks, faults, findings, signs, things, volumes } = examined.value;
   const servers = hosts.map(({ node, ssh: at, trouble }): CheckedServer => {
-    return {
-      node,
-      ssh: at,
-      trouble: trouble ?? silent.get(node) ?? null,
-      signs: signs.get(node) ?? [],
-      network: findings.get(node) ?? null,
-    };
+    return { node, ssh: at, trouble, signs: null, ...signs.get(node), network: findings.get(node) ?? null };
   });
   return ok({
     self: survey.value.self,

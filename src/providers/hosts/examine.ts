@@ -42,7 +42,11 @@ export function createExamine({ declare, places, connections, tunnels, blockers 
     const want = spec.engine.version;
     const lack = await tunnels.lack(wayTo(place), signal);
     if (lack?.engine === 'bare' && want !== null) {
-      const { said } = await blockers.of(wayTo(place), want, 0, signal);
+      const { said, awaits } = await blockers.of(wayTo(place), want, 0, signal);
+      if (awaits) {
+        const saw = `no Docker yet, and the check whether ${want} can be installed has not finished`;
+        return { level: 'warning', saw, cure: 'run this again in some minutes' };
+      }
       return said === null
         ? { level: 'ok', saw: `no Docker yet: skep installs ${want}`, cure: null }
         : {

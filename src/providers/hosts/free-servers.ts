@@ -7,6 +7,7 @@ import { detailOf } from '../../model/problem.ts';
 import type { SshTarget } from '../remote/ssh/ssh-args.ts';
 import type { Tunnels } from '../remote/ssh/tunnels.ts';
 import type { Info } from '../swarm/engine-view.ts';
+import { TCP_PROBE } from '../swarm/network/tcp-probe.ts';
 
 /** By which the servers of a swarm connect to each other. Nobody listens there yet, so a refusal is an answer. */
 const PORTS = [2377, 7946];
@@ -63,15 +64,11 @@ export async function lookAtServers(
   );
 }
 
-/** Prints one line with all ports that give no answer. */
-const portsScript = (ports: readonly TcpPort[]): string => `
-connects() {
-  if command -v bash >/dev/null; then said=$(timeout 3 bash -c "exec 3<>/dev/tcp/$1/$2" 2>&1)
-  else said=$(nc -w 3 "$1" "$2" 2>&1 </dev/null); fi
-  [ $? = 0 ] || case $said in *refused*) ;; *) echo "$1/$2" ;; esac
-}
+/** Prints one line with all ports that do not respond, or nothing if the server has no tool to test them. */
+const portsScript = (ports: readonly TcpPort[]): string => `${TCP_PROBE}
+[ -n "$tcp" ] || exit 0
 echo unanswered $({
-${ports.map(({ address, port }) => `connects ${address} ${port} &`).join('\n')}
+${ports.map(({ address, port }) => `{ responds ${address} ${port} || echo ${address}/${port}; } &`).join('\n')}
 wait; })
 `;
 

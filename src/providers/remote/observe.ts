@@ -214,11 +214,13 @@ export function createObserve(options: ObserveOptions) {
         const onSigns = images.looking(cluster, host.id, spec);
         const seen =
           host.engine === null ? [] : signs.of(cluster, wayTo(host.place), places.pardonedAt(cluster), onSigns);
+        const skippedChecks = host.engine === null ? [] : signs.skipped(cluster, wayTo(host.place));
         const disk = host.engine === null ? undefined : images.diskOf(cluster, host.id);
         const shown = {
           ...(stale && { stale }),
           ...(restart && { restart }),
           ...(seen.length > 0 && { signs: seen }),
+          ...(skippedChecks.length > 0 && { skippedChecks }),
           ...(disk && { disk }),
         };
         return [host.id, { things, ...shown }] as const;

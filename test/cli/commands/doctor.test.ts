@@ -1,3 +1,5 @@
+import { writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { ok } from '../../../src/base/result.ts';
 import { doctorReportSchema } from '../../../src/model/finding.ts';
@@ -44,6 +46,15 @@ describe('skep doctor', () => {
     const bench = await createBench({ hostExam: async () => exam });
     expect(await bench.run('doctor')).toBe(1);
     expect(exam.tried).toHaveLength(tries);
+  });
+
+  it('tells a program that fails from one that is missing', async () => {
+    const bench = await createBench();
+    await writeFile(join(bench.dir, 'docker'), '#!/bin/sh\nexit 3\n', { mode: 0o755 });
+    Object.assign(bench.context, { env: { PATH: bench.dir } });
+    await bench.run('doctor');
+    expect(bench.stdout.text()).toContain('! docker-client: not checked: docker --version exited with code 3');
+    expect(bench.stdout.text()).toContain('! git: no git program on the PATH');
   });
 
   it('keeps to its schema with -o json', async () => {

@@ -16,7 +16,14 @@ describe('servers that are to make a swarm', () => {
     expect(said(aServer('a', 1), aServer('b', 2))).toEqual([
       'ok: Docker 28.5.2 on a and b',
       'ok: TCP 2377 and 7946 of each server answer the others',
-      'ok: UDP 7946 and 4789 answer only in a swarm. Once there is one, this looks at them: skep doctor root@192.0.2.1',
+      'warning: UDP 7946 and 4789 were not checked: they respond only in a swarm → after creating the swarm, run: skep doctor root@192.0.2.1',
+    ]);
+  });
+
+  it('get no tick for their ports when one of them could not test the others', () => {
+    const lines = said(aServer('a', 1), aServer('b', 2), aServer('c', 3, { unanswered: null }));
+    expect(lines.filter((line) => line.includes('TCP 2377'))).toEqual([
+      expect.stringMatching(/^warning: TCP 2377 and 7946 were not checked from c/),
     ]);
   });
 

@@ -4,6 +4,8 @@ import { judgeSwarm } from '../../../src/cli/doctor/swarm/judge-swarm.ts';
 import { withDisplacements } from '../../../src/model/data/volume-locations.ts';
 import type { CheckUp } from '../../../src/model/hosts/check-up.ts';
 import type { Sign } from '../../../src/model/hosts/signs.ts';
+import { HOST_CHECKS, skipAll } from '../../../src/model/hosts/skipped-check.ts';
+import { noFindings } from '../../../src/model/network.ts';
 import type { Member, TaskView } from '../../../src/model/swarm/swarm-view.ts';
 import { aCheckUp } from '../../support/network/check-ups.ts';
 import { idOf } from '../../support/network/networks.ts';
@@ -36,10 +38,10 @@ describe('what skep doctor says of a swarm', () => {
     ]);
   });
 
-  it('calls no service found by name that is on no network', () => {
+  it('calls only those services found by name that a server resolved', () => {
     const { networks } = well;
-    const apart = networks.services.map((one) => ({ ...one, tasks: one.tasks.map((t) => ({ ...t, addresses: {} })) }));
-    const seen = { ...well, networks: { ...networks, services: [...networks.services, ...apart] } };
+    const unasked = networks.services.map((one) => ({ ...one, name: 'young' }));
+    const seen = { ...well, networks: { ...networks, services: [...networks.services, ...unasked] } };
     expect(judgeSwarm(seen, START).map(({ saw }) => saw)).toContain('1 service found by name');
   });
 
@@ -204,10 +206,28 @@ describe('what skep doctor says of a swarm', () => {
     expect(wrongIn(withServers({ trouble: 'timed out', network: null }))).toMatchObject([
       { saw: 'nothing is known of w1, as ssh does not get in: timed out' },
     ]);
-    const blind = { addresses: {}, ways: [], names: [], entries: [], unknown: ['ways', 'names'] } as const;
+    const blind = noFindings('not-root');
     const seen = withServers({ network: blind }, ['m1', 'm2', 'm3', 'w1', 'w2']);
     const all = judgeSwarm(seen, START).map(({ saw }) => saw);
-    expect(all).toContainEqual(expect.stringContaining('skep is not root on m1, m2, m3 and 2 more'));
+    expect(all).toContainEqual(
+      expect.stringContaining('not checked on m1, m2, m3 and 2 more (the ssh user is not root)'),
+    );
     expect(all.join()).not.toMatch(/packets pass|found by name/);
+  });
+
+  it('gives no tick for a host check that did not run', () => {
+    const servers = (seen: CheckUp) =>
+      judgeSwarm(seen, START).flatMap(({ check, level, saw }) => (check === 'servers' ? `${level} ${saw}` : []));
+    expect(servers(withServers({ skippedChecks: skipAll(['certificate'], 'not-root') }, ['w1', 'w2']))).toEqual([
+      "warning not checked on w1 and w2 (the ssh user is not root): the node's certificate",
+      'ok disks, memory, clocks and updates',
+    ]);
+    expect(servers(withServers({ skippedChecks: skipAll(HOST_CHECKS, 'no-result', 'no answer within 30 s') }))).toEqual(
+      [expect.stringMatching(/^warning not checked on w1 \(no answer within 30 s\): disk space, memory/)],
+    );
+  });
+
+  it('warns when it cannot run checks on any node', () => {
+    expect(wrongIn(aCheckUp({ servers: [] }))).toMatchObject([{ saw: expect.stringMatching(/^not checked/) }]);
   });
 });

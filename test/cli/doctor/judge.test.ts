@@ -208,7 +208,7 @@ describe('the host', () => {
       expect.stringMatching(/^warning: cannot tell kernel modules, inotify limits and disk/),
     ]);
     expect(onHost(null, 'memory')).toEqual([
-      expect.stringMatching(/^ok: 16.0 GB of memory in all \(how much is free is not known\)/),
+      expect.stringMatching(/^warning: 16.0 GB of memory in all \(how much is free is not known\)/),
     ]);
   });
 
@@ -307,6 +307,13 @@ describe('addresses', () => {
     expect(judged({ networks }, aWanted({ subnet }, { cluster: 'other' }))[0]).toMatch(/^trouble: /);
   });
 
+  it('get no tick when the routes of the host are unknown', () => {
+    for (const host of [null, aHost({ routes: null })])
+      expect(judged({ host }, aWanted({ subnet }))).toEqual([
+        expect.stringMatching(/^warning: .*routes are not known/),
+      ]);
+  });
+
   it('of overlay networks warn', () => {
     expect(judged(routes('10.200.4.0/24'), aWanted())[0]).toMatch(
       /^warning: overlay networks are made from 10.200.0.0\/16, which overlaps/,
@@ -387,6 +394,8 @@ describe('what lies around skep', () => {
       'trouble: Docker version 20.10.24, build 297e128: no stack can be deployed',
     ],
     [null, 'trouble: no docker program on the PATH: no stack can be deployed'],
+    ['Docker dev', 'warning: Docker dev: cannot tell whether this version can deploy stacks'],
+    [{ failure: 'docker --version timed out' }, 'warning: not checked: docker --version timed out'],
   ])('says whether docker client %s can deploy stacks', (dockerClient, said) => {
     expect(judged({ dockerClient }, true)[0]).toBe(`docker-client ${said}`);
   });

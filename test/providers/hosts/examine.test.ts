@@ -26,3 +26,15 @@ it('28.5.10 is not the declared 28.5.1, though it begins with the same character
   const [same] = await examine(declaring('28.5.10'), signal);
   expect(same).toMatchObject({ level: 'ok' });
 });
+
+it('gives no tick to a server without Docker while the installation check is still running', async () => {
+  const places = createPlaces(IN_DOCUMENT);
+  const examine = createExamine({
+    ...{ places, declare: createDeclare(places, '/') },
+    connections: { to: () => ({}), tried: async () => {} },
+    tunnels: { lack: async () => ({ engine: 'bare' }) },
+    blockers: { of: async () => ({ said: null, isReached: true, awaits: 'fetches packages' }) },
+  } as unknown as ExamineOptions);
+  const [exam] = await examine(declaring('28.5.1'), new AbortController().signal);
+  expect(exam).toMatchObject({ level: 'warning', saw: expect.stringContaining('has not finished') });
+});

@@ -4,7 +4,8 @@ import { describe, expect, it } from 'vitest';
 import { serverNotices } from '../../../src/controller/status/server-notices.ts';
 import { ON_SERVER } from '../../../src/model/commands.ts';
 import type { Sign } from '../../../src/model/hosts/signs.ts';
-import { parseSigns } from '../../../src/providers/remote/care/parse-signs.ts';
+import { HOST_CHECKS } from '../../../src/model/hosts/skipped-check.ts';
+import { parseSigns, skippedIn } from '../../../src/providers/remote/care/parse-signs.ts';
 import { SIGNS_SCRIPT } from '../../../src/providers/remote/care/signs-script.ts';
 import { shellHost } from '../../support/hosts/shell-host.ts';
 import { obey } from '../../support/obey.ts';
@@ -343,3 +344,51 @@ function cureOf(signs: readonly Sign[]): string {
   const notices = serverNotices(anObserved({ infrastructure: { ok: true, value: infrastructure } }));
   return notices.map(({ cure }) => cure).join('\n');
 }
+
+describe('a host check that cannot run', () => {
+  /** The skipped checks of a healthy member of a swarm, after `change`. */
+  function skipped(change: (host: ReturnType<typeof server>) => void, system: System = 'Debian 12') {
+    const host = server(system);
+    host.command('id', 'echo 0');
+    host.command('journalctl', '');
+    host.command('docker', 'echo active');
+    host.write('var/lib/docker/swarm/certificates/swarm-node.crt', '-----BEGIN CERTIFICATE-----\nAAAA\n');
+    change(host);
+    const { out } = host.run(SIGNS_SCRIPT);
+    expect(parseSigns(out, NOW)).toEqual([]);
+    return skippedIn(out).map(({ check, reason }) => `${check} ${reason}`);
+  }
+
+  it('is not reported on a healthy server', () => {
+    for (const system of ['Debian 12', 'Rocky 9'] as const) expect(skipped(() => {}, system)).toEqual([]);
+  });
+
+  it.each([
+    ['df', ['disk missing-tool']],
+    ['journalctl', ['kernel-log missing-tool']],
+    ['apt-get', ['updates missing-tool']],
+    ['date', ['clock no-result']],
+    ['awk', HOST_CHECKS.map((check) => `${check} missing-tool`)],
+  ])('is reported without %s', (tool, expected) => {
+    expect(skipped((host) => host.uninstall(tool))).toEqual(expected);
+  });
+
+  it('is reported for a user who is not root', () => {
+    expect(skipped((host) => host.command('id', 'echo 1000'))).toEqual(['certificate not-root', 'kernel-log not-root']);
+  });
+
+  it('is reported when the package manager fails or is unknown', () => {
+    expect(skipped((host) => host.command('apt-get', 'exit 100'))).toEqual(['updates no-result']);
+    expect(skipped((host) => host.write('run/waiting', '1\n'), 'Rocky 9')).toEqual(['updates no-result']);
+    expect(skipped((host) => host.write('etc/os-release', 'ID=alpine\n'))).toEqual(['updates unsupported']);
+  });
+
+  it('is reported for a missing certificate only on a member of a swarm', () => {
+    const without = (state: string) =>
+      skipped((host) => {
+        host.write('var/lib/docker/swarm/certificates/swarm-node.crt', '');
+        host.command('docker', `echo ${state}`);
+      });
+    expect([without('active'), without('inactive')]).toEqual([['certificate no-result'], []]);
+  });
+});

@@ -18,7 +18,7 @@ function aServer(...answers: readonly (string | Error)[]) {
     asked.push(as);
     const said = answers[Math.min(asked.length, answers.length) - 1] ?? '';
     if (said instanceof Error) throw said;
-    return said;
+    return `${said}disk 100000000 90000000 1\tmemory 100 90\tnow ${Math.round(clock.now() / 1_000)}\t`;
   };
   const tunnels = { run: answer('root'), runAsUser: answer('user') } as unknown as Tunnels;
   const hearing = { give: (cluster: ClusterName) => void hints.push(cluster), areHeard: () => isHeard };
@@ -33,6 +33,7 @@ function aServer(...answers: readonly (string | Error)[]) {
       await clock.step(0);
       return known;
     },
+    skipped: () => signs.skipped('prod' as ClusterName, way).map(({ check, reason }) => `${check} ${reason}`),
     nobodyListens: () => {
       isHeard = false;
     },
@@ -85,4 +86,12 @@ it('a command that looks once asks nothing', async () => {
   nobodyListens();
   await look();
   expect(asked).toEqual([]);
+});
+
+it('reports every check as skipped when the script fails, and tries again after five minutes', async () => {
+  const { look, skipped, hints } = aServer(new Error('no answer within 120 s'), 'unknown certificate not-root\t');
+  await look();
+  expect([skipped(), hints]).toEqual([expect.arrayContaining(['disk no-result', 'clock no-result']), ['prod']]);
+  await look(5);
+  expect([skipped(), hints.length]).toEqual([['certificate not-root'], 2]);
 });

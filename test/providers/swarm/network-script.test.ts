@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import type { NetworkQuestion } from '../../../src/model/network.ts';
+import { NETWORK_CHECKS } from '../../../src/model/hosts/skipped-check.ts';
+import { type NetworkQuestion, noFindings } from '../../../src/model/network.ts';
 import { dnsQuestions, QUESTION_BYTES } from '../../../src/providers/swarm/network/dns-questions.ts';
 import { networkScript } from '../../../src/providers/swarm/network/network-script.ts';
 import { parseFindings } from '../../../src/providers/swarm/network/parse-findings.ts';
@@ -55,9 +56,11 @@ const fdb = (...ways: readonly (readonly [number, string])[]) =>
 function ask(
   files: Readonly<Record<string, string>> = {},
   question = QUESTION,
-  commands: Partial<typeof SERVER> = SERVER,
+  commands: Readonly<Record<string, string>> = SERVER,
+  missing: readonly string[] = [],
 ) {
-  const server = shellHost(commands as Record<string, string>);
+  const server = shellHost(commands);
+  if (missing.length > 0) server.uninstall(...missing);
   for (const name of NAMESPACES) server.write(`var/run/docker/netns/${name}`, '');
   const well = [3, 4, 5].map((host) => [host, '192.0.2.11'] as const);
   for (const [name, text] of Object.entries({ neigh: neigh(3, 4, 5), fdb: fdb(...well), ...files }))
@@ -75,6 +78,7 @@ describe('the script that asks a server about its networks', () => {
     expect(rest).toEqual({
       addresses: { [INGRESS]: '10.0.0.2', [SHOP]: '10.0.1.8' },
       names: [{ network: SHOP, name: 'db', tasks: 1, found: 0 }],
+      resolved: ['api'],
       entries: [],
     });
   });
@@ -109,13 +113,7 @@ describe('the script that asks a server about its networks', () => {
   });
 
   it('knows nothing without root, and says so', () => {
-    expect(ask({}, QUESTION, { ...SERVER, id: 'echo 1000' })).toEqual({
-      addresses: {},
-      ways: [],
-      names: [],
-      entries: [],
-      unknown: ['ways', 'sizes', 'names', 'entries'],
-    });
+    expect(ask({}, QUESTION, { ...SERVER, id: 'echo 1000' })).toEqual(noFindings('not-root'));
   });
 
   it('says when Docker has no namespaces yet', () => {
@@ -143,6 +141,70 @@ describe('the script that asks a server about its networks', () => {
       ways: [{ to: idOf('w1'), network: INGRESS, address }],
     });
     expect(script).not.toContain('hacked');
+  });
+});
+
+describe('a network probe that cannot run', () => {
+  /** Everything that would count as a fault, then the skipped checks. */
+  function outcome(missing: readonly string[], commands: Readonly<Record<string, string>> = {}, lost = '') {
+    const question = { ...QUESTION, names: QUESTION.names.slice(0, 1) };
+    const { ways, names, entries, unknown = [] } = ask({ lost }, question, { ...SERVER, ...commands }, missing);
+    return [
+      ...ways.flatMap(({ is }) => (is === 'open' ? [] : [`fault ${is}`])),
+      ...[...names, ...entries].map(() => 'fault'),
+      ...unknown.map(({ check, reason, detail }) =>
+        [check, reason, reason === 'missing-tool' ? detail : ''].join(' ').trim(),
+      ),
+    ];
+  }
+  const NO_DNS = 'names missing-tool bash or nslookup';
+  const NO_TCP = 'connections missing-tool bash or nc';
+
+  it.each([
+    [
+      ['bash', 'nc', 'nslookup'],
+      [NO_TCP, NO_DNS],
+    ],
+    [
+      ['timeout', 'nc', 'nslookup'],
+      [NO_TCP, NO_DNS],
+    ],
+    [['od', 'nslookup'], [NO_DNS]],
+    [['ping'], ['sizes missing-tool ping']],
+    [['bridge'], ['entries missing-tool bridge']],
+    [
+      ['ping', 'bash', 'nc', 'nslookup'],
+      ['ways missing-tool ping', NO_TCP, 'sizes missing-tool ping', NO_DNS],
+    ],
+    [['nsenter'], NETWORK_CHECKS.map((check) => `${check} missing-tool nsenter`)],
+  ])('is unknown, and no fault, without %s', (missing, expected) => {
+    expect(outcome(missing)).toEqual(expected);
+  });
+
+  it('is unknown when nsenter may not enter the namespaces', () => {
+    const nsenter = 'echo "nsenter: reassociate to namespace failed: Operation not permitted" >&2; exit 1';
+    expect(outcome([], { nsenter })).toEqual(NETWORK_CHECKS.map((check) => `${check} no-result`));
+  });
+
+  it('is unknown when ping may not open its socket, or when the name server does not reply', () => {
+    expect(outcome([], { ping: 'exit 2' })).toEqual(['sizes missing-tool ping']);
+    expect(outcome(['bash', 'nc'], { nslookup: 'echo "Usage: nslookup HOST"; exit 1' })).toEqual([
+      NO_TCP,
+      'names no-result',
+    ]);
+  });
+
+  it('still finds a missing name with nslookup', () => {
+    const nslookup = `echo "** server can't find $2: NXDOMAIN"; exit 1`;
+    expect(outcome(['bash', 'nc'], { nslookup })).toEqual(['fault', NO_TCP]);
+  });
+
+  it("tells a refusal from a timeout with an nc that reports refusals only with -v, like OpenBSD's", () => {
+    const nc = `case "$*" in *' 10.0.0.4 '*) ! grep -q tcp /run/lost || exit 1 ;; esac
+case "$*" in *-v*) echo 'nc: connect failed: Connection refused' >&2 ;; esac; exit 1`;
+    expect(outcome(['bash', 'nslookup'], { nc })).toEqual([NO_DNS]);
+    expect(outcome(['bash', 'nslookup'], { nc }, 'tcp')).toEqual(['fault tcp-lost', NO_DNS]);
+    expect(outcome(['bash', 'nslookup'], { nc: 'exit 1' })).toEqual([NO_TCP, NO_DNS]);
   });
 });
 

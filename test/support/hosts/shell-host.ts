@@ -1,5 +1,14 @@
 import { spawnSync } from 'node:child_process';
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { onTestFinished } from 'vitest';
@@ -25,7 +34,17 @@ export function shellHost(commands: Readonly<Record<string, string>>) {
   const command = (name: string, script: string, at = 'bin'): void =>
     write(join(at, name), `#!/bin/sh\necho "${name} $*" >>"$CALLS"\n${script}\n`, 0o755);
   for (const [name, script] of Object.entries(commands)) command(name, script);
+  let PATH = `${root}/bin:/usr/bin:/bin`;
+  let sbin = ':/usr/sbin:/sbin';
   return {
+    /** Removes these programs from the server, whether they are stand-ins or this machine's own. */
+    uninstall(...programs: string[]): void {
+      const tools = mkdtempSync(join(root, 'tools-'));
+      for (const name of readdirSync('/usr/bin'))
+        if (!programs.includes(name)) symlinkSync(join('/usr/bin', name), join(tools, name));
+      for (const name of programs) rmSync(join(root, 'bin', name), { force: true });
+      [PATH, sbin] = [`${root}/bin:${tools}`, ''];
+    },
     root,
     write,
     command,
@@ -38,10 +57,9 @@ export function shellHost(commands: Readonly<Record<string, string>>) {
     },
     /** @param input what the script reads, if it comes as an argument */
     run(script: string, env: Readonly<Record<string, string>> = {}, input: Buffer | null = null) {
-      const PATH = `${root}/bin:/usr/bin:/bin`;
       const args = input === null ? ['-s'] : ['-c', inside(script)];
       const { status, stdout, stderr } = spawnSync('sh', args, {
-        input: input ?? inside(script),
+        input: input ?? inside(script.replace(':/usr/sbin:/sbin', sbin)),
         env: { PATH, CALLS: join(root, 'calls'), ...env },
         encoding: 'utf8',
       });

@@ -6,7 +6,7 @@ import { askedAll, idOf, someNetworks } from './networks.ts';
 /** Three managers and two workers, on which everything is well. `api` runs on both workers. */
 export function aCheckUp(over: Partial<CheckUp> = {}): CheckUp {
   const names = ['m1', 'm2', 'm3', 'w1', 'w2'];
-  const findings = askedAll(names);
+  const findings = askedAll(names, undefined, { w1: { resolved: ['api'] }, w2: { resolved: ['api'] } });
   return {
     swarm: aSwarm({
       members: names.map((name, i) => {

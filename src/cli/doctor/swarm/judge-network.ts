@@ -22,12 +22,8 @@ export function judgeNetwork(seen: CheckUp): readonly SwarmFinding[] {
       (found?.ways ?? []).flatMap(({ to, is }) => (is === 'open' ? [[node, to].sort().join(' ')] : [])),
     ),
   );
-  const knowsNames = asked.some(({ unknown = [] }) => !unknown.includes('names'));
   const lacksNone = asked.every(({ names, entries }) => names.length + entries.length === 0);
-  const withNames = networks.networks.filter(({ isIngress }) => !isIngress);
-  const named = networks.services.filter(({ tasks }) =>
-    tasks.some(({ addresses: its }) => withNames.some(({ id }) => id in its)),
-  ).length;
+  const named = new Set(asked.flatMap(({ resolved = [] }) => resolved)).size;
   const isFine = (kind: RegExp): boolean => !faults.some((fault) => kind.test(fault.kind));
   return [
     ...bad,
@@ -35,7 +31,7 @@ export function judgeNetwork(seen: CheckUp): readonly SwarmFinding[] {
     ...(open.size > 0 && isFine(/Packets|Connections|Encrypted/)
       ? [{ check: 'network', level: 'ok', saw: `packets pass on ${plural(open.size, 'way')} between servers` } as const]
       : []),
-    ...(named > 0 && knowsNames && lacksNone
+    ...(named > 0 && lacksNone
       ? [{ check: 'network', level: 'ok', saw: `${plural(named, 'service')} found by name` } as const]
       : []),
   ];

@@ -1,28 +1,52 @@
-import { noticesOf } from '../../../controller/status/notices.ts';
+import { type Notice, noticesOf } from '../../../controller/status/notices.ts';
+import { skippedNotices } from '../../../controller/status/skipped-notices.ts';
 import { typedAfterSsh } from '../../../model/cluster-spec/ssh-destination.ts';
 import { HERE } from '../../../model/commands.ts';
-import type { CheckUp } from '../../../model/hosts/check-up.ts';
+import type { CheckedServer, CheckUp } from '../../../model/hosts/check-up.ts';
+import type { SkippedCheck } from '../../../model/hosts/skipped-check.ts';
 import { type ClusterName, MANAGERS, type MachineId, type NodeId } from '../../../model/ids.ts';
 import { listed } from '../../../model/network/judge.ts';
 import type { Machine, Observed } from '../../../model/observed.ts';
 import type { SwarmFinding } from './finding.ts';
 
-/** Of these `skep doctor` has words of its own. */
-const OWN: readonly string[] = ['HarmfulEngine', 'NoHome', 'VolumeLeft'];
+/** `skep doctor` reports these separately. */
+const OWN: readonly string[] = ['HarmfulEngine', 'NoHome', 'VolumeLeft', 'CheckSkipped'];
 
-/** What the systems of the servers show, in the words of notices: disks, memory, clocks, updates and restarts. */
+/** The host checks, with their names in the line that says that they passed. */
+const PASSED = [
+  ['disk', 'disks'],
+  ['memory', 'memory'],
+  ['clock', 'clocks'],
+  ['certificate', 'certificates'],
+  ['updates', 'updates'],
+] as const;
+
+/** The host conditions of the servers, worded like notices: disks, memory, clocks, updates and restarts. */
 export function judgeServers(seen: CheckUp, now: number): readonly SwarmFinding[] {
   const notices = noticesOf(asObserved(seen, now), null, null).filter(({ kind }) => !OWN.includes(kind));
-  const told = notices.map(({ what, cure }): SwarmFinding => {
-    return { check: 'servers', level: 'warning', saw: what, cures: [{ to: cure }] };
-  });
-  const reached = seen.servers
-    .filter(({ trouble, signs }) => trouble === null && signs !== null)
-    .map(({ node }) => nameOf(node, seen));
-  const where = reached.length < seen.servers.length ? ` of ${listed(reached)}` : '';
-  const saw = `disks, memory, clocks, certificates and updates${where}`;
-  const well: SwarmFinding = { check: 'servers', level: 'ok', saw };
-  return [...(told.length === 0 && reached.length > 0 ? [well] : told), ...unseen(seen)];
+  const warn = (check: SwarmFinding['check'], { what, cure }: Notice): SwarmFinding => {
+    return { check, level: 'warning', saw: what, cures: [{ to: cure }] };
+  };
+  const skipped = (of: (server: CheckedServer) => readonly SkippedCheck[] | undefined): readonly Notice[] =>
+    skippedNotices(asObserved(seen, now, of));
+  return [
+    ...(notices.length === 0 ? passed(seen) : notices.map((notice) => warn('servers', notice))),
+    ...unseen(seen),
+    ...skipped(({ skippedChecks }) => skippedChecks).map((notice) => warn('servers', notice)),
+    ...skipped(({ network }) => network?.unknown).map((notice) => warn('network', notice)),
+  ];
+}
+
+/** Names only the checks that ran on every server that was reached. */
+function passed(seen: CheckUp): readonly SwarmFinding[] {
+  const reached = seen.servers.filter(({ trouble, signs }) => trouble === null && signs !== null);
+  const skipped = reached.flatMap(({ skippedChecks = [] }) => skippedChecks.map(({ check }) => check));
+  const names = PASSED.flatMap(([check, name]) => (skipped.includes(check) ? [] : [name]));
+  if (reached.length === 0 || names.length === 0) return [];
+  const checks = names.join(', ').replace(/, (\w+)$/, ' and $1');
+  const where =
+    reached.length < seen.servers.length ? ` of ${listed(reached.map(({ node }) => nameOf(node, seen)))}` : '';
+  return [{ check: 'servers', level: 'ok', saw: `${checks}${where}` }];
 }
 
 const nameOf = (node: NodeId, { swarm }: CheckUp): string =>
@@ -40,45 +64,19 @@ function unseen(seen: CheckUp): readonly SwarmFinding[] {
     const type = HERE.askEngine(`ssh ${typedAfterSsh(ssh)}`);
     return { check: 'servers', level: 'warning', saw, cures: [{ to: 'until this works without a question', type }] };
   });
-  const lacking = (what: 'names' | 'sizes'): readonly string[] =>
-    servers.flatMap(({ node, network }) => (network?.unknown?.includes(what) ? [nameOf(node, seen)] : [])).sort();
-  const [blind, unsized] = [lacking('names'), lacking('sizes')];
-  const isUnseen = servers.length === 0;
-  return [
-    ...unreached,
-    ...(isUnseen
-      ? [
-          {
-            check: 'network',
-            level: 'ok',
-            saw: 'ways and names between nodes were not looked at: that takes ssh',
-          } as const,
-        ]
-      : []),
-    ...(blind.length > 0
-      ? [
-          {
-            check: 'network',
-            level: 'warning',
-            saw: `skep is not root on ${listed(blind)}, and cannot see whether containers there reach others`,
-            cures: [{ to: 'log in as root, or let this user run sudo without a password (NOPASSWD)' }],
-          } as const,
-        ]
-      : unsized.length > 0
-        ? [
-            {
-              check: 'network',
-              level: 'ok',
-              saw: `no ping on ${listed(unsized)}: whether large packets pass from there is not known`,
-            } as const,
-          ]
-        : []),
-  ];
+  if (servers.length > 0) return unreached;
+  const saw = "not checked (skep cannot run checks on this cluster's nodes): overlay networks and hosts";
+  return [{ check: 'network', level: 'warning', saw }];
 }
 
 /** The world as notices look at it. */
-function asObserved({ swarm, servers }: CheckUp, now: number): Observed {
+function asObserved(
+  { swarm, servers }: CheckUp,
+  now: number,
+  skippedOf: (server: CheckedServer) => readonly SkippedCheck[] | undefined = () => [],
+): Observed {
   const machines = swarm.members.map((member): Machine => {
+    const server = servers.find(({ node }) => node === member.id);
     return {
       id: member.hostname as MachineId,
       pool: member.role === 'manager' ? MANAGERS : 'workers',
@@ -90,7 +88,8 @@ function asObserved({ swarm, servers }: CheckUp, now: number): Observed {
       createdAt: now,
       engine: null,
       detail: null,
-      signs: servers.find(({ node }) => node === member.id)?.signs ?? [],
+      signs: server?.signs ?? [],
+      skippedChecks: (server && skippedOf(server)) ?? [],
       things: [],
     };
   });

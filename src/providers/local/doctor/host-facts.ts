@@ -52,7 +52,7 @@ export async function readHostFacts({ root, release, dataRoots }: HostPlace): Pr
     inotify: watches === null || instances === null ? null : { watches, instances },
     disk: disks.flatMap((disk) => disk ?? []).sort((a, b) => a.free - b.free)[0] ?? null,
     memoryAvailable: available === undefined ? null : Number(available) * 1_024,
-    routes: parseRoutes(route ?? ''),
+    routes: route === null ? null : parseRoutes(route),
     listening: tcp === null ? null : [...parseListening(tcp), ...parseListening(tcp6 ?? '')],
   };
 }

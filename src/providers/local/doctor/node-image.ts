@@ -17,7 +17,7 @@ const PULL_LIMIT_MS = 10 * 60_000;
 /** Time until a pull reports something. A slow registry takes some seconds. Our choice. */
 const PULL_BEGIN_LIMIT_MS = 120_000;
 
-/** Returns where the node image comes from, or `why` it is missing; null: it was not to be pulled. */
+/** Returns where the node image comes from, or `why` it is missing; null: it was not to be pulled. Rejects if the engine does not say. */
 export async function haveImage(
   { host, clock, onProgress }: ImageNeeds,
   image: string,
@@ -29,8 +29,7 @@ export async function haveImage(
     const { Size } = await host.call<{ Size: number }>({ method: 'GET', path }, signal);
     return { origin: `${image}, already on this engine (${Math.round(Size / 1e6)} MB)` };
   } catch (error) {
-    signal.throwIfAborted();
-    if (!isStatus(error, 404)) return { why: describeError(error) };
+    if (!isStatus(error, 404)) throw error;
   }
   if (!pull) return { why: null };
   onProgress(`pulling ${image} (about 150 MB to download, once) …`);

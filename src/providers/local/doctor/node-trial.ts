@@ -1,7 +1,7 @@
 import { describeError } from '../../../base/events.ts';
 import type { Random } from '../../../base/random.ts';
 import { removeContainer, runContainer } from '../../../docker/containers.ts';
-import type { Engine } from '../../../docker/engine.ts';
+import { type Engine, EngineError } from '../../../docker/engine.ts';
 import type { ClusterSpec } from '../../../model/cluster-spec/schema.ts';
 import type { NodeTrial } from '../../../model/hosts/host-facts.ts';
 import type { ClusterName, MachineId } from '../../../model/ids.ts';
@@ -44,6 +44,15 @@ export async function tryNode(
   pull: boolean,
   signal: AbortSignal,
 ): Promise<NodeTrial> {
+  try {
+    return await runTrial(needs, local, pull, signal);
+  } catch (error) {
+    signal.throwIfAborted();
+    return { kind: 'unknown', why: describeError(error) };
+  }
+}
+
+async function runTrial(needs: TrialNeeds, local: LocalSpec, pull: boolean, signal: AbortSignal): Promise<NodeTrial> {
   const image = await haveImage(needs, local.image, pull, signal);
   if ('why' in image) return { kind: 'no-image', why: image.why };
   await removeLeft(needs, signal).catch(() => signal.throwIfAborted()); // the next trial tries again
@@ -66,7 +75,8 @@ async function runOne(needs: TrialNeeds, local: LocalSpec, signal: AbortSignal):
     await runContainer(host, name, await containerFor(name, local, clock.now()), signal);
     return await waitForEngine(needs, name, signal);
   } catch (error) {
-    signal.throwIfAborted();
+    // Only the engine's own refusal is a result.
+    if (!(error instanceof EngineError)) throw error;
     return describeError(error);
   } finally {
     // This also runs after an interrupt, so it needs a signal of its own.

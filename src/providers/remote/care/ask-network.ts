@@ -1,7 +1,7 @@
 import { text } from 'node:stream/consumers';
 import type { Clock } from '../../../base/clock.ts';
 import { withLimit } from '../../../base/limit.ts';
-import type { NetworkFindings, NetworkQuestion } from '../../../model/network.ts';
+import { type NetworkFindings, type NetworkQuestion, noFindings } from '../../../model/network.ts';
 import { networkScript } from '../../swarm/network/network-script.ts';
 import { parseFindings } from '../../swarm/network/parse-findings.ts';
 import { NeedsRoot } from '../ssh/run-script.ts';
@@ -12,13 +12,7 @@ import type { Tunnels } from '../ssh/tunnels.ts';
 const LIMIT_MS = 30_000;
 
 /** What is known of a server where the user may not be root. Always this same object. */
-export const WITHOUT_ROOT: NetworkFindings = {
-  addresses: {},
-  ways: [],
-  names: [],
-  entries: [],
-  unknown: ['ways', 'sizes', 'names', 'entries'],
-};
+export const WITHOUT_ROOT = noFindings('not-root');
 
 /** Asks a server about its networks. Rejects with a sentence for people. Without root there it knows nothing. */
 export function askNetwork(

@@ -2,6 +2,7 @@ import { X509Certificate } from 'node:crypto';
 import type { DiskUse } from '../../../model/hosts/disk-use.ts';
 import { isDiskLow } from '../../../model/hosts/host-limits.ts';
 import { MOST_AHEAD_S, type Sign } from '../../../model/hosts/signs.ts';
+import { oncePerCheck, parseSkipped, type SkippedCheck, skipAll } from '../../../model/hosts/skipped-check.ts';
 import { timeInWords } from '../../../model/iso-time.ts';
 
 /** Below this part of its memory, or of its inodes, a server begins to fail. Our choice. */
@@ -14,16 +15,33 @@ const LEAST_LIFE = 0.1;
 const LONG_OFF_S = 120;
 
 /**
- * Judges what `SIGNS_SCRIPT` answered. A fact that is missing shows nothing: not every server can tell it.
+ * Judges what `SIGNS_SCRIPT` answered. A missing fact is no sign: see `skippedIn`.
  * @param now skep's own time when the answer came, in ms since the epoch
  */
 export function parseSigns(text: string, now: number): readonly Sign[] {
-  const facts = text.split('\t').flatMap((fact) => {
+  return factsIn(text).flatMap(({ name, said }) => JUDGES[name]?.(said, now) ?? []);
+}
+
+/** The checks that `SIGNS_SCRIPT` could not run: those that it reports itself, and those whose measurement is missing. */
+export function skippedIn(text: string): readonly SkippedCheck[] {
+  const facts = factsIn(text);
+  const lacks = (name: string, form: RegExp): boolean => {
+    const given = facts.filter((fact) => fact.name === name);
+    return given.length === 0 || given.some(({ said }) => !form.test(said));
+  };
+  return oncePerCheck([
+    ...facts.flatMap(({ name, said }) => (name === 'unknown' ? parseSkipped(said) : [])),
+    ...skipAll(lacks('disk', /^\d+ \d+/) ? ['disk'] : [], 'no-result'),
+    ...skipAll(lacks('memory', /^\d+ \d+$/) ? ['memory'] : [], 'no-result'),
+    ...skipAll(lacks('now', /^\d+$/) ? ['clock'] : [], 'no-result'),
+  ]);
+}
+
+const factsIn = (text: string): readonly { readonly name: string; readonly said: string }[] =>
+  text.split('\t').flatMap((fact) => {
     const [, name = '', said = ''] = /^(\w+) (.*)$/.exec(fact.trim()) ?? [];
     return name === '' ? [] : [{ name, said: said.trim() }];
   });
-  return facts.flatMap(({ name, said }) => JUDGES[name]?.(said, now) ?? []);
-}
 
 /**
  * How much room the disk with Docker's images has, in bytes, without what is reserved there: `df` counts like that too.

@@ -21,6 +21,7 @@ echo "$name $is $why"
  * names of programs off after 15 characters.
  */
 export const BARS = `
+command -v systemctl >/dev/null || no "it has no systemctl, which skep needs to restart it"
 case $(systemctl is-enabled docker.service 2>/dev/null) in enabled|enabled-runtime) ;; *)
   [ "$(systemctl is-enabled docker.socket 2>/dev/null)" = enabled ] || no "its Docker does not start at boot: systemctl enable docker there" ;;
 esac

@@ -1,3 +1,4 @@
+import { HOST_CHECKS } from '../../../model/hosts/skipped-check.ts';
 import { NOT_BACK } from '../engine/own-containers.ts';
 import { ROOT } from '../engine/switch-scripts.ts';
 import { BARS } from './restart-script.ts';
@@ -74,16 +75,22 @@ tell console "$locked"
 
 /** Counts only what the server knows already, and asks no mirror. */
 const WAITING = String.raw`
+said=
 case $system in
   *" debian "*)
-    waiting=$(apt-get -s -o Debug::NoLocking=1 --with-new-pkgs upgrade 2>/dev/null | grep -Eci '^Inst .*-security')
+    needs updates apt-get && { said=$(apt-get -s -o Debug::NoLocking=1 --with-new-pkgs upgrade 2>/dev/null) || skip updates no-result apt-get -s upgrade failed; }
+    waiting=$(echo "$said" | grep -Eci '^Inst .*-security')
     # Docker restarts with its packages. Those of Docker's own repository are left alone by default.
     if [ "$installs" = apt ] && ! echo "$settings" | grep -Eq '^Unattended-Upgrade::Package-Blacklist.*(docker|containerd)'; then
       theirs='docker.io containerd'
       ! echo "$settings" | grep -Eqi '^Unattended-Upgrade::(Allowed-Origins|Origins-Pattern).*(docker|origin=\*)' || theirs="$theirs docker-ce containerd.io"
       tell engine "$(dpkg-query -W -f '${'$'}{db:Status-Abbrev} ${'$'}{Package}\n' $theirs 2>/dev/null | sed -n 's/^ii *//p')"
     fi ;;
-  *" fedora "*) waiting=$(dnf -C -q check-update --security 2>/dev/null | awk '/^Obsoleting/ { exit } NF == 3 { n++ } END { print n + 0 }') ;;
+  *" fedora "*)
+    # dnf exits with 100 when there are updates.
+    needs updates dnf && { said=$(dnf -C -q check-update --security 2>/dev/null) || [ $? = 100 ] || skip updates no-result dnf -C check-update failed; }
+    waiting=$(echo "$said" | awk '/^Obsoleting/ { exit } NF == 3 { n++ } END { print n + 0 }') ;;
+  *) skip updates unsupported ;;
 esac
 [ "${'$'}{waiting:-0}" = 0 ] || [ -n "$installs" ] || tell waiting "$waiting $system"
 `;
@@ -94,7 +101,10 @@ esac
  * certificate and no state of disks.
  */
 const HEALTH = String.raw`
-log=$(journalctl -k --since=-1h -o cat --no-pager 2>/dev/null)
+[ "$(id -u)" = 0 ] || skip certificate,kernel-log not-root
+log=
+needs kernel-log journalctl && { log=$(journalctl -k --since=-1h -o cat --no-pager 2>/dev/null) || skip kernel-log no-result journalctl -k failed; }
+needs disk df
 examine() {
   place=$2
   set -- "$1" $(df -Pk "$1" 2>/dev/null | awk 'NR == 2 { print $1, $2, $4, $6, $3 }')
@@ -125,7 +135,13 @@ tell memory "$(awk '{ m[$1] = $2 } END { print m["MemTotal:"], m["MemAvailable:"
 tell units "$(systemctl --failed --plain --no-legend 2>/dev/null | awk '{ print $1 }' | grep -E '^(docker|containerd)\.service$|\.mount$')"
 [ ! -s ${NOT_BACK} ] ||
   tell off "$(($(date +%s) - $(stat -c %Y ${NOT_BACK}))) $(xargs docker inspect -f '{{.Name}}' <${NOT_BACK} 2>/dev/null | tr -d /)"
-tell certificate "$(awk '/BEGIN/ { n++ } n == 1 && !/---/' "$root/swarm/certificates/swarm-node.crt" 2>/dev/null | tr -d '\n')"
+certificate=$(awk '/BEGIN/ { n++ } n == 1 && !/---/' "$root/swarm/certificates/swarm-node.crt" 2>/dev/null | tr -d '\n')
+tell certificate "$certificate"
+# Only members of a swarm have one.
+[ -n "$certificate" ] || case $(DOCKER_HOST=unix:///var/run/docker.sock timeout 10 docker info -f '{{.Swarm.LocalNodeState}}' 2>/dev/null) in
+  inactive|pending) ;;
+  *) skip certificate no-result no certificate was found below "$root" ;;
+esac
 `;
 
 /**
@@ -136,6 +152,11 @@ export const SIGNS_SCRIPT = String.raw`export LC_ALL=C
 renice -n 19 -p $$ >/dev/null 2>&1
 # Each fact ends with a tab.
 tell() { [ -z "$2" ] || printf '%s %s\t' "$1" "$(echo "$2" | tr '\t\n' '  ' | cut -c 1-1000)"; }
+# CHECKS REASON [DETAIL]
+skip() { printf 'unknown %s\t' "$*"; }
+# CHECKS TOOL
+needs() { command -v "$2" >/dev/null || { skip "$1" missing-tool "$2"; return 1; }; }
+for tool in awk sed grep tr cut sort; do needs ${HOST_CHECKS.join(',')} $tool || { echo; exit 0; }; done
 ${ROOT}${UPDATES}${RESTART}${WAITING}${HEALTH}tell now "$(date +%s)"
 echo
 `;

@@ -2,12 +2,13 @@ import type { Clock } from '../../../base/clock.ts';
 import { createGate } from '../../../base/gate.ts';
 import type { Hints } from '../../../base/hints.ts';
 import type { Sign } from '../../../model/hosts/signs.ts';
+import { HOST_CHECKS, type SkippedCheck, skipAll } from '../../../model/hosts/skipped-check.ts';
 import type { ClusterName } from '../../../model/ids.ts';
 import { isSameJson } from '../../../model/same-json.ts';
 import { NeedsRoot } from '../ssh/run-script.ts';
 import type { SshTarget } from '../ssh/ssh-args.ts';
 import type { Tunnels } from '../ssh/tunnels.ts';
-import { parseSigns } from './parse-signs.ts';
+import { parseSigns, skippedIn } from './parse-signs.ts';
 import { SIGNS_SCRIPT } from './signs-script.ts';
 
 /** A question costs a server about a second of its CPU. Our choice. */
@@ -25,6 +26,8 @@ export interface Signs {
    * @param onAnswer gets all that the server answers, when it was asked because of this call
    */
   of(cluster: ClusterName, way: SshTarget, since: number, onAnswer?: (text: string) => Promise<void>): readonly Sign[];
+  /** The checks that could not run when the server was last asked. */
+  skipped(cluster: ClusterName, way: SshTarget): readonly SkippedCheck[];
   /** The next look asks the server anew, and its signs count until then. */
   askAgain(cluster: ClusterName, way: SshTarget): void;
   /** The server has changed: the next look asks it anew. */
@@ -33,6 +36,7 @@ export interface Signs {
 
 interface SignHistory {
   signs: readonly Sign[];
+  skipped: readonly SkippedCheck[];
   /** By the monotonic clock. */
   askedAt: number;
   /** The same in ms since the epoch. */
@@ -68,12 +72,20 @@ export function createSigns(
   }
 
   async function ask(cluster: ClusterName, way: SshTarget, host: SignHistory): Promise<string> {
-    const text = await gate(() => run(way, host), closing);
+    const noteSkipped = (skipped: readonly SkippedCheck[]): boolean => {
+      const hasChanged = !isSameJson(skipped, host.skipped);
+      host.skipped = skipped;
+      return hasChanged;
+    };
+    const text = await gate(() => run(way, host), closing).catch((error: unknown) => {
+      if (!closing.aborted && noteSkipped(skipAll(HOST_CHECKS, 'no-result'))) hints.give(cluster);
+      throw error;
+    });
     const seen = parseSigns(text, clock.now());
     const isShort = ({ sign, what }: Sign): boolean => sign === 'MemoryLow' && what === '';
     const signs = host.wasShort ? seen : seen.filter((sign) => !isShort(sign));
     host.wasShort = seen.some(isShort);
-    const isNews = !isSameJson(signs, host.signs);
+    const isNews = noteSkipped(skippedIn(text)) || !isSameJson(signs, host.signs);
     host.signs = signs;
     if (isNews) hints.give(cluster);
     return text;
@@ -83,9 +95,10 @@ export function createSigns(
     of(cluster, way, since, onAnswer) {
       const key = keyOf(cluster, way);
       const never = { askedAt: Number.NEGATIVE_INFINITY, askedWhen: 0 };
-      const host = known.get(key) ?? { signs: [], ...never, wasShort: false, asUser: false };
+      const host = known.get(key) ?? { signs: [], skipped: [], ...never, wasShort: false, asUser: false };
       known.set(key, host);
-      const everyMs = host.signs.length > 0 ? SICK_EVERY_MS : EVERY_MS;
+      const mayRecover = host.signs.length > 0 || host.skipped.some(({ reason }) => reason === 'no-result');
+      const everyMs = mayRecover ? SICK_EVERY_MS : EVERY_MS;
       const isDue = clock.monotonic() - host.askedAt >= everyMs || host.askedWhen < since;
       if (hints.areHeard() && isDue) {
         Object.assign(host, { askedAt: clock.monotonic(), askedWhen: clock.now() });
@@ -96,6 +109,7 @@ export function createSigns(
       }
       return host.signs;
     },
+    skipped: (cluster, way) => known.get(keyOf(cluster, way))?.skipped ?? [],
     askAgain(cluster, way) {
       const host = known.get(keyOf(cluster, way));
       if (host) host.askedAt = Number.NEGATIVE_INFINITY;

@@ -1,9 +1,16 @@
 import type { Clock } from '../../../base/clock.ts';
+import { describeError } from '../../../base/events.ts';
 import type { Engine } from '../../../docker/engine.ts';
 import type { MachineId, NodeId } from '../../../model/ids.ts';
 import { judgeNetwork } from '../../../model/network/judge.ts';
 import { doubtful, questionFor } from '../../../model/network/questions.ts';
-import type { ExaminedNetworks, NetworkFindings, NetworkQuestion, SwarmNetworks } from '../../../model/network.ts';
+import {
+  type ExaminedNetworks,
+  type NetworkFindings,
+  type NetworkQuestion,
+  noFindings,
+  type SwarmNetworks,
+} from '../../../model/network.ts';
 import type { Machine } from '../../../model/observed.ts';
 import { readNetworks } from '../networks-view.ts';
 
@@ -66,7 +73,8 @@ export async function examineMachines(
       now: clock.now,
       async ask(server, question) {
         const id = ids.get(server);
-        return id === undefined ? null : ask(id, question).catch(() => null);
+        if (id === undefined) return noFindings('no-result', "the node's engine does not respond");
+        return ask(id, question).catch((error: unknown) => noFindings('no-result', describeError(error)));
       },
     },
     clock,

@@ -1,5 +1,7 @@
+import { NETWORK_CHECKS } from '../../../model/hosts/skipped-check.ts';
 import type { NetworkQuestion } from '../../../model/network.ts';
 import { dnsQuestions, QUESTION_BYTES } from './dns-questions.ts';
+import { TCP_PROBE } from './tcp-probe.ts';
 
 /**
  * Docker keeps network namespaces of its own on each server. `ingress_sbox` is on the ingress network, and `lb_…` on one
@@ -13,12 +15,15 @@ const START = `export LC_ALL=C PATH="$PATH:/usr/sbin:/sbin"
 renice -n 19 -p $$ >/dev/null 2>&1
 at=${NAMESPACES}
 has() { command -v "$1" >/dev/null; }
-if [ "$(id -u)" != 0 ] || ! has nsenter || ! has ip; then echo unknown ways sizes names entries; exit 0; fi
-if [ ! -d $at ]; then echo unknown ways sizes names entries; echo early; exit 0; fi
-has ping || echo unknown sizes
-has bridge || echo unknown entries
+# REASON [DETAIL]
+give_up() { echo unknown ${NETWORK_CHECKS.join(',')} "$@"; exit 0; }
+[ "$(id -u)" = 0 ] || give_up not-root
+for tool in nsenter ip awk sed sort head tail; do has $tool || give_up missing-tool $tool; done
+if [ ! -d $at ]; then echo early; give_up no-result Docker has created no network namespace yet; fi
 # In the network namespace that is the first word.
 inside() { ns=$1; shift; nsenter --net="$at/$ns" "$@"; }
+# CHECKS NAMESPACE. A probe that cannot enter its namespace would look like a network fault.
+enters() { inside "$2" ip link show dev lo >/dev/null 2>&1 || { echo "unknown $1 no-result nsenter cannot enter Docker's network namespace"; return 1; }; }
 # NETWORK NAMESPACE
 own() { inside "$2" ip -4 -o addr show dev eth0 2>/dev/null | awk -v id="$1" '{ sub("/.*", "", $4); print "address", id, $4; exit }'; }
 `;
@@ -27,21 +32,22 @@ own() { inside "$2" ip -4 -o addr show dev eth0 2>/dev/null | awk -v id="$1" '{ 
 const WAYS = String.raw`
 # NAMESPACE ADDRESS BYTES. The heads of a ping take 28 bytes more.
 pings() { for time in 1 2; do ! inside "$1" ping -c 1 -W 1 -s $(($3 - 28)) "$2" >/dev/null 2>&1 || return 0; done; return 1; }
-# Nobody listens on port 9, so a refusal is an answer.
-connects() {
-  if has bash; then said=$(inside "$1" timeout 2 bash -c "exec 3<>/dev/tcp/$2/9" 2>&1)
-  else said=$(inside "$1" nc -w 2 "$2" 9 2>&1 </dev/null); fi
-  [ $? = 0 ] || case $said in *refused*) ;; *) return 1 ;; esac
-}
-# NUMBER NAMESPACE ADDRESS
+# NUMBER NAMESPACE ADDRESS. Nothing listens on port 9, so a refusal is a response.
 way() {
-  arrives=$({ ! has ping || ! pings "$2" "$3" 100 || echo ping; } & { ! connects "$2" "$3" || echo tcp; } & wait)
+  enters ways,connections,sizes "$2" || return 0
+  ping=; ! has ping || ! pings "$2" 127.0.0.1 100 || ping=yes
+  [ -n "$ping$tcp" ] || echo unknown ways missing-tool ping
+  [ -n "$ping" ] || echo unknown sizes missing-tool ping
+  [ -n "$tcp" ] || echo unknown connections missing-tool bash or nc
+  [ -n "$ping$tcp" ] || return 0
+  arrives=$({ [ -z "$ping" ] || ! pings "$2" "$3" 100 || echo ping; } & { [ -z "$tcp" ] || ! responds "$3" 9 inside "$2" || echo tcp; } & wait)
   case $arrives in
     '') echo "way $1 closed"; return ;;
-    ping) echo "way $1 tcp-lost"; return ;;
-    tcp) echo "way $1 open"; return ;;
+    ping) [ -z "$tcp" ] || { echo "way $1 tcp-lost"; return; } ;;
+    tcp) echo unknown sizes no-result; echo "way $1 open"; return ;;
   esac
-  mtu=$(inside "$2" ip -o link show dev eth0 | sed 's/.* mtu \([0-9]*\).*/\1/')
+  mtu=$(inside "$2" ip -o link show dev eth0 2>/dev/null | sed -n 's/.* mtu \([0-9]*\).*/\1/p')
+  [ -n "$mtu" ] || { echo unknown sizes no-result; echo "way $1 open"; return; }
   ! pings "$2" "$3" "$mtu" || { echo "way $1 open"; return; }
   # VXLAN takes 50 bytes more.
   carries=$(for size in 1442 1430 1410 1400 1390 1370 1350 1320 1280 1230 1150 1000 500; do
@@ -61,15 +67,18 @@ const NAMES = `
 names() {
   box=$1 questions=$2
   shift 2
-  if has bash; then
+  enters names "$box" || return 0
+  if has bash && has timeout && has base64 && has dd && has od; then
     echo "$questions" | base64 -d | inside "$box" bash -c 'exec 3<>/dev/udp/127.0.0.11/53
       dd ibs=1 obs=${QUESTION_BYTES} >&3 2>/dev/null; timeout 9 dd bs=8 count='$#' <&3 2>/dev/null' |
       od -An -v -tu1 -w8 | awk '$3 % 4 < 2 && $4 % 16 ~ /^[023]$/ { print "name", $1 * 256 + $2, $7 * 256 + $8 }'
-  else
+  elif has nslookup; then
     for each in "$@"; do
       inside "$box" nslookup -type=a "tasks.${'$'}{each#*:}" 127.0.0.11 2>&1 | awk -v n="${'$'}{each%:*}" '/^Name:/ { on = 1 }
-        on && /^Address/ { found++ } /timed out|no servers/ { silent = 1 } END { if (!silent && found < 26) print "name", n, found + 0 }'
+        on && /^Address/ { found++ } /[Cc]an.t find/ { on = 1 } /timed out|no servers/ { silent = 1 }
+        END { if (on && !silent && found < 26) print "name", n, found + 0 }'
     done
+  else echo unknown names missing-tool bash or nslookup
   fi
 }
 `;
@@ -77,8 +86,10 @@ names() {
 const ENTRIES = `
 # NETWORK. Reads NUMBER ADDRESS VIA for each address, and names those whose entry is missing or leads elsewhere.
 entries() {
-  has bridge && ns=$(cd $at && ls -td -- *-"$1"* 2>/dev/null | head -n 1) && [ -n "$ns" ] || return 0
-  { inside "$ns" ip neigh show; echo =; inside "$ns" bridge fdb show; echo =; cat; } | awk -v ns="$ns" '
+  has bridge || { echo unknown entries missing-tool bridge; return; }
+  ns=$(cd $at && ls -td -- *-"$1"* 2>/dev/null | head -n 1) && [ -n "$ns" ] &&
+    tables=$({ inside "$ns" ip neigh show && echo = && inside "$ns" bridge fdb show; } 2>/dev/null) || { echo unknown entries no-result; return; }
+  { echo "$tables"; echo =; cat; } | awk -v ns="$ns" '
     function after(word, i) { for (i = 1; i < NF; i++) if ($i == word) return $(i + 1); return "" }
     $0 == "=" { part++; next }
     part < 1 { if (after("lladdr") != "") mac[$1] = after("lladdr"); next }
@@ -119,9 +130,16 @@ export function networkScript({ networks, ways, names, entries }: NetworkQuestio
   // These words come from other servers, and a shell of root reads them.
   const isHarmless = (line: readonly (string | number)[]): boolean =>
     line.every((word) => /^([\w.:+/=-]+|&|<<END)$/.test(`${word}`));
-  return [START, WAYS, NAMES, ENTRIES, ...lines.filter(isHarmless).map((line) => line.join(' ')), 'wait', 'times'].join(
-    '\n',
-  );
+  return [
+    START,
+    TCP_PROBE,
+    WAYS,
+    NAMES,
+    ENTRIES,
+    ...lines.filter(isHarmless).map((line) => line.join(' ')),
+    'wait',
+    'times',
+  ].join('\n');
 }
 
 const chunks = <T>(all: readonly T[], size: number): readonly (readonly T[])[] =>

@@ -1,8 +1,7 @@
+import { oncePerCheck, parseSkipped, skipAll } from '../../../model/hosts/skipped-check.ts';
 import type { EntryFound, NetworkFindings, NetworkQuestion, WayFound } from '../../../model/network.ts';
 
-type Unknown = NonNullable<NetworkFindings['unknown']>[number];
-
-/** Reads what `networkScript` answered to this question. What it did not answer is no finding. */
+/** Reads what `networkScript` answered to this question. A probe without a result is unknown, and no fault. */
 export function parseFindings(text: string, { ways, names, entries }: NetworkQuestion): NetworkFindings {
   const lines = text.split('\n').map((line) => line.trim().split(' '));
   const told = (word: string): readonly (readonly string[])[] =>
@@ -18,7 +17,12 @@ export function parseFindings(text: string, { ways, names, entries }: NetworkQue
   const spent = [...text.matchAll(/\b(\d+)m([\d.]+)s\b/g)].map(
     ([, minutes, seconds]) => Number(minutes) * 60 + Number(seconds),
   );
-  const unknown = [...new Set(told('unknown').flat())] as Unknown[];
+  const unknown = oncePerCheck([
+    ...told('unknown').flatMap((words) => parseSkipped(words.join(' '))),
+    ...skipAll(told('way').length < ways.length ? ['ways'] : [], 'no-result'),
+    ...skipAll(told('name').length < names.length ? ['names'] : [], 'no-result'),
+  ]);
+  const resolved = about('name', names, ({ name, tasks }, [count]) => (Number(count) >= tasks ? name : null));
   return {
     addresses: Object.fromEntries(told('address').map(([network, address]) => [network, address])),
     ways: about('way', ways, ({ to, network }, [is, carries]): WayFound => {
@@ -36,6 +40,7 @@ export function parseFindings(text: string, { ways, names, entries }: NetworkQue
         ...(leadsTo && { leadsTo }),
       };
     }),
+    ...(resolved.length > 0 && { resolved }),
     ...(unknown.length > 0 && { unknown }),
     ...(told('early').length > 0 && { isEarly: true as const }),
     ...(spent.length > 0 && { cpuMs: Math.round(spent.reduce((sum, one) => sum + one, 0) * 1_000) }),

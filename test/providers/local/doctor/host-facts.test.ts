@@ -42,7 +42,7 @@ describe('the facts of a host', () => {
       inotify: null,
       disk: null,
       memoryAvailable: null,
-      routes: [],
+      routes: null,
       listening: null,
     });
   });

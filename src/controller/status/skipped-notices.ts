@@ -1,0 +1,41 @@
+import { CHECK_NAMES, type SkippedCheck } from '../../model/hosts/skipped-check.ts';
+import { listed } from '../../model/network/judge.ts';
+import type { Observed } from '../../model/observed.ts';
+import type { ClusterStatus } from '../../model/status/status.ts';
+
+type Notice = NonNullable<ClusterStatus['notices']>[number];
+
+/** Why a check was skipped, and what lets it run. */
+const REASONS: Readonly<Record<SkippedCheck['reason'], (detail?: string) => readonly [string, string]>> = {
+  'not-root': () => [
+    'the ssh user is not root',
+    'log in as root, or let this user run sudo without a password (NOPASSWD)',
+  ],
+  'missing-tool': (tools) => [`no working ${tools} was found`, `install ${tools} there`],
+  unsupported: () => ['skep supports only apt and dnf', "check for updates with the distribution's own tools"],
+  'no-result': (error) => [
+    error ?? 'the check timed out or returned no result',
+    "if this persists, check the server's load and its Docker log",
+  ],
+};
+
+/** Reports checks that could not run. Servers that skipped the same checks for the same reason share one notice. */
+export function skippedNotices({ infrastructure }: Observed): readonly Notice[] {
+  if (!infrastructure.ok) return [];
+  const { machines, network } = infrastructure.value;
+  const groups = new Map<string, { readonly servers: string[]; readonly checks: string; readonly by: SkippedCheck }>();
+  for (const { id, skippedChecks = [] } of machines) {
+    const skipped = [...(network?.skipped?.[id] ?? []), ...skippedChecks];
+    for (const by of skipped) {
+      const alike = skipped.filter(({ reason, detail }) => reason === by.reason && detail === by.detail);
+      if (alike[0] !== by) continue;
+      const checks = alike.map(({ check }) => CHECK_NAMES[check]).join(', ');
+      const key = JSON.stringify([checks, by.reason, by.detail]);
+      groups.set(key, { servers: [...(groups.get(key)?.servers ?? []), id], checks, by });
+    }
+  }
+  return [...groups.values()].map(({ servers, checks, by }) => {
+    const [why, cure] = REASONS[by.reason](by.detail);
+    return { kind: 'CheckSkipped', what: `not checked on ${listed(servers.sort())} (${why}): ${checks}`, cure };
+  });
+}

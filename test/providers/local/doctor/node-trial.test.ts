@@ -1,0 +1,28 @@
+import { expect, it } from 'vitest';
+import { NoAnswerInTime } from '../../../../src/base/limit.ts';
+import { seededRandom } from '../../../../src/base/random.ts';
+import { demoWanted } from '../../../../src/cli/doctor/examine.ts';
+import { judgeNode } from '../../../../src/cli/doctor/judge-node.ts';
+import { type Engine, type EngineCall, EngineError } from '../../../../src/docker/engine.ts';
+import { tryNode } from '../../../../src/providers/local/doctor/node-trial.ts';
+import { createFakeClock } from '../../../support/fake-clock.ts';
+
+it.each([
+  ['/images/', new NoAnswerInTime(5_000), 'warning'],
+  ['/containers/create', new NoAnswerInTime(60_000), 'warning'],
+  ['/containers/create', new EngineError(500, 'operation not permitted'), 'trouble'],
+])('a node trial in which %s fails with "%s" is a %s', async (failing, error, level) => {
+  const call = async ({ path }: EngineCall) => {
+    if (path.startsWith(failing)) throw error;
+    return [];
+  };
+  const needs = {
+    host: { call } as unknown as Engine,
+    clock: createFakeClock(),
+    random: seededRandom(1),
+    onProgress() {},
+  };
+  const wanted = await demoWanted();
+  const trial = await tryNode(needs, wanted.local, false, new AbortController().signal);
+  expect(judgeNode(trial, wanted)).toMatchObject({ level, saw: expect.stringContaining(error.message) });
+});
