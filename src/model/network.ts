@@ -17,6 +17,8 @@ export interface NetworkServer {
   readonly id: NodeId;
   readonly name: string;
   readonly address: string | null;
+  /** Where its VXLAN packets go. Only the server itself knows: see `withDataAddresses`. Left out: unknown. */
+  readonly dataAddress?: string;
   /** False: Docker says itself that it is away. Nothing is asked there, and nothing leads there. */
   readonly isReady: boolean;
 }
@@ -81,6 +83,8 @@ export interface EntryAsked {
 export interface NetworkFindings {
   /** Its own address in each network, by the network's id: by these the others find it. */
   readonly addresses: Readonly<Record<string, string>>;
+  /** Its `--data-path-addr`. Null: it has none, and uses its control address. Left out: unknown. */
+  readonly dataAddress?: string | null;
   readonly ways: readonly WayFound[];
   /** Names that lead to fewer tasks than there are. */
   readonly names: readonly (NameAsked & { readonly found: number })[];

@@ -41,6 +41,8 @@ export interface NetworkWatch {
    * when a command looks only once.
    */
   of(cluster: ClusterName, machines: readonly Machine[]): NetworkView | undefined;
+  /** What each server reported in the last look. */
+  findingsOf(cluster: ClusterName): ReadonlyMap<NodeId, NetworkFindings>;
   /** Something was put right there: the next look is due. */
   askAgain(cluster: ClusterName): void;
 }
@@ -193,6 +195,7 @@ export function createNetworkWatch({ networksOf, ask, hints, clock }: NetworkWat
       if (!known.isLooking && clock.monotonic() >= known.dueAt) void begin(cluster, known, machines);
       return known.view;
     },
+    findingsOf: (cluster) => byNode(knownOf(cluster).answers),
     askAgain(cluster) {
       knownOf(cluster).dueAt = clock.monotonic();
     },

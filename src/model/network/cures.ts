@@ -29,8 +29,12 @@ export function curesOf(
 ): readonly Cure[] {
   switch (kind) {
     case 'PacketsLost': {
-      const others = (on: NodeId): readonly string[] =>
-        all.flatMap(({ id, address, isReady }) => (id !== on && isReady && address !== null ? [address] : []));
+      const others = (on: NodeId, port: number): readonly string[] =>
+        all.flatMap(({ id, address, dataAddress, isReady }) =>
+          id !== on && isReady ? ((port === dataPort ? dataAddress : null) ?? address ?? []) : [],
+        );
+      const unknown = all.flatMap(({ name, dataAddress, isReady }) => (isReady && !dataAddress ? [name] : []));
+      const caveat = `the data path address of ${listed(unknown)} is unknown: if the swarm uses --data-path-addr, allow those addresses instead`;
       const ports = [
         [dataPort, 'udp'] as const,
         ...(isGossipLost
@@ -42,29 +46,45 @@ export function curesOf(
       ];
       const local = (servers.length > MOST ? [] : servers).flatMap((on) =>
         ports.map(([port, protocol], i): Cure => {
-          const type = ON_SERVER.openPort(port, protocol, others(on));
+          const type = ON_SERVER.openPort(port, protocol, others(on, port));
           return { to: i > 0 ? '' : 'let them in until the next restart', type, on };
         }),
       );
       const forGood = `open UDP ${dataPort}, and TCP and UDP ${GOSSIP_PORT}, between the servers for good: in their firewalls, and in that of their provider`;
-      return [...local, { to: local.length > 0 ? `then ${forGood}` : forGood }];
+      return [
+        ...local,
+        ...(local.length > 0 && unknown.length > 0 ? [{ to: caveat }] : []),
+        { to: local.length > 0 ? `then ${forGood}` : forGood },
+      ];
     }
     case 'EncryptedLost':
       return [{ to: 'load the kernel module esp4 there, and let protocol 50 (ESP) pass between the servers' }];
     case 'ConnectionsLost':
       return [{ to: 'switch off what the network card does with checksums there: ethtool -K, tx off' }];
     case 'PacketsTooLarge': {
-      const named = listed(networks.flatMap(({ name, isIngress }) => (isIngress ? [] : [name])).sort());
+      // The probes run on the ingress network, so the fault stays until that is recreated too.
+      const ingress = networks.flatMap(({ name, isIngress }) => (isIngress ? [name] : []));
+      const named = listed([
+        ...ingress,
+        ...networks.flatMap(({ name, isIngress }) => (isIngress ? [] : [name])).sort(),
+      ]);
+      const option = `--opt com.docker.network.driver.mtu=${carries ?? 'SIZE'}`;
       return [
-        { to: 'let the network below carry 1500 bytes' },
-        {
-          to: `or make ${named} anew with --opt com.docker.network.driver.mtu=${carries ?? 'SIZE'}: a network keeps its size`,
-        },
+        { to: 'raise the MTU between the servers to 1500 bytes' },
+        { to: `or remove and recreate ${named} with ${option}: the MTU of an existing network cannot be changed` },
+        ...ingress.map((name) => ({
+          to: `${name} also needs --ingress, and can be removed only while no service publishes a port through it`,
+        })),
       ];
     }
     case 'WayLost':
-      return entries.slice(0, MOST).flatMap(({ address, via, on, is, namespace }): readonly Cure[] => {
+      return entries.slice(0, MOST).flatMap(({ address, server, on, is, namespace }): readonly Cure[] => {
         if (namespace === undefined) return [];
+        const via = all.find(({ id }) => id === server)?.dataAddress;
+        if (via === undefined)
+          return [
+            { to: `restart the task with the address ${address}: the data path address of its server is unknown` },
+          ];
         const way = {
           to: 'give it back, which stops nothing',
           type: ON_SERVER.restoreWay(namespace, address, via),

@@ -1,5 +1,6 @@
 import type { NodeId } from '../ids.ts';
 import type { NetworkFindings, NetworkQuestion, NetworkServer, SwarmNetworks } from '../network.ts';
+import { withDataAddresses } from './data-addresses.ts';
 
 /** In ms. A server learns of a task a moment after it starts. Measured: after 12 s all of them knew. */
 export const SETTLED_MS = 30_000;
@@ -9,7 +10,7 @@ const ASKED = 2;
 
 export interface AskedSoFar {
   /** What each server last said. A server that is not here was not asked yet. */
-  readonly findings: ReadonlyMap<NodeId, Pick<NetworkFindings, 'addresses'>>;
+  readonly findings: ReadonlyMap<NodeId, Pick<NetworkFindings, 'addresses' | 'dataAddress'>>;
   /** Servers that all others ask, since a way to them or from them failed: see `doubtful`. */
   readonly doubts: ReadonlySet<NodeId>;
   readonly now: number;
@@ -21,9 +22,9 @@ export function questionFor(
   all: SwarmNetworks,
   { findings, doubts, now }: AskedSoFar,
 ): NetworkQuestion {
-  const { servers, networks, services } = all;
+  const { servers, networks, services } = withDataAddresses(all, findings);
   const ready = servers.filter(({ isReady }) => isReady).sort((a, b) => (a.id < b.id ? -1 : 1));
-  const viaOf = new Map(ready.map(({ id, address }) => [id, address]));
+  const viaOf = new Map(ready.map(({ id, address, dataAddress }) => [id, dataAddress ?? address]));
   const settled = services
     .filter(({ isUpdating }) => !isUpdating)
     .map((service) => ({ ...service, tasks: service.tasks.filter(({ since }) => now - since >= SETTLED_MS) }));

@@ -154,8 +154,35 @@ describe('curesOf', () => {
     ]);
   });
 
-  it('names the size that a network may have', () => {
+  describe('with --data-path-addr', () => {
+    const curesWith = (dataAddress: (i: number) => string | undefined, findings: ReturnType<typeof askedAll>) => {
+      const servers = swarm.servers.map(({ dataAddress: _, ...server }, i) => {
+        const address = dataAddress(i);
+        return address ? { ...server, dataAddress: address } : server;
+      });
+      const cures = judgeNetwork(findings, swarm).flatMap((fault) => curesOf(fault, { ...swarm, servers }));
+      return cures.map(({ type, to }) => type ?? to).join('\n');
+    };
+    const lostEntry = askedAll(FIVE, undefined, {
+      m1: { entries: [{ ...entry('w1', 'no-way'), namespace: '1-shop' }] },
+    });
+
+    it('uses data path addresses for VXLAN, and control addresses for gossip', () => {
+      const separate = (i: number) => `198.51.100.${i + 1}`;
+      const rules = curesWith(separate, askedAll(FIVE, cut, { w2: lacksName(0) }));
+      expect(rules).toContain('198.51.100.4 -p udp --dport 4789');
+      expect(rules).toContain('192.0.2.4 -p tcp --dport 7946');
+      expect(curesWith(separate, lostEntry)).toContain(' dst 198.51.100.4 ');
+    });
+
+    it('says when a data path address is unknown, and offers no entry for it', () => {
+      expect(curesWith(() => undefined, askedAll(FIVE, cut))).toContain('allow those addresses instead');
+      expect(curesWith(() => undefined, lostEntry)).toMatch(/^restart the task/);
+    });
+  });
+
+  it('names the MTU, and ingress among the networks to recreate', () => {
     const large = askedAll(FIVE, () => ({ is: 'large-lost', carries: 1450 }));
-    expect(typesFor(large).at(-1)).toContain('com.docker.network.driver.mtu=1450');
+    expect(typesFor(large)[1]).toContain('ingress, secret and shop with --opt com.docker.network.driver.mtu=1450');
   });
 });

@@ -23,8 +23,8 @@ const taskOn = (NodeID: string) => ({
   NetworksAttachments: [{ Network: { ID: 'shop1' }, Addresses: ['10.0.1.3/24'] }],
 });
 
-/** skep reaches m1, which answers what `say` says. The task of `api` is on w1 at first. */
-function aServer(say: () => string) {
+/** skep reaches m1, which answers what `say` says. The task of `api` is on w1 at first; given `ofW1`, w1 answers with that. */
+function aServer(say: () => string, ofW1?: string) {
   const clock = createVirtualClock(0);
   const { signal } = new AbortController();
   const ref = aRef();
@@ -37,18 +37,20 @@ function aServer(say: () => string) {
   };
   const written: string[] = [];
   const networks = createNetworks({
-    places: { find: () => ({ line: { name: 'm1', ssh: 'm1' }, isDeclared: true }) } as never,
+    places: { find: (_: string, name: string) => ({ line: { name, ssh: name }, isDeclared: true }) } as never,
     connections: { to: () => ({ call: async ({ path }: { path: string }) => swarm[path] }) } as never,
     tunnels: {
-      read: async () => Readable.from([say()]),
+      read: async ({ ssh }: { ssh: string }) => Readable.from([ssh === 'w1' ? ofW1 : say()]),
       run: async (_: unknown, script: string) => void written.push(script),
     } as never,
     hints: { give: () => {}, areHeard: () => true },
     clock,
     closing: signal,
   });
-  const { engine, ...m1 } = aMachine('m1');
-  const machines = [{ ...m1, engine: engine && { ...engine, nodeId: 'm1' as NodeId, isManager: true } }];
+  const machines = ['m1', ...(ofW1 === undefined ? [] : ['w1'])].map((name) => {
+    const { engine, ...machine } = aMachine(name);
+    return { ...machine, engine: engine && { ...engine, nodeId: name as NodeId, isManager: name === 'm1' } };
+  });
   async function live(ms: number) {
     for (const end = clock.now() + ms; clock.now() < end; await clock.step(5_000)) {
       networks.of(ref.cluster, machines);
@@ -65,18 +67,38 @@ describe('an entry that skep is to put right', () => {
   const LOST = 'entry 0 no-way 1-shop1';
 
   it('is written when the task still needs it, and the table still lacks it', async () => {
-    const { live, mend, written } = aServer(() => LOST);
+    const { live, mend, written } = aServer(() => LOST, 'data');
     await live(5_000);
     expect(await mend()).toMatchObject({ ok: true });
     expect(written).toEqual([expect.stringContaining('fdb replace 02:42:0a:00:01:03 dev vxlan0 dst 192.0.2.2 ')]);
   });
+
+  it("leads to the server's data path address", async () => {
+    const { live, mend, written } = aServer(() => LOST, 'data 198.51.100.2');
+    await live(5_000);
+    expect(await mend()).toMatchObject({ ok: true });
+    expect(written).toEqual([expect.stringContaining(' dst 198.51.100.2 ')]);
+  });
+
+  it.each(['unknown ways not-root', 'data not-an-address'])(
+    'is not written when its server says "%s"',
+    async (said) => {
+      const { live, mend, written } = aServer(() => LOST, said);
+      await live(5_000);
+      expect(await mend()).toMatchObject({
+        ok: false,
+        problem: { detail: expect.stringContaining('data path address') },
+      });
+      expect(written).toEqual([]);
+    },
+  );
 
   it.each([
     ['its task has ended', [], LOST],
     ['a task on another server has its address now', [taskOn('w2')], LOST],
     ['Docker has put it right itself', [taskOn('w1')], ''],
   ])('is not written when %s', async (_, tasks, said) => {
-    const { live, mend, written, swarm } = aServer(() => said);
+    const { live, mend, written, swarm } = aServer(() => said, 'data');
     await live(5_000);
     swarm['/tasks'] = tasks;
     expect(await mend()).toMatchObject({ ok: true });
@@ -99,7 +121,7 @@ describe('a server that can tell nothing of its networks', () => {
     let times = 0;
     const { live } = aServer(() => {
       times += 1;
-      return 'unknown ways sizes names entries';
+      return 'unknown ways,sizes,names,entries missing-tool nsenter';
     });
     await live(180_000);
     expect(times).toBeGreaterThan(2);

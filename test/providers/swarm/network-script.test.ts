@@ -116,6 +116,20 @@ describe('the script that asks a server about its networks', () => {
     expect(ask({}, QUESTION, { ...SERVER, id: 'echo 1000' })).toEqual(noFindings('not-root'));
   });
 
+  it.each([
+    ['198.51.100.7', '198.51.100.7'],
+    ['', null],
+  ])('reads the data path address "%s" from the state file of the engine', (DataPathAddr, expected) => {
+    const server = shellHost(SERVER);
+    server.write('var/run/docker/netns/ingress_sbox', '');
+    server.write(
+      'var/lib/docker/swarm/docker-state.json',
+      JSON.stringify({ AdvertiseAddr: '192.0.2.7:2377', DataPathAddr }),
+    );
+    const nothing = { networks: [], ways: [], names: [], entries: [] };
+    expect(parseFindings(server.run(networkScript(nothing)).out, nothing).dataAddress).toBe(expected);
+  });
+
   it('says when Docker has no namespaces yet', () => {
     const { out } = shellHost(SERVER).run(networkScript(QUESTION));
     expect(parseFindings(out, QUESTION)).toMatchObject({ ways: [], isEarly: true });

@@ -16,7 +16,10 @@ export function someNetworks(names: readonly string[], on: readonly string[] = n
     used: { services: 1, tasks: on.length, servers: names.length },
   });
   return {
-    servers: names.map((name, i) => ({ id: idOf(name), name, address: `192.0.2.${i + 1}`, isReady: true })),
+    servers: names.map((name, i) => {
+      const address = `192.0.2.${i + 1}`;
+      return { id: idOf(name), name, address, dataAddress: address, isReady: true };
+    }),
     networks: [
       { ...network(INGRESS, 'ingress'), isIngress: true },
       network(SHOP, 'shop'),

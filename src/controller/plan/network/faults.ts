@@ -31,7 +31,7 @@ export function answerTo({ kind, service }: SeenFault): string {
     case 'ConnectionsLost':
       return 'switch the checksum offload of their network cards off';
     case 'PacketsTooLarge':
-      return 'make the networks anew with a smaller com.docker.network.driver.mtu';
+      return 'recreate the overlay networks, including ingress, with a smaller com.docker.network.driver.mtu';
     case 'WayLost':
     case 'NameLost':
       return service ? `restart its tasks, one after the other: ${CURES.startAnew(service.name)}` : RESTART_TASKS;

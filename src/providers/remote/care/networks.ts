@@ -4,6 +4,7 @@ import { answer } from '../../../docker/problems.ts';
 import { ON_SERVER } from '../../../model/commands.ts';
 import type { SshMachine, SshMachines } from '../../../model/hosts/host-places.ts';
 import type { ClusterName, MachineId } from '../../../model/ids.ts';
+import { withDataAddresses } from '../../../model/network/data-addresses.ts';
 import type { EntryAsked, EntryFound } from '../../../model/network.ts';
 import { createNetworkWatch, type NetworkWatch } from '../../network-watch.ts';
 import type { Infrastructure, Provider } from '../../provider.ts';
@@ -72,13 +73,20 @@ export function createNetworks({ places, connections, tunnels, hints, clock, clo
   ): Promise<readonly EntryFound[]> {
     const manager = managers.get(cluster);
     if (!manager) return [];
-    const { servers, networks, services } = await readNetworks(connections.to(cluster, manager), signal);
+    const swarm = await readNetworks(connections.to(cluster, manager), signal);
+    const { servers, networks, services } = withDataAddresses(swarm, watch.findingsOf(cluster));
+    const unknown = servers.find(({ id, dataAddress }) => !dataAddress && entries.some(({ server }) => server === id));
+    if (unknown)
+      throw new Error(
+        `the data path address of ${unknown.name} is unknown, so no entry was written: restart the task instead`,
+      );
     const those = networks.filter(({ id }) => entries.some(({ network }) => network === id));
     // Only beside the entries of other tasks it shows whether one leads astray.
     const all = services.flatMap(({ tasks }) =>
       tasks.flatMap((task) =>
         those.flatMap(({ id: network }): readonly EntryAsked[] => {
-          const via = servers.find(({ id }) => id === task.server)?.address;
+          const server = servers.find(({ id }) => id === task.server);
+          const via = server?.dataAddress ?? server?.address;
           const address = task.addresses[network];
           return via && address ? [{ network, address, server: task.server, via }] : [];
         }),

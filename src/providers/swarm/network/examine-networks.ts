@@ -2,6 +2,7 @@ import type { Clock } from '../../../base/clock.ts';
 import { describeError } from '../../../base/events.ts';
 import type { Engine } from '../../../docker/engine.ts';
 import type { MachineId, NodeId } from '../../../model/ids.ts';
+import { withDataAddresses } from '../../../model/network/data-addresses.ts';
 import { judgeNetwork } from '../../../model/network/judge.ts';
 import { doubtful, questionFor } from '../../../model/network/questions.ts';
 import {
@@ -53,7 +54,7 @@ export async function examineNetworks(
   const third = await askAll(again, second);
   // Who is to blame for a way is clear only now, since all have tried it.
   const faults = judgeNetwork(third, again).filter(({ key, kind }) => suspected.has(key) || !/Name|Way/.test(kind));
-  return { networks: again, findings: third, faults };
+  return { networks: withDataAddresses(again, third), findings: third, faults };
 }
 
 /** The same for the machines of a cluster. Null: none of its managers answers. */

@@ -28,6 +28,17 @@ enters() { inside "$2" ip link show dev lo >/dev/null 2>&1 || { echo "unknown $1
 own() { inside "$2" ip -4 -o addr show dev eth0 2>/dev/null | awk -v id="$1" '{ sub("/.*", "", $4); print "address", id, $4; exit }'; }
 `;
 
+/**
+ * VXLAN packets go to a node's `--data-path-addr`, which no API reports. Docker stores it in `docker-state.json`, and the engine's open
+ * files show where that is. Prints `data` alone if the node has no separate address, and nothing if the file cannot be read.
+ */
+const DATA_ADDRESS = String.raw`
+read -r pid 2>/dev/null </var/run/docker.pid
+swarm=$(ls -l "/proc/$pid/fd" 2>/dev/null | sed -n 's|.* -> \(.*\)/worker/tasks.db$|\1|p' | head -n 1)
+[ -n "$swarm" ] || swarm=/var/lib/docker/swarm
+awk -F '"DataPathAddr":"' 'NF > 1 { sub(/".*/, "", $2); print "data", $2 }' "$swarm/docker-state.json" 2>/dev/null
+`;
+
 /** A busy server loses a packet now and then, so a second one is sent before a way counts as closed. */
 const WAYS = String.raw`
 # NAMESPACE ADDRESS BYTES. The heads of a ping take 28 bytes more.
@@ -132,6 +143,7 @@ export function networkScript({ networks, ways, names, entries }: NetworkQuestio
     line.every((word) => /^([\w.:+/=-]+|&|<<END)$/.test(`${word}`));
   return [
     START,
+    DATA_ADDRESS,
     TCP_PROBE,
     WAYS,
     NAMES,

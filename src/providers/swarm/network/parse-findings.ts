@@ -1,3 +1,4 @@
+import { isIP } from 'node:net';
 import { oncePerCheck, parseSkipped, skipAll } from '../../../model/hosts/skipped-check.ts';
 import type { EntryFound, NetworkFindings, NetworkQuestion, WayFound } from '../../../model/network.ts';
 
@@ -23,7 +24,10 @@ export function parseFindings(text: string, { ways, names, entries }: NetworkQue
     ...skipAll(told('name').length < names.length ? ['names'] : [], 'no-result'),
   ]);
   const resolved = about('name', names, ({ name, tasks }, [count]) => (Number(count) >= tasks ? name : null));
+  // This address ends up in commands that run as root.
+  const [data] = told('data').filter(([address]) => address === undefined || isIP(address) !== 0);
   return {
+    ...(data && { dataAddress: data[0] ?? null }),
     addresses: Object.fromEntries(told('address').map(([network, address]) => [network, address])),
     ways: about('way', ways, ({ to, network }, [is, carries]): WayFound => {
       return { to, network, is: is as WayFound['is'], ...(carries && { carries: Number(carries) }) };
