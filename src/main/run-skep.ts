@@ -49,6 +49,10 @@ export async function runSkep(
   onPage(web?.link ?? null);
   try {
     const end = await keepClusters(options, { ...needs, providers, kept, log, metrics }, signal);
+    if (options.once && end.kind === 'stopped') {
+      needs.log('Interrupted before all clusters were reconciled.\n');
+      return 1;
+    }
     return exitCodeOf(end, log);
   } finally {
     // A page that does not close must not keep the ssh connections of providers, and with them this process.

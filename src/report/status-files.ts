@@ -13,6 +13,8 @@ export interface Fleet {
   readonly controller: ControllerFile | null;
   /** Files that should be a status and are not, as `path: why`. */
   readonly unreadable: readonly string[];
+  /** True: the directory or a file in it could not be read or is damaged, so clusters may be missing. */
+  readonly isIncomplete?: true;
 }
 
 /** A controller whose last beat is older than this is gone. It is the time of three beats. */
@@ -23,9 +25,10 @@ export function isAlive(controller: ControllerFile | null, now: number): boolean
 }
 
 export async function readFleet(statusDir: string): Promise<Fleet> {
-  const names = (await namesIn(statusDir))
-    .filter((name) => /^[^._].*\.json$/.test(name) && name !== 'index.json')
-    .sort();
+  const listed = await namesIn(statusDir);
+  if ('why' in listed)
+    return { clusters: [], source: null, controller: null, unreadable: [`*.json: ${listed.why}`], isIncomplete: true };
+  const names = listed.filter((name) => /^[^._].*\.json$/.test(name) && name !== 'index.json').sort();
   const looks = await mapLimit(names, 16, (name) => readJson(join(statusDir, name)));
   const clusters: StatusFile[] = [];
   const unreadable: string[] = [];
@@ -37,7 +40,7 @@ export async function readFleet(statusDir: string): Promise<Fleet> {
     readFileOfKind<SourceFile>(statusDir, '_source.json', 'SourceStatus'),
     readController(statusDir),
   ]);
-  return { clusters, source, controller, unreadable };
+  return { clusters, source, controller, unreadable, ...(looks.some((look) => look?.why) && { isIncomplete: true }) };
 }
 
 export async function readController(statusDir: string): Promise<ControllerFile | null> {
@@ -62,11 +65,13 @@ export async function readFileOfKind<T>(dir: string, name: string, kind: string)
   return value?.kind === kind ? (value as T) : null;
 }
 
-async function namesIn(dir: string): Promise<string[]> {
+/** A directory that does not exist is empty. */
+async function namesIn(dir: string): Promise<string[] | { readonly why: string }> {
   try {
     return await readdir(dir);
-  } catch {
-    return [];
+  } catch (error) {
+    const { code = String(error) } = error as NodeJS.ErrnoException;
+    return code === 'ENOENT' ? [] : { why: code };
   }
 }
 

@@ -196,7 +196,7 @@ it('a swarm that is on no engine any more, and still on disks, is begun anew', a
     await obey(said, ON_SERVER.setSwarmAside(), on(name));
   }
   const { code, said } = await begin();
-  expect([code, said]).toEqual([0, expect.stringContaining('its swarm is back')]);
+  expect([code, said]).toEqual([0, expect.stringContaining('skep is creating a new one')]);
   // Containers run on delta, so it is not taken again.
   await place.until('prod', 'led', ({ status }) => status.managers?.reachable === 3, LIMIT_MS);
 }, 600_000);

@@ -161,7 +161,7 @@ describe('a swarm whose managers are lost', { timeout: 1_200_000 }, () => {
     await quorumLost();
     const since = now();
     const { code, said } = await skep('recover', 'rec', '--start-over', '--yes-i-know', 'rec');
-    expect(said).toContain('its swarm is back');
+    expect(said).toContain('skep is creating a new one');
     expect(code).toBe(0);
     await c.whole(4, since);
     expect(await c.swarmId()).not.toBe(swarm);

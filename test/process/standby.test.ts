@@ -28,8 +28,8 @@ const document = stringify({
 describe('a second skep run on the same directories', () => {
   let place: Place;
   let running: ControllerProcess[];
-  const start = (): ControllerProcess => {
-    const one = startProgram(program, place, ['run', '--log-format', 'json'], {
+  const start = (...more: string[]): ControllerProcess => {
+    const one = startProgram(program, place, ['run', '--log-format', 'json', ...more], {
       DOCKER_HOST: 'unix:///nonexistent.sock',
     });
     running.push(one);
@@ -80,5 +80,14 @@ describe('a second skep run on the same directories', () => {
     await until('it stands by', 60_000, () => second.log().includes('SKP402'));
     expect(await first.stop()).toBe(0);
     expect(await until('it takes over', 60_000, () => leads(second))).toBeLessThan(11_000);
+  });
+
+  it('exits with 1 when it was started with --once and is stopped before it has reconciled', async () => {
+    start();
+    await place.untilPhase('sim', 'Ready');
+    const once = start('--once');
+    await until('it stands by', 60_000, () => once.log().includes('SKP402'));
+    expect(await once.stop()).toBe(1);
+    expect(once.log()).toContain('Interrupted before all clusters were reconciled.');
   });
 });

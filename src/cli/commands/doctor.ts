@@ -113,6 +113,8 @@ async function ofHost(files: readonly SpecFile[] | null, flags: Flags, context: 
 }
 
 async function tell({ findings, inWords }: Told, { output }: Flags, context: CliContext): Promise<number> {
+  // Checks that were interrupted look like checks that could not run.
+  context.signal.throwIfAborted();
   const { worstLevel } = await import('../../model/finding.ts');
   const level = worstLevel(findings);
   if (output === 'json') {

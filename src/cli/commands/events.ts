@@ -28,7 +28,13 @@ export const addEvents: AddCommand = ({ program, context, action }) => {
   withPaths(command, 'status', 'state').action(
     action(async (name: string | undefined, flags: Flags) => {
       const { level, limit } = flags;
-      const events = await readLog({ cluster: name ?? null, level, limit }, pathsOf(flags, context), context);
+      const paths = pathsOf(flags, context);
+      const events = await readLog({ cluster: name ?? null, level, limit }, paths, context);
+      if (name !== undefined && events.length === 0) {
+        // A deleted cluster is known only by its history, which may have no event of this level.
+        const any = await readLog({ cluster: name, level: 'debug', limit: 1 }, paths, context);
+        if (any.length === 0) await (await import('../intents/ask-controller.ts')).expectKnown(name, paths);
+      }
       if (flags.output === 'json') {
         const items = events.map(({ at, ...rest }) => ({ at: new Date(at).toISOString(), ...rest }));
         print(context, printableJson({ apiVersion: 'skep/v1alpha1', kind: 'EventList', items }));

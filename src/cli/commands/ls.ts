@@ -1,13 +1,15 @@
+import { SKEP } from '../../model/commands.ts';
 import { isSimulated } from '../../model/provider-traits.ts';
 import { nodesReady } from '../../report/cluster-branch.ts';
 import { headlineOf } from '../../report/headline.ts';
 import { tableWidthOf } from '../../report/paint.ts';
-import { printableDeep, printableJson } from '../../report/printable.ts';
-import { readFleet } from '../../report/status-files.ts';
-import { type AddCommand, print } from '../command.ts';
+import { printable, printableDeep, printableJson } from '../../report/printable.ts';
+import { type Fleet, readFleet } from '../../report/status-files.ts';
+import { type AddCommand, print, say } from '../command.ts';
 import { EXIT } from '../exit.ts';
+import { expectComplete } from '../files/complete-fleet.ts';
 import { type PathFlags, pathsOf, withPaths } from '../files/paths.ts';
-import { allPlaces, describePlace, readSpecDirectory } from '../files/spec-files.ts';
+import { allPlaces, describePlace, readSpecDirectory, type SpecFile } from '../files/spec-files.ts';
 import { outputOption } from '../flags.ts';
 import { drawTable } from '../render/table.ts';
 
@@ -33,22 +35,23 @@ export const addLs: AddCommand = ({ program, context, action }) => {
     .addOption(outputOption('table', 'json'));
   withPaths(command, 'specs', 'status').action(
     action(async (flags: Flags) => {
-      const rows = await listRows(pathsOf(flags, context));
+      const { specs, status } = pathsOf(flags, context);
+      const [files, fleet] = await Promise.all([readSpecDirectory(specs), readFleet(status)]);
+      const rows = listRows(files, fleet);
       if (flags.output === 'json') print(context, printableJson({ kind: 'ClusterList', items: rows }));
       else print(context, table(printableDeep(rows), tableWidthOf(context.stdout, context.env)));
+      const unparsed = files.filter(
+        (file) => file.complaints.length > 0 || file.documents.some(({ name }) => name === null),
+      );
+      for (const { path, shown } of unparsed)
+        say(context, printable(`${shown} has errors, so its clusters may be missing here: ${SKEP.validate(path)}`));
+      expectComplete(fleet, status);
       return EXIT.asWanted;
     }),
   );
 };
 
-async function listRows({
-  specs,
-  status,
-}: {
-  readonly specs: string;
-  readonly status: string;
-}): Promise<readonly Row[]> {
-  const [files, fleet] = await Promise.all([readSpecDirectory(specs), readFleet(status)]);
+function listRows(files: readonly SpecFile[], fleet: Fleet): readonly Row[] {
   const statuses = new Map(fleet.clusters.map((file) => [file.metadata.name, file.status]));
   const declared = allPlaces(files).flatMap((place): Row[] => {
     const { name, spec } = place.document;

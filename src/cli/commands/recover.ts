@@ -48,10 +48,10 @@ export const addRecover: AddCommand = ({ program, context, action }) => {
       const { withCluster } = await import('../intents/with-cluster.ts');
       return withCluster(name, pathsOf(flags, context), context, async (opened) => {
         await walkThrough(opened, flags, context);
-        print(
-          context,
-          `${name}: its swarm is back, and skep replaces what is still missing. To wait for that: ${SKEP.waitUntilReady(name)}`,
-        );
+        const outcome = flags.startOver
+          ? 'the old swarm is abandoned, and skep is creating a new one'
+          : 'its swarm is back, and skep replaces what is still missing';
+        print(context, `${name}: ${outcome}. To wait for that: ${SKEP.waitUntilReady(name)}`);
         return EXIT.asWanted;
       });
     }),

@@ -11,6 +11,7 @@ import { type SyncFlags, withSync } from '../edit/sync.ts';
 import { EXIT, Refusal } from '../exit.ts';
 import { type PathFlags, pathsOf, withPaths } from '../files/paths.ts';
 import { type FoundDocument, placesOf, readSpecDirectory } from '../files/spec-files.ts';
+import { expectInbox } from '../intents/expect-inbox.ts';
 
 interface Flags extends PathFlags, SyncFlags {
   readonly yesIKnow?: string;
@@ -27,6 +28,7 @@ export const addRm: AddCommand = ({ program, context, action }) => {
       const paths = pathsOf(flags, context);
       const { expectKnown, askController } = await import('../intents/ask-controller.ts');
       await expectKnown(name, paths);
+      await expectInbox(paths, context); // before the spec is removed
       const place = await placeOf(name, paths);
       const isRetained = place?.document.spec?.spec.deletionPolicy === 'Retain';
       if (!isRetained) await agree(name, flags.yesIKnow, paths, context);

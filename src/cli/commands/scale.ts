@@ -72,6 +72,6 @@ async function askFor(
     );
   const until = context.clock.now() + forMs;
   await askController(name, { kind: 'scale', reason: null, until, size: { pool: known.name, count } }, paths, context);
-  print(context, `${name}: ${known.name} has at least ${count} nodes until ${dayAndTime(until)}.`);
+  print(context, `${name}: at least ${count} nodes requested for ${known.name} until ${dayAndTime(until)}.`);
   return EXIT.asWanted;
 }

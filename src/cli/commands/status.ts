@@ -5,6 +5,7 @@ import { type Fleet, readFleet } from '../../report/status-files.ts';
 import { type AddCommand, print } from '../command.ts';
 import type { CliContext } from '../context.ts';
 import { badInput, EXIT } from '../exit.ts';
+import { expectComplete } from '../files/complete-fleet.ts';
 import { type PathFlags, pathsOf, withPaths } from '../files/paths.ts';
 import { outputOption } from '../flags.ts';
 import { wideTables } from '../render/wide.ts';
@@ -37,6 +38,7 @@ export const addStatus: AddCommand = ({ program, context, action }) => {
         { name: name ?? null, statusDir: status },
         context,
       );
+      if (name === undefined) expectComplete(fleet, status);
       return EXIT.asWanted;
     }),
   );
@@ -46,6 +48,7 @@ export const addStatus: AddCommand = ({ program, context, action }) => {
 function only(fleet: Fleet, name: string, statusDir: string): Fleet {
   const clusters = fleet.clusters.filter((file) => file.metadata.name === name);
   if (clusters.length > 0) return { ...fleet, clusters, source: null, unreadable: [] };
+  expectComplete(fleet, statusDir);
   const known = fleet.clusters.map((file) => file.metadata.name).join(', ') || 'none';
   throw badInput(`no status of ${name} in ${statusDir} (found: ${known})`);
 }
@@ -61,7 +64,7 @@ async function show(
   const paint = paintFor(stdout, env);
   if (flags.output === 'tree') {
     const tree = fleetTree(fleet, { now: clock.now(), all: flags.all ?? false });
-    const isEmpty = fleet.controller === null && fleet.clusters.length === 0;
+    const isEmpty = fleet.controller === null && fleet.clusters.length === 0 && !fleet.isIncomplete;
     const hint = branch('', `nothing was ever kept in ${statusDir}`, 'skep alone says how to begin');
     return print(context, drawTree(isEmpty ? [...tree, hint] : tree, width, paint));
   }

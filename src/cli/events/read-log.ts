@@ -6,6 +6,7 @@ import type { Paths } from '../../model/paths.ts';
 import { readFleet } from '../../report/status-files.ts';
 import type { CliContext } from '../context.ts';
 import { Refusal } from '../exit.ts';
+import { expectComplete } from '../files/complete-fleet.ts';
 import { ownerOf } from '../files/owner.ts';
 
 /** One event, or one change, of the past. */
@@ -69,8 +70,9 @@ async function fromTable(
 }
 
 async function fromStatuses(statusDir: string, { cluster, limit }: LogQuery): Promise<readonly LogEntry[]> {
-  const { clusters } = await readFleet(statusDir);
-  const entries = clusters
+  const fleet = await readFleet(statusDir);
+  if (!fleet.clusters.some(({ metadata }) => metadata.name === cluster)) expectComplete(fleet, statusDir);
+  const entries = fleet.clusters
     .filter(({ metadata }) => cluster === null || metadata.name === cluster)
     .flatMap(({ metadata, status }) =>
       status.history.map(({ at, change, durationMs, result }): LogEntry => {

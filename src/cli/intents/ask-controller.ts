@@ -7,6 +7,7 @@ import type { CliContext } from '../context.ts';
 import { badInput } from '../exit.ts';
 import { placesOf, readSpecDirectory } from '../files/spec-files.ts';
 import { warnIfNobodyActs } from '../wait/wait-for.ts';
+import { expectInbox } from './expect-inbox.ts';
 import { withInbox } from './with-inbox.ts';
 
 /** `specHash`: see `documentSeen`. */
@@ -21,6 +22,7 @@ export async function askController(name: string, ask: Ask, paths: Paths, contex
 
 /** Leaves an intent in the controller's inbox, and returns its ID. */
 export async function queueIntent(name: string, ask: Ask, paths: Paths, context: CliContext): Promise<string> {
+  await expectInbox(paths, context);
   const { random, clock, env } = context;
   const by = env.SUDO_USER || env.USER || env.LOGNAME || 'an unnamed operator';
   const intent: Intent = { id: random.id(16), by, at: clock.now(), ...ask };

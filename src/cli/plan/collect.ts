@@ -12,6 +12,7 @@ import { comingDeletion } from '../../model/status/coming-deletion.ts';
 import { readFleet } from '../../report/status-files.ts';
 import type { CliContext } from '../context.ts';
 import { badInput } from '../exit.ts';
+import { expectComplete } from '../files/complete-fleet.ts';
 import {
   allPlaces,
   complaintsOf,
@@ -119,8 +120,10 @@ function goneFrom(places: readonly FoundDocument[], living: readonly string[]): 
 }
 
 async function livingIn({ status }: Paths): Promise<readonly string[]> {
-  const { clusters } = await readFleet(status);
-  return clusters.filter((file) => file.status.phase !== 'Deleted').map((file) => file.metadata.name);
+  const fleet = await readFleet(status);
+  // Otherwise the plan could miss the deletion of a cluster.
+  expectComplete(fleet, status);
+  return fleet.clusters.filter((file) => file.status.phase !== 'Deleted').map((file) => file.metadata.name);
 }
 
 async function planOne(

@@ -53,8 +53,12 @@ export function createKept({ worlds }: StoredWorlds, { specs }: Paths, context: 
     async look({ name, place }) {
       const observed = worlds.get(name) ?? emptyWorld(name, context.clock.now());
       const all = await stacksOf(name, place, observed, specs, context);
-      // A pipeline may have no docker client, and then its plan is about nodes.
-      const stacks = all.filter(({ desired }) => desired?.ok !== false || desired.problem !== NO_CLIENT);
+      // A pipeline may have no docker client. The plan for the nodes is still valid.
+      const stacks = all.map((stack) =>
+        stack.desired?.ok === false && stack.desired.problem === NO_CLIENT
+          ? { ...stack, desired: fail(NOT_COMPARED) }
+          : stack,
+      );
       return { observed: { ...observed, stacks }, owner: recordOf(observed)?.owner ?? 'nobody' };
     },
     close: async () => {},
@@ -146,3 +150,4 @@ async function stacksOf(
 const lacksValues = ({ desired }: ObservedStack): boolean =>
   desired?.ok === false && desired.problem.startsWith(NO_VALUES);
 const NOT_HERE = 'its values are not here, so this plan does not know what changes in it';
+const NOT_COMPARED = 'there is no docker client here, so this plan does not know what changes in it';

@@ -40,7 +40,10 @@ export async function tryProgram(trial: ProgramTrial, context: CliContext): Prom
   for (const thing of left) say(context, printable(`Still there, and it may cost money: ${thing}`));
   if (left.length === 0) print(context, 'Nothing is left of it.');
   const wrong = findings.filter(({ level }) => level === 'wrong').length;
+  const skipped = findings.filter(({ level }) => level === 'skipped').length;
   if (signal.aborted) say(context, 'Interrupted.');
-  else print(context, wrong === 0 ? 'The program does what skep needs.' : `${plural(wrong, 'problem')}.`);
+  else if (wrong > 0) print(context, `${plural(wrong, 'problem')}.`);
+  else if (skipped > 0) print(context, `No problem was found, but ${plural(skipped, 'check')} could not run.`);
+  else print(context, 'The program does what skep needs.');
   return wrong > 0 || left.length > 0 || signal.aborted ? EXIT.trouble : EXIT.asWanted;
 }

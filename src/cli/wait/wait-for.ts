@@ -1,11 +1,12 @@
 import { describeDuration } from '../../model/cluster-spec/duration.ts';
 import { SKEP } from '../../model/commands.ts';
 import { printable } from '../../report/printable.ts';
-import { isAlive, readController, readStatus } from '../../report/status-files.ts';
-import { timeOfDay } from '../../report/time.ts';
+import { isAlive, readController, readFleet, readStatus } from '../../report/status-files.ts';
+import { dayAndTime, timeOfDay } from '../../report/time.ts';
 import { say } from '../command.ts';
 import type { CliContext } from '../context.ts';
-import { EXIT } from '../exit.ts';
+import { EXIT, Refusal } from '../exit.ts';
+import { expectComplete } from '../files/complete-fleet.ts';
 import { judgeStay, NOT_YET } from './judge-stay.ts';
 import { type Judgement, judgeWait, type WaitTarget } from './judge-wait.ts';
 
@@ -47,7 +48,10 @@ export async function waitFor(
       const isKept = isAlive(await readController(statusDir), clock.now());
       ({ stay, judgement } = judgeStay(stay, { file, isKept, monotonic: began }, target, wellForMs));
     }
-    if (judgement.kind === 'done') return EXIT.asWanted;
+    if (judgement.kind === 'done') {
+      await (file === null ? expectAbsent(name, statusDir) : warnIfOutdated(statusDir, context));
+      return EXIT.asWanted;
+    }
     if (judgement.kind === 'failed') {
       const what = stay.wasWell ? `did not stay ${target.for}` : `will not be ${target.for} by itself`;
       tell(`${what}: ${judgement.because}`);
@@ -67,6 +71,25 @@ export async function waitFor(
     await clock.sleep(restMs, signal).catch(() => {}); // interrupted: one last look
     if (!isWell) leftMs -= clock.monotonic() - began;
   }
+}
+
+/** A missing status means that the cluster is deleted only if a controller has written to this directory, and the directory is readable. */
+async function expectAbsent(name: string, statusDir: string): Promise<void> {
+  const fleet = await readFleet(statusDir);
+  expectComplete(fleet, statusDir);
+  if (fleet.controller === null && fleet.clusters.length === 0)
+    throw new Refusal(
+      `Cannot verify that ${name} is deleted: no controller has written to ${statusDir}. Check --status.`,
+    );
+}
+
+async function warnIfOutdated(statusDir: string, context: CliContext): Promise<void> {
+  const controller = await readController(statusDir);
+  if (controller === null || isAlive(controller, context.clock.now())) return;
+  say(
+    context,
+    `No controller is running. This result is the state as of ${dayAndTime(Date.parse(controller.beatAt))}.`,
+  );
 }
 
 /** Warns when no controller is running. Commands edit files and leave intents all the same, but nothing acts on them yet. */

@@ -156,7 +156,7 @@ shop.yaml: spec.workers[0].count 4 → 7
     expect(await bench.run('scale', 'shop', 'web=2..10')).toBe(0);
     expect(await bench.run('scale', 'shop', 'web=11', '--for', '2h')).toBe(2);
     expect(await bench.run('scale', 'shop', 'web=6', '--for', '2h')).toBe(0);
-    expect(bench.stdout.text()).toContain('shop: web has at least 6 nodes until');
+    expect(bench.stdout.text()).toContain('shop: at least 6 nodes requested for web until');
     expect(await read(bench, 'clusters/shop.yaml')).toContain('max: 10');
     expect(await intents(bench)).toMatchObject([{ intent: { kind: 'scale', size: { pool: 'web', count: 6 } } }]);
   });

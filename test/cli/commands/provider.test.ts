@@ -37,6 +37,12 @@ describe('skep provider test', () => {
     );
   });
 
+  it('does not approve a program when a check could not run', async () => {
+    const { bench } = await aBench({ run: async (tell) => tell({ ...GOOD, level: 'skipped', saw: 'no ssh' }) });
+    await bench.run(...TEST);
+    expect(bench.stdout.text()).toContain('No problem was found, but 1 check could not run.');
+  });
+
   it.each([
     [
       'something is wrong',

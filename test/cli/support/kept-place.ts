@@ -1,4 +1,4 @@
-import { readdir, rename } from 'node:fs/promises';
+import { mkdir, readdir, rename } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { CliContext } from '../../../src/cli/context.ts';
 import { runCli } from '../../../src/cli/run-cli.ts';
@@ -29,6 +29,7 @@ export async function aPlace({ answer = null, provider = (raw) => raw, managers 
   const asked = { ...provider(keeper.provider), close: async () => {} };
   const bench = await createBench({ provider: async () => asked, ask: async () => answer });
   const context: CliContext = { ...bench.context, clock: keeper.clock };
+  await mkdir(join(bench.dir, '.skep'));
   const inbox = createInbox(join(bench.dir, '.skep'), keeper.ports.sink);
   Object.assign(keeper.ports, { intentDone: inbox.remove });
   keeper.hooks.beforePass = async () => {

@@ -106,5 +106,7 @@ export async function put(dir: string, path: string, content: unknown): Promise<
 }
 
 export const putStatus = (dir: string, file: StatusFile) => put(dir, `status/${file.metadata.name}.json`, file);
-export const putController = (dir: string, wish: Partial<ControllerFile> = {}) =>
-  put(dir, 'status/_controller.json', aController(wish));
+export async function putController(dir: string, wish: Partial<ControllerFile> = {}): Promise<void> {
+  await mkdir(join(dir, '.skep'), { recursive: true });
+  await put(dir, 'status/_controller.json', aController(wish));
+}
