@@ -4,6 +4,7 @@
 # SKEP_SOURCES  if the service was stopped after a first copy: the mount paths, one per line
 . "${0%/*}/common.sh"
 . "${0%/*}/repository.sh"
+. "${0%/*}/find-databases.sh"
 
 # restic skips a file whose size and timestamps are unchanged, but a write through mmap may not update them. Changing the
 # ctime makes restic read again each file that is newer than the marker of the first copy.
@@ -18,4 +19,5 @@ for_each "${SKEP_SOURCES-}" invalidate_since_copy
 printf '%s\n' "${SKEP_SOURCES:-/data}" >"$TMPDIR/paths"
 progress 'copying the files'
 create_snapshot --tag "$SKEP_TAGS" --exclude '.skep_*' --files-from-verbatim "$TMPDIR/paths" || exit
+[ -n "${SKEP_SOURCES-}" ] || report_database_files
 list_snapshots

@@ -65,10 +65,11 @@ watch_repository() {
 #
 # Each container has a unique host name, so "restic unlock" removes only locks that nobody has refreshed for 30 minutes.
 # restic locks the repository before it reads any input, so repeating the command is safe.
+# RESTIC_PREFIX may name a wrapper command, such as "timeout 10".
 restic_write() {
   local code deadline=$(($(date +%s) + MAX_LOCK_WAIT_SECONDS)) pause=0
   while :; do
-    restic --json --quiet --no-cache "$@"
+    ${RESTIC_PREFIX-} restic --json --quiet --no-cache "$@"
     code=$?
     [ $code = $LOCKED ] && [ "$(date +%s)" -lt $deadline ] || return $code
     progress 'waiting for a repository lock that another process holds'

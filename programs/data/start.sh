@@ -16,7 +16,7 @@ if [ -z "${SKEP_SCRIPT-}" ]; then
   echo 'the controller stopped before it had sent the parameters to the data container' >&2
   exit 75 # EX_TEMPFAIL
 fi
-renice -n 10 $$ >/dev/null 2>&1
+[ -n "${SKEP_KEEP_PRIORITY-}" ] || renice -n 10 $$ >/dev/null 2>&1
 
 # The kernel kills all processes of the container when this one exits. Give restic time to remove its repository lock.
 stop() {

@@ -34,3 +34,29 @@ export function onlyFileOf(tar: Buffer): string {
   const size = Number.parseInt(tar.toString('latin1', 124, 136), 8);
   return tar.toString('utf8', BLOCK, BLOCK + size);
 }
+
+/** Streams the content of the first regular file in a tar. Throws if the tar is truncated or the file is too large. */
+export async function* firstFileOf(tar: AsyncIterable<Buffer>, maxBytes: number): AsyncGenerator<Buffer> {
+  let pending: Buffer = Buffer.alloc(0);
+  /** Bytes of an extended header that remain to be skipped. */
+  let skip = 0;
+  /** Null: the file's header has not been read yet. */
+  let remaining: number | null = null;
+  for await (const chunk of tar) {
+    pending = pending.length === 0 ? chunk : Buffer.concat([pending, chunk]);
+    while (remaining === null && pending.length >= skip + BLOCK) {
+      const size = Number.parseInt(pending.toString('latin1', skip + 124, skip + 136), 8);
+      const isFile = pending.toString('latin1', skip + 156, skip + 157) === '0';
+      if (!(size <= (isFile ? maxBytes : 1_000_000))) throw new Error('the archive does not hold the expected file');
+      pending = pending.subarray(skip + BLOCK);
+      if (isFile) remaining = size;
+      else skip = Math.ceil(size / BLOCK) * BLOCK;
+    }
+    if (remaining === null) continue;
+    const content: Buffer = pending.subarray(0, remaining);
+    remaining -= content.length;
+    pending = Buffer.alloc(0);
+    yield content;
+  }
+  if (remaining !== 0) throw new Error('the archive is truncated');
+}

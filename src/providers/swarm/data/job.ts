@@ -13,6 +13,14 @@ export interface Mount {
   readonly VolumeOptions?: Readonly<Record<string, unknown>>;
 }
 
+/** Where a service mounts its data. */
+export interface MountPoint {
+  /** A volume name or a path on the node. */
+  readonly source: string;
+  /** The path in the service's container. Null: unknown, as in the snapshots of skep 0.6. */
+  readonly target: string | null;
+}
+
 /** A script to run in a container of the restic image, and what the script needs. */
 export interface Job {
   /** A file name in programs/data. */

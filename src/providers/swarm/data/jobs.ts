@@ -3,6 +3,8 @@ import type { DataAct } from '../../../model/data/data-work.ts';
 import { dumpJob, legacyUndoJob } from './database-jobs.ts';
 import { loadDumpJob } from './database-stage.ts';
 import { fileBackupJob } from './file-backup.ts';
+import { proveFilesJob, stageFilesJob } from './file-restore.ts';
+import { removeWatchdog } from './freeze.ts';
 import type { Job, JobContext } from './job.ts';
 import { moveJob } from './move-jobs.ts';
 import { discardJob } from './staging.ts';
@@ -15,9 +17,9 @@ export async function prepareJob(act: DataAct, context: JobContext): Promise<Job
     case 'backup':
       return act.way === 'files' ? fileBackupJob(act, context) : dumpJob(act.way, act, context);
     case 'prove':
+      return act.way === 'files' ? proveFilesJob(act, context) : loadDumpJob(act.way, act, context);
     case 'stage':
-      if (act.way !== 'files') return loadDumpJob(act.way, act, context);
-      throw new Error(`${act.kind} is not supported`);
+      return act.way === 'files' ? stageFilesJob(act, context) : loadDumpJob(act.way, act, context);
     case 'restore':
       if (act.way === 'files') return moveJob(act, context);
       throw new Error('skep no longer restores a dump into the running server. Run the restore again');
@@ -37,5 +39,6 @@ export async function prepareJob(act: DataAct, context: JobContext): Promise<Job
 
 /** Removes what jobs create besides the data container, except staged data. Runs in `begin` and `end`. */
 export async function removeJobResources(engine: Engine, manager: Engine, signal: AbortSignal): Promise<void> {
+  await removeWatchdog(engine, signal);
   await removeTwin(engine, manager, signal);
 }

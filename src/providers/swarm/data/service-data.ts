@@ -16,6 +16,7 @@ import { isFinalCopy } from './move-jobs.ts';
 import { resultOf, runningStateOf } from './result.ts';
 import { readLog, startScript, stopAndRemove } from './script-container.ts';
 import { createStandbys, STANDBY_CONTAINER, type Standbys } from './standbys.ts';
+import { createSqliteCheck } from './sqlite-check.ts';
 
 /** Container names are unique on an engine, so a node runs one operation at a time, even with two controllers. */
 const DATA_CONTAINER = 'skep-data';
@@ -51,6 +52,7 @@ interface Started {
 export function createServiceData({ engineOf, closed }: ServiceDataOptions): ServiceData {
   const started = new Map<string, Started>();
   const standbys = createStandbys();
+  const checkSqlite = createSqliteCheck(closed);
   const keyOf = (cluster: ClusterName, machine: MachineId): string => `${cluster}/${machine}`;
   const contextOf = (
     { cluster, manager, swarm }: DataRef,
@@ -86,7 +88,9 @@ export function createServiceData({ engineOf, closed }: ServiceDataOptions): Ser
         }
         const { out, err } = await readLog(engine, DATA_CONTAINER, {}, signal);
         await removeReleasedVolumes(engine, out, signal);
-        return { id, result: resultOf(seen.State.ExitCode, out, err) };
+        const result = resultOf(seen.State.ExitCode, out, err);
+        const finished = { engine, container: DATA_CONTAINER, workId: id, stdout: out, result };
+        return { id, ...checkSqlite(keyOf(cluster, machine), finished) };
       }),
     begin: (ref, machine, work, store, signal) =>
       answer(`${DATA_CONTAINER} on ${machine}`, signal, async () => {

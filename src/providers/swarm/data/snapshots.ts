@@ -1,6 +1,7 @@
 import { z } from 'zod';
 import type { Listing } from '../../../model/data/data-work.ts';
 import { BACKUP_WAYS, type BackupWay, type Snapshot, TAG } from '../../../model/data/snapshot.ts';
+import type { MountPoint } from './job.ts';
 
 /** The output of `restic snapshots --json`. */
 export const resticSnapshotsSchema = z.array(
@@ -18,9 +19,23 @@ const MARKS_INCOMPLETE = 'incomplete=';
 /** Tags that only the provider reads. */
 const INTERNAL_TAG = /^(cluster|way|mount)=/;
 
-/** The value of restic's `--tag` for a backup. `create_snapshot` adds the cluster. */
-export const backupTags = (act: { readonly way: BackupWay; readonly marks?: readonly string[] }): string =>
-  [`way=${act.way}`, ...(act.marks ?? [])].join(',');
+/**
+ * The value of restic's `--tag` for a backup. `create_snapshot` adds the cluster.
+ * @param mounts recorded so that a restore into another service can tell the volumes apart
+ */
+export function backupTags(
+  { way, marks = [] }: { readonly way: BackupWay; readonly marks?: readonly string[] },
+  mounts: readonly MountPoint[] = [],
+): string {
+  const encode = (path: string | null): string => encodeURIComponent(path ?? '').replaceAll('%2F', '/');
+  return [`way=${way}`, ...marks, ...mounts.map(({ source, target }) => `mount=${encode(source)}:${encode(target)}`)].join(',');
+}
+
+export const mountsInTags = (tags: readonly string[]): readonly MountPoint[] =>
+  tags.flatMap((tag) => {
+    const [, source, target] = /^mount=(.+):(.+)$/.exec(tag) ?? [];
+    return source && target ? [{ source: decodeURIComponent(source), target: decodeURIComponent(target) }] : [];
+  });
 
 /** The backups among restic's snapshots, oldest first. A repository may also hold snapshots that skep did not create. */
 export function backupsAmong(snapshots: z.output<typeof resticSnapshotsSchema>): Listing['snapshots'] {

@@ -1,6 +1,6 @@
 import type { Engine } from '../../../docker/engine.ts';
 import { isLocalFolder } from '../../../model/swarm/local-thing.ts';
-import type { Mount } from './job.ts';
+import type { Mount, MountPoint } from './job.ts';
 
 /** The container of a service's task on one node, as far as its data is concerned. */
 export interface TaskContainer {
@@ -12,6 +12,8 @@ export interface TaskContainer {
   readonly env: readonly string[];
   /** Its volumes and folders below `/data`, which a helper may only read. */
   readonly mounts: readonly Mount[];
+  /** Where the task has those. */
+  readonly mountPoints: readonly MountPoint[];
 }
 
 interface Inspected {
@@ -22,6 +24,7 @@ interface Inspected {
     readonly Type: string;
     readonly Name?: string;
     readonly Source: string;
+    readonly Destination: string;
     readonly RW: boolean;
   }[];
 }
@@ -49,5 +52,6 @@ export async function runningTask(engine: Engine, service: string, signal: Abort
     if (Type === 'bind' && RW && isLocalFolder(Source)) return [{ ...common, Type, Source, Target: `/data${Source}` }];
     return [];
   });
-  return { pid: task.State.Pid, image: task.Image, env: task.Config.Env ?? [], mounts };
+  const mountPoints = task.Mounts.map(({ Name, Source, Destination }) => ({ source: Name ?? Source, target: Destination })).filter(({ source }) => mounts.some(({ Source }) => Source === source));
+  return { pid: task.State.Pid, image: task.Image, env: task.Config.Env ?? [], mounts, mountPoints };
 }
