@@ -23,7 +23,7 @@ open_repository create
 touch -d "@$(($(date +%s) - RECENT_SECONDS))" "$TMPDIR/recent" || exit
 progress 'copying the files while they are in use'
 RESTIC_PREFIX='nice -n 10'
-create_snapshot --tag moving --exclude '.skep_*' /data >/dev/null || exit
+create_snapshot --tag "moving,swarm=${SKEP_SWARM-}" --exclude '.skep_*' /data >/dev/null || exit
 
 # restic skips a file whose size and timestamps are unchanged. A chmod that changes nothing still updates the ctime. A
 # file that is not recent now gets a new mtime with its next write.

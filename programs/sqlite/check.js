@@ -16,4 +16,4 @@ function check(file) {
   }
 }
 
-console.log(JSON.stringify(check(process.argv[2])));
+process.stdout.write(JSON.stringify(check(process.argv[2])));

@@ -35,6 +35,7 @@ export const GROUPS: Readonly<Record<string, Readonly<Record<string, string>>>> 
     backup: 'save the keys and the state of a swarm, or the data of a service',
     backups: 'list the backups of services',
     restore: "restore a service's database or files from a backup",
+    replaced: 'list or remove the data that restores and moves have left',
     recover: 'bring back a swarm that lost most managers',
   },
 };

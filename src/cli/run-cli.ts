@@ -22,6 +22,7 @@ import { addProvider } from './commands/provider.ts';
 import { addReboot } from './commands/reboot.ts';
 import { addRecover } from './commands/recover.ts';
 import { addRelease } from './commands/release.ts';
+import { addReplaced } from './commands/replaced.ts';
 import { addRequests } from './commands/requests.ts';
 import { addRestore } from './commands/restore.ts';
 import { addRm } from './commands/rm.ts';
@@ -68,6 +69,7 @@ const COMMANDS: readonly AddCommand[] = [
   addDoctor,
   addBackup,
   addBackups,
+  addReplaced,
   addRestore,
   addMove,
   addRecover,

@@ -52,6 +52,8 @@ export const SKEP = {
   restoreLostNode: (cluster: string, node: string) => `skep restore ${cluster} --lost-node ${node}`,
   startEmpty: (cluster: string, service: string) => `skep restore ${cluster} ${service} --empty`,
   listBackups: (cluster: string, service?: string) => line('skep backups', cluster, service),
+  listReplaced: (cluster: string, id?: string) => line('skep replaced', cluster, id),
+  removeReplaced: (cluster: string, id: string) => `skep replaced ${cluster} ${id} --remove`,
   undoRestore: (cluster: string, service: string) => `skep restore ${cluster} ${service} --undo`,
   /** @param change the change of a held step; without it the deletion of the cluster is confirmed */
   confirm: (cluster: string, change?: string) => line('skep confirm', cluster, option('--change', change)),
@@ -163,6 +165,9 @@ const macOf = (address: string): string =>
 
 /** Commands that people type on a server of their own, beside its engine. */
 export const ON_SERVER = {
+  /** @param location a volume or a directory on the node */
+  listFiles: (location: string, directory: string, image: string) =>
+    `docker run --rm -v ${typed(`${location}:/old:ro`)} --entrypoint ls ${typed(image)} -lA ${typed(`/old/${directory}`)}`,
   beginSwarm: () => 'docker swarm init',
   /** For a node whose swarm is gone: without force Docker lets no manager go. */
   forceLeaveSwarm: () => 'docker swarm leave --force',

@@ -2,6 +2,7 @@ import type { Duplex, Readable } from 'node:stream';
 import type { ClusterSpec } from '../model/cluster-spec/schema.ts';
 import type { SshSettings } from '../model/cluster-spec/ssh-schema.ts';
 import type { DataHelper, DataWork, Listing } from '../model/data/data-work.ts';
+import type { ReplacedData, ReplacedQuery } from '../model/data/replaced-data.ts';
 import type { CheckUp } from '../model/hosts/check-up.ts';
 import type { FreeServer } from '../model/hosts/free-server.ts';
 import type { HostRoom } from '../model/hosts/host-facts.ts';
@@ -285,6 +286,15 @@ export interface ServiceData {
    * lock and changes nothing, so it runs next to other work. It may have to pull the image first.
    */
   list(ref: SwarmRef, machine: MachineId, of: string, store: BackupStore, signal: AbortSignal): Answer<Listing>;
+  /** What restores and moves have left on this machine. Like `list`, it uses a short-lived container. */
+  listReplaced(
+    ref: SwarmRef,
+    machine: MachineId,
+    query: ReplacedQuery,
+    signal: AbortSignal,
+  ): Answer<readonly ReplacedData[]>;
+  /** Permanently deletes the entry with this key. Refuses one that is `interrupted`. Succeeds when there is none. */
+  removeReplaced(ref: SwarmRef, machine: MachineId, query: ReplacedQuery, key: string, signal: AbortSignal): Answer;
 }
 
 /** What is declared, and in which file: see `ClusterRef`. */

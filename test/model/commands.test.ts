@@ -19,6 +19,8 @@ const PRINTED: { readonly [Name in keyof typeof SKEP]: readonly string[] } = {
   restore: [SKEP.restore('shop', 'shop_db')],
   restoreLostNode: [SKEP.restoreLostNode('shop', 'w1')],
   startEmpty: [SKEP.startEmpty('shop', 'shop_db')],
+  listReplaced: [SKEP.listReplaced('shop'), SKEP.listReplaced('shop', '0a1b2c3d')],
+  removeReplaced: [SKEP.removeReplaced('shop', '0a1b2c3d')],
   listBackups: [SKEP.listBackups('shop'), SKEP.listBackups('shop', 'shop_db')],
   undoRestore: [SKEP.undoRestore('shop', 'shop_db')],
   confirm: [SKEP.confirm('shop'), SKEP.confirm('shop', 'a1b2')],

@@ -31,6 +31,10 @@ export function createDataOverSsh(reach: Provider['reach'], clock: Clock, failpo
         await login(ref.cluster, machine, signal);
         return data.list(ref, machine, of, store, signal);
       },
+      async listReplaced(ref, machine, query, signal) {
+        await login(ref.cluster, machine, signal);
+        return data.listReplaced(ref, machine, query, signal);
+      },
     },
     place: createServiceUpdates({ engineOf, failpoint }).place,
     close() {

@@ -42,6 +42,21 @@ export function createServiceData({ owner, worlds }: SimulatedOptions): ServiceD
       if (!machine.ok) return machine;
       return ok({ hasRepository: world?.copies !== undefined, snapshots: world ? snapshotsIn(world) : [] });
     },
+    async listReplaced(ref, id) {
+      const machine = reach(worlds.read(ref.cluster), id);
+      if (!machine.ok) return machine;
+      return ok(
+        Object.keys(machine.value.setAside ?? {}).map((key) => {
+          const origin = key.startsWith('staged') ? ('staged' as const) : ('restore' as const);
+          return { key, origin, service: null, at: null, bytes: 0, copies: [] };
+        }),
+      );
+    },
+    removeReplaced: (ref, id, _query, key, signal) =>
+      onMachine(ref, id, 'end-data-work', signal, (machine) => {
+        const { [key]: _removed, ...others } = machine.setAside ?? {};
+        machine.setAside = others;
+      }),
     begin: (ref, id, work, _store, signal) =>
       onMachine(ref, id, 'begin-data-work', signal, (machine, world) => {
         if (machine.helper?.id !== work.id) machine.helper = beginWork(world, machine, work);

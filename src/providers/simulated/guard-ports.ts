@@ -60,6 +60,8 @@ export function guardData(guard: Guard, raw: ServiceData): ServiceData {
     begin: guard('data', 'begin', raw.begin),
     end: guard('data', 'end', raw.end),
     list: guard('data', 'list', raw.list),
+    listReplaced: guard('data', 'listReplaced', raw.listReplaced),
+    removeReplaced: guard('data', 'removeReplaced', raw.removeReplaced),
   };
 }
 

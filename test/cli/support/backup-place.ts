@@ -52,6 +52,8 @@ interface Scenario {
   readonly answer?: string | null;
   /** Snapshots by cluster name. A string is the error that listing returns. */
   readonly repository?: Readonly<Record<string, readonly Snapshot[]>> | string;
+  /** Replaces methods of the simulated provider. */
+  readonly data?: Partial<ServiceData>;
   /** The state that the status reports for a request of this age in ms. Null: the status does not list it. */
   readonly stateAt?: (ageMs: number, intent: Intent) => BackupRequest['state'] | null;
   /** Whether a controller is running, this many ms after the start. */
@@ -61,7 +63,7 @@ interface Scenario {
 /** The backup commands for a cluster `demo`, next to a scripted controller that reports on their requests. */
 export async function backupPlace(status: Partial<ClusterStatus> = {}, scenario: Scenario = {}) {
   const { answer = 'yes', repository = {}, stateAt = () => 'Succeeded', isUpAt = () => true } = scenario;
-  const bench = await createBench({ ask: async () => answer, provider: () => providerWith(repository) });
+  const bench = await createBench({ ask: async () => answer, provider: () => providerWith(repository, scenario.data) });
   const { dir, clock } = bench;
   const inbox = createInbox(join(dir, '.skep'), { emit: () => {} });
   const intents = async () => (await inbox.list()).map(({ intent }) => intent);
@@ -96,10 +98,13 @@ export async function backupPlace(status: Partial<ClusterStatus> = {}, scenario:
 }
 
 /** A simulated cluster with this repository. */
-async function providerWith(repository: NonNullable<Scenario['repository']>): Promise<Provider> {
+async function providerWith(
+  repository: NonNullable<Scenario['repository']>,
+  data?: Partial<ServiceData>,
+): Promise<Provider> {
   const backups = { to: 'rest:http://store/', env: 'backup.env' };
   const { provider } = await aCluster({ managers: 1, workers: { web: 1 }, spec: { backups } });
   const list: ServiceData['list'] = async (_ref, _machine, of) =>
     typeof repository === 'string' ? refused(repository) : ok({ hasRepository: true, snapshots: repository[of] ?? [] });
-  return { ...provider, data: { ...(provider.data as ServiceData), list }, close: async () => {} };
+  return { ...provider, data: { ...(provider.data as ServiceData), list, ...data }, close: async () => {} };
 }

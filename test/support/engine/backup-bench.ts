@@ -3,24 +3,36 @@ import { connect } from 'node:net';
 import { fileURLToPath } from 'node:url';
 import { expect } from 'vitest';
 import { systemClock } from '../../../src/base/clock.ts';
-import { createEngine } from '../../../src/docker/engine.ts';
+import { createEngine, type Engine, type EngineCall, EngineError } from '../../../src/docker/engine.ts';
 import type { DataAct, DataResult } from '../../../src/model/data/data-work.ts';
 import type { ClusterName, MachineId } from '../../../src/model/ids.ts';
-import type { ServiceData } from '../../../src/providers/provider.ts';
+import type { BackupStore, DataRef, ServiceData } from '../../../src/providers/provider.ts';
 import { createServiceData } from '../../../src/providers/swarm/data/service-data.ts';
+import type { ServiceMount } from '../../../src/providers/swarm/data/service-mounts.ts';
 import { eventually } from './docker-oracle.ts';
 import { type RealEngine, startEngine } from './real-engine.ts';
 
 /** Has restic, and rclone as its store. */
 export const RESTIC_IMAGE = 'skep-test-restic:1';
-const PASSWORD = "it's a secret";
+export const PASSWORD = "it's a secret";
 
 /** One real engine with a store. A container with the label of a task stands for a task. */
 export interface BackupBench {
   readonly docker: RealEngine['docker'];
-  begin(service: string, act: DataAct): Promise<void>;
+  readonly dockerHost: string;
+  /** The provider, and the arguments that address this engine. */
+  readonly port: {
+    readonly data: ServiceData;
+    readonly ref: DataRef;
+    readonly machine: MachineId;
+    readonly store: BackupStore;
+    readonly signal: AbortSignal;
+  };
+  /** Sets the mounts in a service's spec. The engine is in no swarm, so a stub serves the specs. */
+  declare(service: string, ...mounts: readonly ServiceMount[]): void;
+  begin(service: string, act: DataAct, store?: Partial<BackupStore>): Promise<void>;
   ended(): Promise<DataResult>;
-  work(service: string, act: DataAct): Promise<DataResult>;
+  work(service: string, act: DataAct, store?: Partial<BackupStore>): Promise<DataResult>;
   look(): ReturnType<ServiceData['look']>;
   /** Ends the work and removes what it needed. */
   end(): Promise<void>;
@@ -38,8 +50,16 @@ export async function backupBench(name: string): Promise<BackupBench> {
   const { signal } = closing;
   const socket = dockerHost.replace('unix://', '');
   const engine = createEngine({ clock: systemClock, keep: 2, connect: async () => connect(socket) });
-  const data = createServiceData({ engineOf: () => engine, closed: signal });
-  const ref = { cluster: 'prod' as ClusterName, manager: 'w1' as MachineId };
+  const specs = new Map<string, readonly ServiceMount[]>();
+  const manager = {
+    async call({ path }: EngineCall) {
+      const Mounts = specs.get(path.replace('/services/', ''));
+      if (!Mounts) throw new EngineError(404, 'no such service');
+      return { Spec: { TaskTemplate: { ContainerSpec: { Mounts } } } };
+    },
+  } as unknown as Engine;
+  const data = createServiceData({ engineOf: (_, id) => (id === 'm1' ? manager : engine), closed: signal });
+  const ref = { cluster: 'prod' as ClusterName, manager: 'm1' as MachineId };
   const machine = 'w1' as MachineId;
   let works = 0;
   const script = fileURLToPath(new URL('../../env/data-image', import.meta.url));
@@ -50,13 +70,22 @@ export async function backupBench(name: string): Promise<BackupBench> {
   await image('restic', RESTIC_IMAGE);
   await docker('run', '-d', '--name', 'store', RESTIC_IMAGE, 'rclone', 'serve', 'restic', '--addr', ':8000', '/data');
   const to = `rest:http://${await docker('inspect', '-f', '{{.NetworkSettings.IPAddress}}', 'store')}:8000/`;
+  const store = { to, env: { RESTIC_PASSWORD: PASSWORD }, image: RESTIC_IMAGE };
   const bench: BackupBench = {
+    port: { data, ref, machine, store, signal },
+    declare: (service, ...mounts) => void specs.set(service, mounts),
     docker,
+    dockerHost,
     image,
-    async begin(service, act) {
-      const store = { to, env: { RESTIC_PASSWORD: PASSWORD }, image: RESTIC_IMAGE };
+    async begin(service, act, changes) {
       works += 1;
-      const begun = await data.begin(ref, machine, { id: String(works), service, act }, store, signal);
+      const begun = await data.begin(
+        ref,
+        machine,
+        { id: String(works), service, act },
+        { ...store, ...changes },
+        signal,
+      );
       expect(begun).toMatchObject({ ok: true });
     },
     ended: () =>
@@ -64,8 +93,8 @@ export async function backupBench(name: string): Promise<BackupBench> {
         const seen = await bench.look();
         return seen.ok && seen.value?.id === String(works) && seen.value.result;
       }),
-    async work(service, act) {
-      await bench.begin(service, act);
+    async work(service, act, changes) {
+      await bench.begin(service, act, changes);
       return bench.ended();
     },
     look: () => data.look(ref, machine, signal),

@@ -17,7 +17,9 @@ export async function fileBackupJob(act: Backup, context: JobContext): Promise<J
     const { mounts, mountPoints } = await findTask(context.engine, context.service, context.signal);
     if (mounts.length === 0) throw new Error(`${context.service} has no volume or writable bind mount to back up`);
     const tags = backupTags(act, mountPoints);
-    return act.freeze ? frozenBackupJob(mounts, tags, context) : { script: SCRIPT, variables: { SKEP_TAGS: tags }, mounts };
+    return act.freeze
+      ? frozenBackupJob(mounts, tags, context)
+      : { script: SCRIPT, variables: { SKEP_TAGS: tags }, mounts };
   }
   // The service is stopped, so a manager that does not respond must not fail the backup. Restores then match by name.
   const declared = (await readDataMounts(context).catch(() => null)) ?? [];

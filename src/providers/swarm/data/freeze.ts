@@ -1,10 +1,9 @@
-import { removeContainer, unless } from '../../../docker/containers.ts';
 import type { Engine } from '../../../docker/engine.ts';
 import { removeVolume } from '../../../docker/label-volume.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import { asLines, type Job, type JobContext, type Mount } from './job.ts';
 import { inspectVolume } from './journal.ts';
-import { startScript } from './script-container.ts';
+import { startScript, stopAndRemove } from './script-container.ts';
 import { usersOf } from './sources.ts';
 
 /** The backup method `freeze`: see programs/data/backup-frozen.sh. */
@@ -48,7 +47,11 @@ export function longestPauseSeconds(check: Healthcheck | null | undefined): numb
 /** Starts the watchdog. `mounts` are those of the service's task, below /data. */
 export async function frozenBackupJob(mounts: readonly Mount[], tags: string, context: JobContext): Promise<Job> {
   const { engine, signal } = context;
-  const users = await usersOf(engine, mounts.flatMap(({ Source }) => Source ?? []), signal);
+  const users = await usersOf(
+    engine,
+    mounts.flatMap(({ Source }) => Source ?? []),
+    signal,
+  );
   let seconds = MAX_PAUSE_SECONDS;
   for (const { id, name, service } of users) {
     const { Config } = await engine.call<{ Config: { Healthcheck?: Healthcheck | null } }>(
@@ -64,7 +67,12 @@ export async function frozenBackupJob(mounts: readonly Mount[], tags: string, co
   const remedy = seconds < MAX_PAUSE_SECONDS ? "Raise the retries of the service's health check, or use" : 'Use';
   const variables = { SKEP_CGROUPS: '/cgroups', SKEP_FREEZE: '/freeze', SKEP_PAUSE_SECONDS: String(seconds) };
   const hostConfig = { CgroupnsMode: 'host', UsernsMode: 'host' };
-  await startScript(context, WATCHDOG, {}, { script: 'thaw.sh', isOffline: true, mounts: MOUNTS, variables, hostConfig });
+  await startScript(
+    context,
+    WATCHDOG,
+    {},
+    { script: 'thaw.sh', isOffline: true, mounts: MOUNTS, variables, hostConfig },
+  );
   return {
     script: 'backup-frozen.sh',
     // Writable, because the script updates the ctime of files that restic must read again.
@@ -83,8 +91,6 @@ export async function frozenBackupJob(mounts: readonly Mount[], tags: string, co
 /** Stops the watchdog gracefully, so that it resumes whatever is still paused. */
 export async function removeWatchdog(engine: Engine, signal: AbortSignal): Promise<void> {
   if (!(await inspectVolume(engine, WATCHDOG, signal))) return;
-  const stop = { path: `/containers/${WATCHDOG}/stop`, query: { t: 10 }, limitMs: 30_000 };
-  await engine.call({ method: 'POST', ...stop }, signal).catch(unless(404));
-  await removeContainer(engine, WATCHDOG, signal);
+  await stopAndRemove(engine, WATCHDOG, signal);
   await removeVolume(engine, WATCHDOG, signal);
 }

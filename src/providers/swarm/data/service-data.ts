@@ -8,15 +8,16 @@ import type { DataHelper, DataResult, DataWork } from '../../../model/data/data-
 import type { ClusterName, MachineId } from '../../../model/ids.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import type { BackupStore, DataRef, ServiceData } from '../../provider.ts';
-import { type Job, type JobContext, JobError } from './job.ts';
+import { type Job, type JobContext, JobError, type NodeContext } from './job.ts';
 import { prepareJob, removeJobResources } from './jobs.ts';
 import { removeReleasedVolumes } from './journal.ts';
 import { listSnapshots } from './list.ts';
 import { isFinalCopy } from './move-jobs.ts';
+import { listReplaced, removeReplaced } from './replaced.ts';
 import { resultOf, runningStateOf } from './result.ts';
 import { readLog, startScript, stopAndRemove } from './script-container.ts';
-import { createStandbys, STANDBY_CONTAINER, type Standbys } from './standbys.ts';
 import { createSqliteCheck } from './sqlite-check.ts';
+import { createStandbys, STANDBY_CONTAINER, type Standbys } from './standbys.ts';
 
 /** Container names are unique on an engine, so a node runs one operation at a time, even with two controllers. */
 const DATA_CONTAINER = 'skep-data';
@@ -67,6 +68,12 @@ export function createServiceData({ engineOf, closed }: ServiceDataOptions): Ser
     swarm,
     service,
     store,
+    signal,
+  });
+  const offline = (cluster: ClusterName, machine: MachineId, image: string, signal: AbortSignal): NodeContext => ({
+    engine: engineOf(cluster, machine),
+    cluster,
+    store: { to: 'none', env: {}, image },
     signal,
   });
 
@@ -124,6 +131,14 @@ export function createServiceData({ engineOf, closed }: ServiceDataOptions): Ser
     list: ({ cluster }, machine, of, store, signal) =>
       answer(`the backup repository, from ${machine}`, signal, () =>
         listSnapshots({ engine: engineOf(cluster, machine), cluster, store, signal }, of),
+      ),
+    listReplaced: ({ cluster }, machine, { image, binds }, signal) =>
+      answer(`replaced data on ${machine}`, signal, () =>
+        listReplaced(offline(cluster, machine, image, signal), binds),
+      ),
+    removeReplaced: ({ cluster }, machine, { image, binds }, key, signal) =>
+      answer(`replaced data on ${machine}`, signal, () =>
+        removeReplaced(offline(cluster, machine, image, signal), binds, key),
       ),
     async end({ cluster, manager }, machine, signal) {
       started.get(keyOf(cluster, machine))?.canceled.abort();

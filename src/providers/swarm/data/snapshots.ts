@@ -28,7 +28,11 @@ export function backupTags(
   mounts: readonly MountPoint[] = [],
 ): string {
   const encode = (path: string | null): string => encodeURIComponent(path ?? '').replaceAll('%2F', '/');
-  return [`way=${way}`, ...marks, ...mounts.map(({ source, target }) => `mount=${encode(source)}:${encode(target)}`)].join(',');
+  return [
+    `way=${way}`,
+    ...marks,
+    ...mounts.map(({ source, target }) => `mount=${encode(source)}:${encode(target)}`),
+  ].join(',');
 }
 
 export const mountsInTags = (tags: readonly string[]): readonly MountPoint[] =>

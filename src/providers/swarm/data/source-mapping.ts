@@ -33,7 +33,11 @@ export function mapSources<T extends MountPoint>(backup: Side<T>, service: Side)
     service.mounts.length === 1 &&
     from.target === null &&
     nameInStack(from.source, backup.service) !== null;
-  const rules = [...(isSameService ? [sameSource, sameTarget] : [sameTarget, sameSource]), sameNameInStack, isOnlyChoice];
+  const rules = [
+    ...(isSameService ? [sameSource, sameTarget] : [sameTarget, sameSource]),
+    sameNameInStack,
+    isOnlyChoice,
+  ];
   const pairs: { from: T; to: string }[] = [];
   const unused = () => backup.mounts.filter((mount) => !pairs.some(({ from }) => from === mount));
   const unfilled = () => service.mounts.filter(({ source }) => !pairs.some(({ to }) => to === source));

@@ -52,6 +52,9 @@ export async function runningTask(engine: Engine, service: string, signal: Abort
     if (Type === 'bind' && RW && isLocalFolder(Source)) return [{ ...common, Type, Source, Target: `/data${Source}` }];
     return [];
   });
-  const mountPoints = task.Mounts.map(({ Name, Source, Destination }) => ({ source: Name ?? Source, target: Destination })).filter(({ source }) => mounts.some(({ Source }) => Source === source));
+  const mountPoints = task.Mounts.map(({ Name, Source, Destination }) => ({
+    source: Name ?? Source,
+    target: Destination,
+  })).filter(({ source }) => mounts.some(({ Source }) => Source === source));
   return { pid: task.State.Pid, image: task.Image, env: task.Config.Env ?? [], mounts, mountPoints };
 }

@@ -1,0 +1,186 @@
+import { createHash } from 'node:crypto';
+import { bytesInWords } from '../../model/bytes.ts';
+import { DEFAULT_RESTIC_IMAGE } from '../../model/cluster-spec/backups-schema.ts';
+import { ON_SERVER, SKEP } from '../../model/commands.ts';
+import type { ReplacedData, ReplacedQuery } from '../../model/data/replaced-data.ts';
+import type { MachineId } from '../../model/ids.ts';
+import { isoTime } from '../../model/iso-time.ts';
+import type { Paths } from '../../model/paths.ts';
+import { describeProblem } from '../../model/problem.ts';
+import type { ServiceView } from '../../model/swarm/swarm-view.ts';
+import type { ServiceData } from '../../providers/provider.ts';
+import { tableWidthOf } from '../../report/paint.ts';
+import { printable, printableDeep, printableJson } from '../../report/printable.ts';
+import { readStatus } from '../../report/status-files.ts';
+import { agree } from '../agree.ts';
+import { print, say } from '../command.ts';
+import type { CliContext } from '../context.ts';
+import { badInput, EXIT, Refusal } from '../exit.ts';
+import { type Opened, withCluster } from '../intents/with-cluster.ts';
+import { drawTable } from '../render/table.ts';
+import { isActive } from './service-backup.ts';
+
+export interface ReplacedFlags {
+  readonly remove?: true;
+  readonly yesIKnow?: string;
+  readonly output: 'table' | 'json';
+}
+
+interface Item extends ReplacedData {
+  readonly id: string;
+  readonly node: MachineId;
+  /** The services that the data belongs to. */
+  readonly services: readonly string[];
+}
+
+interface Session {
+  readonly opened: Opened;
+  readonly data: ServiceData;
+  readonly query: ReplacedQuery;
+  readonly services: readonly ServiceView[];
+  readonly context: CliContext;
+}
+
+const HEADER = ['ID', 'NODE', 'SERVICE', 'ORIGIN', 'TIME', 'SIZE', 'DATA OF'];
+
+/** Runs `skep replaced`, and returns its exit code. */
+export function replaced(
+  name: string,
+  id: string | undefined,
+  flags: ReplacedFlags,
+  paths: Paths,
+  context: CliContext,
+): Promise<number> {
+  if (flags.remove && id === undefined)
+    throw badInput(`--remove requires an ID. To list them, run: ${SKEP.listReplaced(name)}`);
+  const run = async (opened: Opened): Promise<number> => {
+    const session = sessionOf(opened, context);
+    const { items, errors } = await listAll(session);
+    const item = items.find((one) => one.id === id);
+    if (item && flags.remove) return remove(item, flags, session);
+    for (const error of item ? [] : errors) say(context, printable(error));
+    if (id !== undefined && !item)
+      throw new Refusal(
+        `No replaced data with the ID ${id} was found. To list it, run: ${SKEP.listReplaced(name)}`,
+        errors.length > 0 ? EXIT.trouble : EXIT.badInput,
+      );
+    if (flags.output === 'json')
+      print(context, printableJson({ kind: 'ReplacedDataList', items: (item ? [item] : items).map(jsonOf) }));
+    else if (item) print(context, describe(item, session).map(printable));
+    else if (items.length > 0) printTable(items, session);
+    else if (errors.length === 0) say(context, `No node of ${name} has replaced data.`);
+    return !item && errors.length > 0 ? EXIT.trouble : EXIT.asWanted;
+  };
+  return withCluster(name, paths, context, run, { isReadOnly: true });
+}
+
+function sessionOf(opened: Opened, context: CliContext): Session {
+  const { name, provider, ref, seen } = opened;
+  if (!provider.data) throw new Refusal(`skep cannot reach the Docker engines of ${name}`);
+  if (!seen.swarm?.ok || !seen.swarm.value)
+    throw new Refusal(`No manager of ${name} responds, so the bind mounts of its services are unknown`);
+  const { services } = seen.swarm.value;
+  const binds = services.flatMap(({ localData }) => localData.filter((source) => source.startsWith('/')));
+  const query = { image: ref.spec.spec.backups?.image ?? DEFAULT_RESTIC_IMAGE, binds: [...new Set(binds)] };
+  return { opened, data: provider.data, query, services, context };
+}
+
+async function listAll(session: Session): Promise<{ items: readonly Item[]; errors: readonly string[] }> {
+  const results = await Promise.all(
+    session.opened.seen.infrastructure.machines.map(({ id, engine }) =>
+      engine === null ? `Cannot search ${id}: its Docker engine does not respond` : listOn(id, session),
+    ),
+  );
+  return {
+    items: results
+      .flatMap((result) => (typeof result === 'string' ? [] : result))
+      .sort((a, b) => (a.at ?? 0) - (b.at ?? 0)),
+    errors: results.filter((result) => typeof result === 'string'),
+  };
+}
+
+/** A string is an error. */
+async function listOn(
+  node: MachineId,
+  { opened, data, query, services, context }: Session,
+): Promise<readonly Item[] | string> {
+  const listed = await data.listReplaced(opened.ref, node, query, context.signal);
+  if (!listed.ok) return `Cannot search ${node}: ${describeProblem(listed.problem)}`;
+  return listed.value.map((one) => {
+    const users = services.filter(({ localData }) => one.copies.some(({ source }) => localData.includes(source)));
+    return {
+      ...one,
+      id: createHash('sha256').update(`${node}/${one.key}`).digest('hex').slice(0, 8),
+      node,
+      services: [...new Set([...(one.service === null ? [] : [one.service]), ...users.map(({ name }) => name)])],
+    };
+  });
+}
+
+const jsonOf = ({ id, node, services, origin, at, bytes, copies }: Item) => ({
+  id,
+  node,
+  services,
+  origin,
+  time: at === null ? null : isoTime(at),
+  bytes,
+  copies,
+});
+
+const sourcesOf = ({ copies }: Item): string => [...new Set(copies.map(({ source }) => source))].join(', ');
+
+function printTable(items: readonly Item[], { opened, context }: Session): void {
+  const rows = items.map((item) => [
+    item.id,
+    item.node,
+    item.services.join(', ') || '-',
+    item.origin,
+    item.at === null ? '-' : isoTime(item.at).replace(/\.\d+Z$/, 'Z'),
+    bytesInWords(item.bytes),
+    sourcesOf(item),
+  ]);
+  print(context, drawTable(HEADER, printableDeep(rows), tableWidthOf(context.stdout, context.env)));
+  say(context, `To see how to read or remove an entry, add its ID: ${SKEP.listReplaced(opened.name, items[0]?.id)}`);
+}
+
+function describe(item: Item, { opened, query }: Session): readonly string[] {
+  return [
+    ...item.copies.flatMap(({ source, location, directory }) => [
+      `The data of ${source} is in ${[location, directory].filter(Boolean).join('/')}. To list its files, run on ${item.node}:`,
+      `  ${ON_SERVER.listFiles(location, directory, query.image)}`,
+    ]),
+    'To query a database in it, copy the files to a new volume, and start the image of the service on that copy.',
+    ...(item.origin === 'interrupted' ? [] : [`To delete it, run: ${SKEP.removeReplaced(opened.name, item.id)}`]),
+  ];
+}
+
+async function remove(item: Item, { yesIKnow }: ReplacedFlags, session: Session): Promise<number> {
+  const { opened, data, query, context } = session;
+  const what = `${bytesInWords(item.bytes)} of former data of ${sourcesOf(item)} on ${item.node}`;
+  const undo = item.origin === 'restore' ? ['The restore that replaced this data can then no longer be undone'] : [];
+  await expectIdle(item, opened);
+  await agree({ name: opened.name, steps: [`Permanently delete ${what}`, ...undo], said: yesIKnow }, context);
+  // The prompt may have been open for a long time.
+  await expectIdle(item, opened);
+  const removed = await data.removeReplaced(opened.ref, item.node, query, item.key, context.signal);
+  if (!removed.ok) throw new Refusal(`Cannot remove ${item.id}: ${describeProblem(removed.problem)}`);
+  const left = await listOn(item.node, session);
+  if (typeof left === 'string') throw new Refusal(`The removal could not be verified. ${left}`);
+  if (left.some(({ id }) => id === item.id)) throw new Refusal(`${item.id} is still on ${item.node} after its removal`);
+  print(context, printable(`Removed ${what}.`));
+  return EXIT.asWanted;
+}
+
+async function expectIdle({ id, origin, services }: Item, { name, paths, status }: Opened): Promise<void> {
+  const { backupRequests = [], move } = ((await readStatus(paths.status, name)) ?? status).status;
+  const refuse = (why: string): never => {
+    throw new Refusal(`Cannot remove ${id}: ${why}. To follow it, run: ${SKEP.status(name)}`);
+  };
+  const restore = backupRequests.find(
+    (one) => one.kind !== 'Backup' && isActive(one) && services.includes(one.service),
+  );
+  if (restore) refuse(`a restore of ${restore.service} is ${restore.state.toLowerCase()}`);
+  if (move && ['Copying', 'Away'].includes(move.state) && services.includes(move.service))
+    refuse(`${move.service} is being moved`);
+  if (origin === 'interrupted') refuse('an unfinished restore or move still needs this data');
+}

@@ -1,0 +1,23 @@
+import type { ReplacedFlags } from '../backup/replaced.ts';
+import type { AddCommand } from '../command.ts';
+import { type PathFlags, pathsOf, withPaths } from '../files/paths.ts';
+import { outputOption } from '../flags.ts';
+
+export const addReplaced: AddCommand = ({ program, context, action }) => {
+  const command = program
+    .command('replaced')
+    .description(
+      'List the data that restores and moves have left on the nodes, show how to read it, or remove it. Needs no controller.',
+    )
+    .argument('<name>', 'the cluster')
+    .argument('[id]', 'show where this data is and how to read it')
+    .option('--remove', 'permanently delete the data with this ID')
+    .option('--yes-i-know <name>', 'for scripts: the name again, to agree in advance')
+    .addOption(outputOption('table', 'json'));
+  withPaths(command, 'specs', 'status', 'state').action(
+    action(async (name: string, id: string | undefined, flags: ReplacedFlags & PathFlags) => {
+      const { replaced } = await import('../backup/replaced.ts');
+      return replaced(name, id, flags, pathsOf(flags, context), context);
+    }),
+  );
+};

@@ -1,0 +1,126 @@
+import { z } from 'zod';
+import { listVolumes, removeVolume } from '../../../docker/label-volume.ts';
+import type { ReplacedData } from '../../../model/data/replaced-data.ts';
+import { LABEL } from '../../../model/swarm/labels.ts';
+import { asLines, type NodeContext } from './job.ts';
+import { hostJob, type Journal, listJournals, VOLUME_KIND, type Volume } from './journal.ts';
+import { jsonLines, matching } from './result.ts';
+import { runScript } from './script-container.ts';
+
+/** Finds and removes what restores and moves have left on a node. */
+
+const replacedLabelSchema = z.object({ service: z.string(), mark: z.string(), source: z.string() });
+const stateSchema = z.object({ journal: z.string(), state: z.string() });
+const sizeSchema = z.object({ path: z.string(), kilobytes: z.number() });
+const folderSchema = z.object({
+  root: z.string(),
+  folder: z.string(),
+  kilobytes: z.number(),
+  isInterrupted: z.boolean(),
+});
+
+interface Found {
+  readonly item: ReplacedData;
+  /** The directories and then the volumes that a removal deletes. */
+  readonly paths: readonly string[];
+  readonly volumes: readonly string[];
+  readonly journal?: string;
+}
+
+export const listReplaced = async (context: NodeContext, binds: readonly string[]): Promise<readonly ReplacedData[]> =>
+  (await find(context, binds)).map(({ item }) => item);
+
+/** Succeeds if the node has no such data. */
+export async function removeReplaced(context: NodeContext, binds: readonly string[], key: string): Promise<void> {
+  const found = (await find(context, binds)).find(({ item }) => item.key === key);
+  if (!found) return;
+  if (found.item.origin === 'interrupted') throw new Error('an unfinished restore or move still needs this data');
+  const variables = { SKEP_PATHS: asLines(found.paths), SKEP_JOURNAL: found.journal ?? '' };
+  const exclusive = { sources: [...found.volumes, ...found.paths] };
+  await runScript(context, { ...hostJob('remove-replaced.sh', [], variables), exclusive });
+  for (const volume of found.volumes) await removeVolume(context.engine, volume, context.signal);
+}
+
+async function find(context: NodeContext, binds: readonly string[]): Promise<readonly Found[]> {
+  const { engine, signal } = context;
+  const volumes = ((await listVolumes(engine, {}, signal)) as readonly Volume[]).filter(
+    ({ Driver }) => Driver === 'local',
+  );
+  const journals = await listJournals(engine, signal);
+  const replaced = volumes.filter(({ Labels }) => Labels?.[LABEL.kind] === VOLUME_KIND.replaced);
+  const roots = new Map([
+    ...binds.map((path) => [path, path] as const),
+    ...volumes.filter(({ Labels }) => !Labels?.[LABEL.kind]).map((one) => [directoryOf(one), one.Name] as const),
+  ]);
+  if (roots.size + journals.length + replaced.length === 0) return [];
+  const staged = journals.flatMap(({ areas }) => areas.map((area) => area.staged.path));
+  const variables = {
+    SKEP_JOURNALS: asLines(journals.map(({ path }) => path)),
+    SKEP_PATHS: asLines([...replaced.map(directoryOf), ...staged]),
+    SKEP_ROOTS: asLines([...roots.keys()]),
+  };
+  const messages = jsonLines(await runScript(context, hostJob('find-replaced.sh', [], variables)));
+  const states = new Map(matching(messages, stateSchema).map(({ journal, state }) => [journal, state]));
+  const sizes = new Map(matching(messages, sizeSchema).map(({ path, kilobytes }) => [path, kilobytes * 1024]));
+  const labelled = replaced.map((volume) => ({
+    ...replacedLabelSchema.parse(JSON.parse(volume.Labels?.[LABEL.restore] ?? 'null')),
+    location: volume.Name,
+    path: directoryOf(volume),
+  }));
+  const restores = new Map([...labelled, ...journals].map(({ service, mark }) => [service + mark, { service, mark }]));
+  return [
+    ...[...restores].flatMap(([key, { service, mark }]): readonly Found[] => {
+      const isOwn = (one: Pick<Journal, 'service' | 'mark'>): boolean => one.service === service && one.mark === mark;
+      const journal = journals.find(isOwn);
+      const origin = mark.startsWith('_moved_') ? 'move' : originOf(journal && states.get(journal.path));
+      // What an undo stages is listed under the restore that replaced it.
+      const unused = origin === 'staged' && !journal?.undoes ? (journal?.areas ?? []) : [];
+      const places = [
+        ...labelled.filter(isOwn),
+        ...unused.map(({ source, staged: { volume, path } }) => ({ source, location: volume ?? path, path })),
+      ];
+      if (places.length === 0) return [];
+      const bytes = places.reduce((sum, { path }) => sum + (sizes.get(path) ?? 0), 0);
+      const copies = places.map(({ source, location }) => ({ source, location, directory: '' }));
+      const names = places.map(({ location }) => location).filter((location) => !location.startsWith('/'));
+      return [
+        {
+          item: { key, origin, service, at: timeIn(mark), bytes, copies },
+          paths: places.map(({ path }) => path),
+          volumes: journal ? [...names, journal.volume] : names,
+          ...(journal && { journal: journal.path }),
+        },
+      ];
+    }),
+    ...matching(messages, folderSchema).map((folder) => folderIn(roots.get(folder.root) ?? folder.root, folder)),
+  ];
+}
+
+/** skep 0.6 kept data in directories inside the service's own volume, and moves receive their copy there. */
+function folderIn(source: string, { root, folder, kilobytes, isInterrupted }: z.output<typeof folderSchema>): Found {
+  const origin = folder.startsWith('.skep_before_') ? 'restore' : folder === '.skep_coming' ? 'staged' : 'move';
+  const item: ReplacedData = {
+    key: `${source}/${folder}`,
+    origin: isInterrupted ? 'interrupted' : origin,
+    service: null,
+    at: timeIn(folder),
+    bytes: kilobytes * 1024,
+    copies: [{ source, location: source, directory: folder }],
+  };
+  return { item, paths: [`${root}/${folder}`], volumes: [] };
+}
+
+/** @param state of the restore's journal. Undefined: the journal has been removed */
+function originOf(state: string | undefined): ReplacedData['origin'] {
+  if (state === undefined || state === 'done') return 'restore';
+  return state === '' || state === 'staged' ? 'staged' : 'interrupted';
+}
+
+const directoryOf = ({ Mountpoint, Options }: Volume): string =>
+  Options?.device && Options.o?.split(',').includes('bind') ? Options.device : Mountpoint;
+
+/** Marks contain their time in UTC: `_before_20261223_021005`. */
+function timeIn(mark: string): number | null {
+  const [, year, month, day, hour, minute, second] = /_(\d{4})(\d\d)(\d\d)_(\d\d)(\d\d)(\d\d)/.exec(mark) ?? [];
+  return Date.parse(`${year}-${month}-${day}T${hour}:${minute}:${second}Z`) || null;
+}

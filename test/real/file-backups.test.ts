@@ -1,0 +1,177 @@
+import { execFileSync } from 'node:child_process';
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { ON_SERVER } from '../../src/model/commands.ts';
+import type { Snapshot } from '../../src/model/data/snapshot.ts';
+import { PASSWORD } from '../support/engine/backup-bench.ts';
+import { eventually } from '../support/engine/docker-oracle.ts';
+import { bind, type FileBench, fileBench, succeeded, volume } from '../support/engine/file-bench.ts';
+import { obey } from '../support/obey.ts';
+import { removeFolder } from '../support/remove-folder.ts';
+
+/** Backups of files with restic and BusyBox on one engine. test/long/file-backups.test.ts has the slower cases. */
+
+let bench: FileBench;
+const host = mkdtempSync(join(tmpdir(), 'skep-binds-'));
+beforeAll(async () => {
+  bench = await fileBench('file-bak');
+});
+afterAll(async () => {
+  await bench?.down();
+  await removeFolder(host);
+});
+
+describe('a restore of files', () => {
+  const [uploads, settings] = [join(host, 'up [1]'), join(host, 'settings.json')];
+  const mounts = [volume('shop_media'), bind(uploads, '/uploads'), bind(settings, '/settings.json')];
+  const sources = mounts.map(({ Source }) => Source);
+  const contents = () => bench.sh('cat /srv/*.txt /uploads/* /settings.json; stat -c %u:%g:%a /srv', ...mounts);
+  const [backedUp, changed] = ['one\none\none\n7:8:750', 'two\nnew\ntwo\ntwo\n0:0:755'];
+  let snapshot: Snapshot;
+
+  it('stages next to the running service, and swaps once the service has stopped', async () => {
+    mkdirSync(uploads);
+    writeFileSync(settings, '');
+    const write = (text: string) => `echo ${text} | tee /srv/a.txt /uploads/a /settings.json`;
+    await bench.sh(`${write('one')}; truncate -s 30M /srv/sparse; chown 7:8 /srv; chmod 750 /srv`, ...mounts);
+    await bench.start('shop_web', mounts);
+    snapshot = await bench.backUp('shop_web');
+    await bench.sh(`${write('two')}; echo new >/srv/b.txt; chown 0:0 /srv; chmod 755 /srv`, ...mounts);
+    const staged = await bench.stage('shop_web', snapshot, sources, '_before_1');
+    expect(staged).toEqual({ problem: null, proof: { of: 'files', count: 4 } });
+    const swap = { kind: 'swap', sources, mark: '_before_1' } as const;
+    expect(await bench.work('shop_web', swap)).toEqual({ problem: 'shop_web still uses shop_media', isInUse: true });
+    expect(await contents()).toBe(changed);
+
+    await bench.docker('rm', '-f', 'shop_web');
+    const { replaced = [] } = succeeded(await bench.work('shop_web', swap, { to: 'none', env: {} }));
+    expect(await bench.work('shop_web', swap)).toEqual({ problem: null, replaced });
+    expect(await contents()).toBe(backedUp);
+    expect(await bench.sh('ls -A /srv; du -m /srv/sparse', ...mounts)).toMatch(/^a.txt\nsparse\n[01]\s/);
+    const old = replaced.map((name, index) => volume(name, `/old/${index}`));
+    expect(await bench.sh('cat /old/0/*.txt /old/1/a /old/2/settings.json', ...old)).toBe('two\nnew\ntwo\ntwo');
+    expect(readdirSync(host).sort()).toEqual(['settings.json', 'up [1]', 'up [1].skep_shop_web_before_1']);
+    expect(await bench.volumes('skep-staged')).toEqual([]);
+  });
+
+  it('can be undone, and so can the undo', async () => {
+    succeeded(await bench.work('shop_web', { kind: 'swap', sources, mark: '_before_2', undoes: '_before_1' }));
+    expect(await contents()).toBe(changed);
+    succeeded(await bench.work('shop_web', { kind: 'swap', sources, mark: '_before_3', undoes: '_before_2' }));
+    expect(await contents()).toBe(backedUp);
+    expect((await bench.volumes('skep-re')).filter((name) => !name.includes('_before_3'))).toEqual([]);
+  });
+
+  it('lists replaced data, also that of skep 0.6 and of moves, and removes nothing else with it', async () => {
+    const { data, ref, machine, store, signal } = bench.port;
+    const query = { image: store.image, binds: [uploads] };
+    const list = async () => {
+      const listed = await data.listReplaced(ref, machine, query, signal);
+      return listed.ok ? listed.value : expect.unreachable(JSON.stringify(listed));
+    };
+    await bench.sh(
+      'mkdir /srv/.skep_before_20260102_030405 /uploads/.skep_moved_1; touch /uploads/.skep_moved_1/x',
+      ...mounts,
+    );
+    const found = await list();
+    expect(found).toMatchObject([
+      { origin: 'restore', service: 'shop_web', copies: sources.map((source) => ({ source })) },
+      { origin: 'move', copies: [{ location: uploads, directory: '.skep_moved_1' }] },
+      { origin: 'restore', at: Date.UTC(2026, 0, 2, 3, 4, 5), copies: [{ location: 'shop_media' }] },
+    ]);
+    const command = ON_SERVER.listFiles(uploads, '.skep_moved_1', store.image);
+    const inShell = async (line: string) =>
+      execFileSync('sh', ['-c', line], { env: { ...process.env, DOCKER_HOST: bench.dockerHost }, encoding: 'utf8' });
+    expect(await obey(command, ON_SERVER.listFiles(uploads, '.skep_moved_1', store.image), inShell)).toMatch(/ x\n$/);
+    for (const { key } of found)
+      expect(await data.removeReplaced(ref, machine, query, key, signal)).toMatchObject({ ok: true });
+    expect([await list(), await bench.volumes('skep-re'), await contents()]).toEqual([[], [], backedUp]);
+    expect(readdirSync(host).sort()).toEqual(['settings.json', 'up [1]']);
+    const undo = await bench.work('shop_web', { kind: 'swap', sources, mark: '_before_9', undoes: '_before_3' });
+    expect(undo).toEqual({ problem: expect.stringContaining('cannot be undone'), isUnchanged: true });
+  });
+
+  it("creates another service's volumes as Docker would, but not before the swap", async () => {
+    const disk = join(host, 'disk');
+    mkdirSync(disk);
+    const Labels = { 'com.docker.stack.namespace': 'test' };
+    const DriverConfig = { Options: { type: 'none', o: 'bind', device: disk } };
+    const targets = [
+      { ...volume('test_a'), VolumeOptions: { Labels } },
+      { ...volume('test_b', '/uploads'), VolumeOptions: { DriverConfig } },
+    ];
+    bench.declare('test_web', ...targets);
+    const act = { sources: ['test_a', 'test_b'], mark: '_before_4' };
+    const full = await bench.stage('test_web', { ...snapshot, bytes: 1e15 }, act.sources, act.mark);
+    expect(full.problem).toMatch('not enough disk space');
+    expect((await bench.work('test_web', { kind: 'swap', ...act })).isUnchanged).toBe(true);
+    succeeded(await bench.work('test_web', { kind: 'discard', ...act }));
+    expect(await bench.volumes('test_')).toEqual([]);
+
+    const { caveat } = succeeded(await bench.stage('test_web', snapshot, act.sources, act.mark));
+    expect(caveat).toMatch('settings.json, which is not restored');
+    expect(await bench.work('test_web', { kind: 'swap', ...act })).toEqual({ problem: null, replaced: [] });
+    expect(await bench.sh('cat /srv/a.txt; stat -c %u:%g:%a /srv', ...targets)).toBe('one\n7:8:750');
+    expect([readdirSync(disk), readFileSync(join(disk, 'a'), 'utf8')]).toEqual([['a'], 'one\n']);
+    expect(JSON.parse(await bench.docker('volume', 'inspect', '-f', '{{json .Labels}}', 'test_a'))).toEqual(Labels);
+  });
+});
+
+describe('a SQLite database', () => {
+  it('is restored intact from a frozen backup under writes, and the service resumes', async () => {
+    await bench.startSqlite('notes', 10_000);
+    const snapshot = await bench.backUp('notes', { freeze: true });
+    expect(await bench.isFrozen('notes')).toBe(false);
+    expect(await bench.prove('notes', snapshot)).toEqual({ problem: null, proof: expect.anything() });
+  });
+
+  it('resumes when the data container is killed during the pause', async () => {
+    await bench.begin('notes', { kind: 'backup', way: 'files', freeze: true });
+    await eventually('the watchdog runs', 20_000, () => bench.docker('exec', 'skep-data-thaw', 'ls', '/freeze/pipe'));
+    // Stops the data container's restic as soon as the pause starts, so that the pause lasts.
+    const stall =
+      'until [ -e /freeze/armed ] && grep -qs "paren[t]" /proc/*/cmdline; do sleep 0.05; done; killall -STOP restic';
+    await bench.docker('exec', 'skep-data', 'sh', '-c', stall);
+    expect(await bench.isFrozen('notes')).toBe(true);
+    await bench.docker('kill', 'skep-data');
+    await eventually('it resumes', 5_000, async () => !(await bench.isFrozen('notes')));
+    expect((await bench.ended()).isCut).toBe(true);
+    await bench.docker('rm', '-f', 'notes');
+  });
+
+  it('is reported by a plain backup, fails the restore test if it is corrupt, and can still be restored', async () => {
+    const damage = 'dd if=/dev/urandom of=/srv/app.db bs=4096 seek=100 count=4 conv=notrunc';
+    await bench.sh(`sqlite3 /srv/app.db 'pragma wal_checkpoint'; ${damage}; touch /srv/dump.rdb`, volume('notes'));
+    await bench.start('notes', [volume('notes')]);
+    const { made, databaseFiles } = await bench.work('notes', { kind: 'backup', way: 'files' });
+    expect(databaseFiles).toEqual([
+      { engine: 'SQLite', path: 'notes/app.db' },
+      { engine: 'Redis', path: 'notes/dump.rdb' },
+    ]);
+    expect((await bench.prove('notes', made as Snapshot)).problem).toMatch('notes/app.db is corrupt');
+    succeeded(await bench.stage('notes', made as Snapshot, ['notes'], '_before_5'));
+  });
+});
+
+describe('the repository', () => {
+  const list = (changes: object, of = 'prod') => {
+    const { data, ref, machine, store, signal } = bench.port;
+    return data.list(ref, machine, of, { ...store, ...changes }, signal);
+  };
+
+  it('is listed, or reported as missing', async () => {
+    const listed = await list({});
+    expect(listed.ok && listed.value.snapshots.map(({ service }) => service)).toEqual(['shop_web', 'notes', 'notes']);
+    const missing = await list({ to: `${bench.port.store.to}other/` });
+    expect(missing).toEqual({ ok: true, value: { hasRepository: false, snapshots: [] } });
+  });
+
+  it('opens with the password as skep 0.6 changed it, and with no other', async () => {
+    const env = { RESTIC_PASSWORD: 'wrong' };
+    expect(await list({ env })).toMatchObject({ error: { detail: expect.stringMatching(/^wrong password/) } });
+    const result = await bench.work('notes', { kind: 'backup', way: 'files' }, { env, legacyPassword: PASSWORD });
+    expect(result).toMatchObject({ problem: null, usedLegacyPassword: true });
+  });
+});
