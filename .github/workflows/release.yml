@@ -18,9 +18,9 @@ jobs:
         with:
           node-version: 26
       - run: npm ci --ignore-scripts # nothing is compiled: a release has SQLite's own binaries
-      - uses: docker/setup-qemu-action@v3
-      - uses: docker/setup-buildx-action@v3
-      - uses: docker/login-action@v3
+      - uses: docker/setup-qemu-action@v4
+      - uses: docker/setup-buildx-action@v4
+      - uses: docker/login-action@v4
         with:
           registry: ghcr.io
           username: ${{ github.actor }}
