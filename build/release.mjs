@@ -10,7 +10,18 @@
 // registry, as build/release/package-lock.json names them. It is Node 24: later ones need libatomic, which most servers lack.
 import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { cpSync, linkSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import {
+  cpSync,
+  existsSync,
+  linkSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -36,6 +47,15 @@ if (process.platform !== 'linux') {
   process.exit(2);
 }
 const out = resolve(where);
+/** The names that this script writes. The output directory is emptied first, so it may contain nothing else. */
+const OUTPUT = /^(skep-\d.*\.tgz|install\.sh|SHA256SUMS|image)$/;
+const foreign = existsSync(out) ? readdirSync(out).filter((name) => !OUTPUT.test(name)) : [];
+if (foreign.length > 0) {
+  console.error(
+    `release: ${out} contains ${foreign[0]}, which is not part of a release. Specify a new or empty directory`,
+  );
+  process.exit(2);
+}
 const work = mkdtempSync(join(tmpdir(), 'skep-release-'));
 const run = (program, args, cwd) => execFileSync(program, args, { cwd, stdio: ['ignore', 'ignore', 'inherit'] });
 
