@@ -49,6 +49,30 @@ describe('skep, installed from its package outside the checkout', { timeout: 1_8
     expect((await type('skep status one -o json')).stdout).toContain('"phase": "Ready"');
   });
 
+  /** Installs as the supplied pipelines do, into a prefix of its own, and reconciles a cluster with that skep. */
+  async function installGloballyAndRun(name: string, source: string): Promise<string> {
+    const prefix = join(place, name);
+    await run('npm', ['install', '--global', '--prefix', prefix, '--no-audit', '--no-fund', source], {
+      cwd: place,
+      // Without a compiler, npm skips the optional addons of ssh2 instead of building them for a minute.
+      env: { ...process.env, npm_config_better_sqlite3_local_prebuilds: place, CC: 'false', CXX: 'false' },
+    });
+    const skep = (args: string) => typing()(`cd ${prefix} && bin/skep ${args}`);
+    await skep('create one --provider simulated --set spec.simulated.bootTime=100ms');
+    await skep('run --once --log-level error');
+    return JSON.parse((await skep('status one -o json')).stdout).status.phase;
+  }
+
+  it('runs after npm install --global from a tarball', async () => {
+    const archive = (await readdir(place)).find((name) => name.endsWith('.tgz')) ?? '';
+    expect(await installGloballyAndRun('from-tarball', join(place, archive))).toBe('Ready');
+  });
+
+  it.runIf(LONG)('runs after npm install --global from a git URL', async () => {
+    await run('git', ['clone', '--quiet', root, join(place, 'repository')]);
+    expect(await installGloballyAndRun('from-git', `git+file://${place}/repository`)).toBe('Ready');
+  });
+
   it.runIf(LONG && existsSync(join(HEADERS, 'include')))(
     'says on the newest Node what that lacks, and works then',
     async () => {
