@@ -234,7 +234,8 @@ export const HERE = {
   showCgroup: () => 'stat -fc %T /sys/fs/cgroup',
   /** Docker Desktop's engine runs under a kernel of its own. */
   showLimitsOfEngine: () => 'docker run --rm alpine sysctl fs.inotify',
-  showLimits: () => 'sysctl fs.inotify',
+  /** Not sysctl: Debian has it in /usr/sbin, which is not on the PATH of ordinary users. */
+  showLimits: () => 'grep -r . /proc/sys/fs/inotify',
   setLimits: (instances: number, watches: number) =>
     `sudo sysctl fs.inotify.max_user_instances=${instances} fs.inotify.max_user_watches=${watches}`,
   showRoom: (path: string) => `df -h ${typed(path)}`,

@@ -10,6 +10,7 @@ import { existsSync, readdirSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { fileURLToPath } from 'node:url';
 import { linters, runCheck } from './lint.mjs';
+import { prepareOrdinaryUser } from './ordinary-user.mjs';
 import { runQueue } from './suite-order.mjs';
 import { createSuites } from './suites.mjs';
 
@@ -32,7 +33,13 @@ async function runAll() {
   const noBrowser = lack(['chromium-headless-shell', 'python3', 'flock']);
   const noShellCheck = lack(['shellcheck']);
   const prepared = node('test/env/prepare.mjs', noStores ? '' : 'stand-ins', noEngines ? '' : 'images');
-  if (!(await node(TSC, '-p', 'tsconfig.build.json')) || !(await node(TSC, '--noEmit'))) {
+  const isBuilt = await node(TSC, '-p', 'tsconfig.build.json');
+  // The README promises that `npm test` needs no root. The user's copy is prepared during the type check.
+  const isRoot = process.platform === 'linux' && process.getuid() === 0;
+  const [user, isTyped] = isBuilt
+    ? await Promise.all([isRoot ? prepareOrdinaryUser(root) : null, node(TSC, '--noEmit')])
+    : [];
+  if (!isTyped) {
     console.log('0 passed, 1 failed');
     process.exit(1);
   }
@@ -41,7 +48,8 @@ async function runAll() {
   const cores = isMeasured ? 0 : availableParallelism();
   // Beside all others, with the CPU time that they leave.
   const slow = isMeasured ? null : suites.runInBackground(suites.of('slow'));
-  await suites.run(suites.of('unit'));
+  await suites.runAs(user, suites.of('unit'));
+  user?.remove();
   const lints = await Promise.all(
     linters()
       .filter(({ program }) => !(program === 'shellcheck' && noShellCheck))

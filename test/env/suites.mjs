@@ -1,5 +1,6 @@
 import { spawn } from 'node:child_process';
-import { mkdirSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { copyFileSync, existsSync, mkdirSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { relative } from 'node:path';
 import { shippedNode } from './shipped-node.mjs';
 
 /** What each suite took alone, in seconds, and the long files of those that have many; `npm run test:all -- --measure` writes it. */
@@ -30,30 +31,35 @@ export function createSuites(root, isMeasured) {
   const ended = [];
   const shipped = shippedNode(`${results}/compiled`);
 
-  function run({ name }, before = []) {
+  /** @param user the result of `prepareOrdinaryUser`; null: the current user */
+  function run({ name }, before = [], user = null) {
     const [project, file] = name.split('/');
     const at = `${results}/${name.replace('/', '-')}`;
     const args = ['node_modules/vitest/vitest.mjs', 'run', '--project', project, '--reporter=dot', '--reporter=json'];
     const only = file ? [`test/${name}.test.ts`] : [];
     const node = AS_A_CLONE.includes(name) ? { program: process.execPath, env: {} } : shipped;
-    const [program, ...rest] = [...before, node.program, ...args, `--outputFile.json=${at}.json`, ...only];
+    const report = user ? `${user.output}/report.json` : `${at}.json`;
+    const [program, ...rest] = [...before, (user ?? node).program, ...args, `--outputFile.json=${report}`, ...only];
+    const { cwd, env, ...account } = user?.options ?? { cwd: root, env: { ...process.env, ...node.env } };
     const log = openSync(`${at}.log`, 'w');
     const began = { ms: performance.now(), cpu: isMeasured ? busySeconds() : 0 };
     const child = spawn(program, rest, {
-      cwd: root,
+      ...account,
+      cwd,
       stdio: ['ignore', log, log],
       detached: before.length > 0,
-      env: { ...process.env, ...node.env, NO_COLOR: '1' }, // with CI set, FORCE_COLOR=0 counts as a wish for colours
+      env: { ...env, NO_COLOR: '1' }, // with CI set, FORCE_COLOR=0 counts as a wish for colours
     });
     if (before.length > 0) endWithThis(child);
     return new Promise((resolve) => {
       child.on('exit', (code) => {
         const seconds = Math.round((performance.now() - began.ms) / 1_000);
+        if (user && existsSync(report)) copyFileSync(report, `${at}.json`);
         if (isMeasured) {
           measured[name] = { seconds, cpuSeconds: Math.round(busySeconds() - began.cpu) };
           for (const { name: path, startTime, endTime } of file ? [] : reportOf(at).testResults)
             if (endTime - startTime > LONG_FILE_MS)
-              measured[path.slice(root.length)] = { seconds: Math.round((endTime - startTime) / 1_000) };
+              measured[relative(cwd, path)] = { seconds: Math.round((endTime - startTime) / 1_000) };
         }
         ended.push({ at, isGood: code === 0 });
         console.log(`${code === 0 ? 'ok    ' : 'FAILED'} ${String(seconds).padStart(5)} s  ${name}`);
@@ -66,6 +72,7 @@ export function createSuites(root, isMeasured) {
   return {
     of: (name) => ({ name, ...(measured[name] ?? UNMEASURED) }),
     run: (suite) => run(suite),
+    runAs: (user, suite) => run(suite, [], user),
     runInBackground: (suite) => run(suite, IN_BACKGROUND),
     keepMeasured: () => writeFileSync(MEASURED, `${JSON.stringify(measured, null, 2)}\n`),
     /** A suite that failed without a failed test counts as one. */
