@@ -37,11 +37,15 @@ const withReason = (command: Command): Command => command.option('--reason <text
 const REQUESTS: readonly Request[] = [
   {
     kind: 'confirm',
-    does: 'Agree to the held deletion of a cluster whose document is gone. With --change: agree to a held change.',
+    does: 'Confirm the deletion of a cluster whose spec was removed. With --change: confirm a held change. If there is nothing to confirm, list what is held and exit 2.',
     options: (command) =>
       command.option('--change <digest>', 'agree only to this change of its stacks; the hold shows the digest'),
     async more(name, { change }, paths) {
-      if (change === undefined) return {};
+      if (change === undefined) {
+        const { expectDeletion } = await import('../intents/expect-deletion.ts');
+        await expectDeletion(name, paths);
+        return {};
+      }
       const { expectHeld } = await import('../intents/ask-controller.ts');
       await expectHeld(name, change, paths);
       return { kind: 'confirm-change', change };

@@ -1,0 +1,45 @@
+import { SKEP } from '../../model/commands.ts';
+import type { Paths } from '../../model/paths.ts';
+import type { SourceFile } from '../../model/status/fleet-status.ts';
+import type { ClusterStatus } from '../../model/status/status.ts';
+import { readFileOfKind, readStatus } from '../../report/status-files.ts';
+import { badInput } from '../exit.ts';
+import { complaintsOf, placesOf, readSpecDirectory } from '../files/spec-files.ts';
+
+/**
+ * Rejects unless the cluster has a deletion to confirm, and then lists what is held instead. A confirmation given in
+ * advance would delete the cluster without a question if its spec went missing shortly afterwards.
+ */
+export async function expectDeletion(name: string, paths: Paths): Promise<void> {
+  const status = (await readStatus(paths.status, name))?.status;
+  if (status && (status.deletesAt !== undefined || status.holds.some(({ ask }) => ask === 'confirm'))) return;
+  const obstacle = await reasonNotDeleted(name, status, paths);
+  if (obstacle === null) return;
+  const held = status ? heldIn(name, status) : [];
+  const list = held.length > 0 ? ['Currently held:', ...held.map((line) => `  ${line}`)] : ['Nothing is held.'];
+  throw badInput([`${name} has no deletion to confirm: ${obstacle}. Nothing was confirmed.`, ...list].join('\n'));
+}
+
+/** Null: the spec was removed, although the controller may not have noticed yet. */
+async function reasonNotDeleted(name: string, status: ClusterStatus | undefined, paths: Paths): Promise<string | null> {
+  // The operator may be in another directory than the controller, where no spec is found for that reason alone.
+  const source = await readFileOfKind<SourceFile>(paths.status, '_source.json', 'SourceStatus');
+  for (const directory of new Set([paths.specs, source?.directory ?? paths.specs])) {
+    const files = await readSpecDirectory(directory);
+    const [place] = placesOf(files, name);
+    if (place) return `${place.file.shown} still declares the cluster`;
+    const invalid = files.find((file) => file.shown === status?.source?.path && complaintsOf(file).length > 0);
+    if (invalid) return `${invalid.shown} still exists, with errors`;
+  }
+  return status?.phase === 'Orphaned' ? 'skep no longer manages the cluster' : null;
+}
+
+const heldIn = (name: string, { holds, stacks = [] }: ClusterStatus): readonly string[] => [
+  ...holds.map(({ reason, what, release }) => `${reason} (${what}): ${release}`),
+  ...stacks
+    .filter(({ state }) => state === 'Held')
+    .map(({ name: stack, because, change }) => {
+      const command = change === undefined ? '' : SKEP.confirm(name, change);
+      return `stack ${stack}: ${because}${because.includes(command) ? '' : `: ${command}`}`;
+    }),
+];

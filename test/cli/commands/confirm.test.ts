@@ -1,0 +1,59 @@
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, it } from 'vitest';
+import { SKEP } from '../../../src/model/commands.ts';
+import type { ClusterStatus } from '../../../src/model/status/status.ts';
+import { obey } from '../../support/obey.ts';
+import { createBench } from '../support/cli-context.ts';
+import { aStatus, put, putStatus } from '../support/status-builder.ts';
+
+const SPEC =
+  'apiVersion: skep/v1alpha1\nkind: ClusterSpec\nmetadata: {name: demo}\nspec: {provider: simulated, managers: {count: 1}}\n';
+const since = new Date(0).toISOString();
+const DELETION = { reason: 'DeletionHeld', what: 'delete demo', why: '', release: '', ask: 'confirm', since } as const;
+const STACK = { running: 1, declared: 1, hash: null, commit: null, since };
+const SOURCE = { apiVersion: 'skep/v1alpha1', kind: 'SourceStatus' };
+
+/** @param spec the text of demo.yaml; null: there is no such file */
+async function cluster(spec: string | null, status: Partial<ClusterStatus> = {}) {
+  const bench = await createBench();
+  if (spec !== null) await put(bench.dir, 'clusters/demo.yaml', spec);
+  await putStatus(bench.dir, aStatus('demo', status));
+  return { ...bench, isConfirmed: () => existsSync(join(bench.dir, '.skep/intents')) };
+}
+
+describe('skep confirm without --change', () => {
+  it.each<[string, string | null, Partial<ClusterStatus>]>([
+    ['the spec still exists', SPEC, {}],
+    ['the spec file has a syntax error', '{{', {}],
+    ['the cluster was retained', null, { phase: 'Orphaned' }],
+  ])('refuses when %s', async (_, spec, status) => {
+    const { run, stderr, isConfirmed } = await cluster(spec, status);
+    expect([await run('confirm', 'demo'), isConfirmed()]).toEqual([2, false]);
+    expect(stderr.text()).toMatch(/^demo has no deletion to confirm: .*\nNothing is held\.\n$/);
+  });
+
+  it("refuses when the spec is missing only from another directory than the controller's", async () => {
+    const { dir, run, isConfirmed } = await cluster(SPEC);
+    await put(dir, 'status/_source.json', { ...SOURCE, directory: join(dir, 'clusters') });
+    expect([await run('confirm', 'demo', '--specs', 'elsewhere'), isConfirmed()]).toEqual([2, false]);
+  });
+
+  it('lists what is held, with commands that work', async () => {
+    const stack = { name: 'shop', state: 'Held', because: 'others deployed it', change: 'a1b2', ...STACK } as const;
+    const hold = { reason: 'Paused', what: 'everything', why: '', release: SKEP.resume('demo'), since } as const;
+    const { run, stderr } = await cluster(SPEC, { stacks: [stack], holds: [hold] });
+    expect(await run('confirm', 'demo')).toBe(2);
+    expect(stderr.text()).toContain('Paused (everything): skep resume demo');
+    expect(await obey(stderr.text(), SKEP.confirm('demo', 'a1b2'), (line) => run(...line.split(' ').slice(1)))).toBe(0);
+  });
+
+  it.each<[string, string | null, Partial<ClusterStatus>]>([
+    ['the spec was removed, before the controller has noticed', null, {}],
+    ['the deletion is held', null, { phase: 'Held', holds: [DELETION] }],
+    ['the deletion is held, and this checkout is outdated', SPEC, { phase: 'Held', holds: [DELETION] }],
+  ])('confirms when %s', async (_, spec, status) => {
+    const { run, isConfirmed } = await cluster(spec, status);
+    expect([await run('confirm', 'demo'), isConfirmed()]).toEqual([0, true]);
+  });
+});
