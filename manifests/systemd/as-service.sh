@@ -13,15 +13,9 @@ case $(id -un) in
   *) exec sudo -u skep /usr/local/bin/skep "$@" ;;
 esac
 
-# Settings of the unit and of what `systemctl edit` put beside it, and then those of its file, as systemd reads them.
-unit=/etc/systemd/system/skep.service
-for setting in $(sed -n 's/^Environment=//p' "$unit" "$unit".d/*.conf 2>/dev/null); do export "${setting?}"; done
-while IFS= read -r line; do
-  case $line in
-    [A-Z]*=\"*\" | [A-Z]*=\'*\') value=${line#*=?} && export "${line%%=*}=${value%?}" ;;
-    [A-Z]*=*) export "${line?}" ;;
-  esac
-done </etc/skep/environment
+# The variables from the unit, its drop-ins and its environment files. If they cannot be read, `set -e` stops here.
+settings=$(/opt/skep/node /opt/skep/dist/main/systemd/print-environment.js)
+eval "$settings"
 
 export HOME=/var/lib/skep "USER=${SUDO_USER:-${USER:-skep}}"
 # A folder of root's is closed to the service: files that skep writes go to its own.

@@ -15,7 +15,6 @@ const SHELLCHECK_EXEMPT = [
   'manifests/instances/boot.sh',
   'manifests/instances/disks.sh',
   'manifests/instances/failed-command.sh',
-  'manifests/systemd/as-service.sh',
 ];
 
 /** Each linter as a program and its arguments. */
