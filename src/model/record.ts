@@ -230,6 +230,8 @@ export const intentSchema = z.object({
   limitMs: z.exactOptional(z.number()),
   /** With `confirm-change`: the digest of the held change. */
   change: z.exactOptional(z.string()),
+  /** With `confirm-change`, instead of `change`: the `takeoverDigest` of each stack that may be taken over before `until`. */
+  takeovers: z.exactOptional(z.array(z.string()).readonly()),
   /** With `scale`. */
   size: z.exactOptional(z.object({ pool: z.string(), count: z.int() })),
 });

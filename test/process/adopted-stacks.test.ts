@@ -1,4 +1,4 @@
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
@@ -146,9 +146,40 @@ describe('the compose file of a stack that runs', () => {
   it('says all that runs, as a person would, and no secret', async () => {
     const { stacks, left } = await find(living);
     expect(left).toEqual([]);
-    expect(stacks).toMatchObject([{ name: 'shop', isStack: true, services: 3, notes: [RUNS_AGAIN] }]);
+    expect(stacks).toMatchObject([{ name: 'shop', isStack: true, services: 3, notes: [RUNS_AGAIN], takeover: null }]);
     expect(stacks[0]?.compose).toMatchSnapshot();
     expect(stacks[0]?.env).toMatchSnapshot();
+  });
+
+  /** `shop`, and a stack `db` whose service has this password. */
+  function withPassword(password: string, inShop: object): LivingSwarm {
+    const withContainer = ({ TaskTemplate, ...spec }: LivingService['Spec'], fields: object) => ({
+      ...spec,
+      TaskTemplate: { ...TaskTemplate, ContainerSpec: { ...TaskTemplate.ContainerSpec, ...fields } },
+    });
+    const swarm = changed((spec) => withContainer(spec, inShop), 'shop_agent');
+    const agent = living.services.find(({ Spec }) => Spec.Name === 'shop_agent') as LivingService;
+    const Spec = { ...agent.Spec, Name: 'db_main', Labels: { 'com.docker.stack.namespace': 'db' } };
+    const db = { ...agent, ID: 'db', Spec: withContainer(Spec, { Env: [`WEBPASSWORD=${password}`] }) };
+    return { ...swarm, services: [...swarm.services, db] };
+  }
+
+  it('has no copy of a password of another stack, however harmless the field looks', async () => {
+    const { stacks } = await find(withPassword('sunflower', { Env: ['REPLICAS=http://pihole|sunflower'] }));
+    const shop = stacks.find(({ name }) => name === 'shop');
+    expect(shop?.compose).not.toContain('sunflower');
+    expect(shop?.env).toContain("REPLICAS='http://pihole|sunflower'");
+  });
+
+  it('is not written when a path contains a password', async () => {
+    const { stacks, left } = await find(withPassword('hG7kq0x9', { Dir: '/srv/hG7kq0x9' }));
+    expect(stacks.map(({ name }) => name)).not.toContain('shop');
+    expect(left).toContain('shop: the password in WEBPASSWORD is also part of a name or path, and would end up in git');
+  });
+
+  it('is written with a warning when the password is a plain word that is also a name', async () => {
+    const { stacks } = await find(withPassword('agent', {}));
+    expect(stacks.find(({ name }) => name === 'shop')?.notes).toContainEqual(expect.stringContaining('WEBPASSWORD'));
   });
 
   it('leaves out what skep noted on its services, and keeps their wishes', async () => {
@@ -290,7 +321,12 @@ spec:
     expect([read('demo.yaml'), existsSync(at('stacks'))]).toEqual([document, false]);
     expect(bench.stdout.text()).toMatch(/PASSWORD: \$\{PASSWORD:\?\}/);
     expect(bench.stdout.text()).not.toContain('word\n');
+    const inbox = join(bench.dir, '.skep/intents');
+    expect(existsSync(inbox)).toBe(false);
     expect(await bench.run(...ADOPT, '--yes-i-know', 'demo')).toBe(0);
+    expect(readdirSync(inbox).map((name) => JSON.parse(readFileSync(join(inbox, name), 'utf8')).intent)).toMatchObject([
+      { kind: 'confirm-change', reason: 'take over shop', takeovers: [expect.any(String)] },
+    ]);
     expect(read('demo.yaml')).toBe(
       `${document}  stacks:\n    - name: shop\n      compose:\n        - stacks/shop/compose.yaml\n      env: stacks/shop/secrets.env\n`,
     );

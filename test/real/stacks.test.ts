@@ -88,14 +88,7 @@ describe('a stack', () => {
     const adopt = skep('adopt', 'st', '--stacks', '--yes-i-know', 'st');
     expect(await adopt.ended, adopt.log()).toBe(0);
     expect(await readFile(join(c.place.specs, 'stacks/shop/compose.yaml'), 'utf8')).not.toContain('w0rd');
-    const { change = '', because } = await until('Held');
-    expect(because).not.toContain('restarts');
-    const plan = skep('plan');
-    expect([await plan.ended, plan.log()]).toEqual([
-      0,
-      expect.stringMatching(/shop_web +taken over without a restart/),
-    ]);
-    expect(await skep('confirm', 'st', '--change', change).ended).toBe(0);
+    // No `skep confirm`: the yes given to adopt covers a takeover that restarts nothing.
     await until('Healthy');
     expect(await inspect('shop_web', '{{index .Spec.Labels "skep.deployed"}}')).toMatch(/^\w+$/);
     expect(await seen()).toEqual(before);

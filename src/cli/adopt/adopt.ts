@@ -23,11 +23,17 @@ import { badInput, EXIT, Refusal } from '../exit.ts';
 import { ownerOf } from '../files/owner.ts';
 import { describePlace, placesOf, readSpecDirectory } from '../files/spec-files.ts';
 import { openProvider } from '../swarm/open-cluster.ts';
-import { warnIfNobodyActs } from '../wait/wait-for.ts';
 import { describeSwarm, objectionsTo } from './describe-swarm.ts';
 import { adoptKept } from './stacks/adopt-kept.ts';
 import { writeStacks } from './stacks/place-stacks.ts';
-import { sayStacks, sayWhatFollows, showStacks, stackSteps, withStacks } from './stacks/with-stacks.ts';
+import {
+  confirmTakeovers,
+  sayStacks,
+  sayWhatFollows,
+  showStacks,
+  stackSteps,
+  withStacks,
+} from './stacks/with-stacks.ts';
 import { type AdoptedSwarm, changeLabels, lookAt, must } from './swarm-labels.ts';
 import { COMPARE } from './trust.ts';
 
@@ -134,9 +140,9 @@ async function adoptThrough(
   if (!isAgain) must(await provider.records.swap(found.ref.cluster, null, record, context.signal));
   await writeStacks(path, stacks.stacks);
   await saveSpec({ path, shown, before: taken?.file.text ?? null, after: text, name });
+  await confirmTakeovers(name, stacks, paths, context);
   print(context, `${name} is adopted. A running controller keeps it: ${SKEP.status(name)}`);
   sayWhatFollows(name, stacks, context);
-  await warnIfNobodyActs(paths.status, context);
   return EXIT.asWanted;
 }
 

@@ -72,6 +72,7 @@ export function withoutSpent(
   const awaited = shared && awaitedIn(shared);
   const kept = record.intents.filter((intent) => {
     if (intent.kind === 'confirm') return intent.at >= facts.listedAt;
+    if (intent.takeovers) return now < (intent.until ?? 0);
     if (intent.kind === 'confirm-change') return awaited === null || awaited.has(intent.change ?? '');
     if (intent.kind === 'retry') return intent === lastRetry;
     if (intent.kind === 'rebalance') return !after.isSpread && intent === latestIntent(record, intent.kind);

@@ -27,6 +27,11 @@ describe('what people said is kept', () => {
       ['new'],
     ],
     ['as long as the change waits for it', () => kept([change], { held }), ['a1']],
+    [
+      'until it expires: the consent to takeovers, which no hold waits for',
+      () => kept([START, START + 1].map((until, i) => said('confirm-change', `${i}`, { takeovers: ['a1'], until }))),
+      ['1'],
+    ],
     ['no longer', () => kept([change]), []],
     ['while the change goes on', () => kept([change], { underWay: 'x' }), ['a1']],
     ['while nobody can see the change', () => kept([change], null), ['a1']],

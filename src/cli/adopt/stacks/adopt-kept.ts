@@ -8,9 +8,9 @@ import { findDocument } from '../../edit/find-document.ts';
 import { saveSpec } from '../../edit/save-spec.ts';
 import { badInput, EXIT } from '../../exit.ts';
 import { writeStacks } from './place-stacks.ts';
-import { sayStacks, sayWhatFollows, showStacks, stackSteps, withStacks } from './with-stacks.ts';
+import { confirmTakeovers, sayStacks, sayWhatFollows, showStacks, stackSteps, withStacks } from './with-stacks.ts';
 
-/** Writes the stacks of a cluster that skep keeps already, and nothing else. Who keeps it does not matter: nothing is changed there. */
+/** Writes the stacks of a cluster that skep already manages. Only the controller changes the swarm, when it takes them over. */
 export async function adoptKept(
   name: string,
   provider: Provider,
@@ -39,6 +39,7 @@ export async function adoptKept(
   await agree({ name, steps, said }, context);
   await writeStacks(file.path, found.stacks);
   await saveSpec({ path: file.path, shown: file.shown, before: file.text, after: found.text, name });
+  await confirmTakeovers(name, found, paths, context);
   sayWhatFollows(name, found, context);
   return EXIT.asWanted;
 }

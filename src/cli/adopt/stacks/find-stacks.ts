@@ -1,6 +1,7 @@
 import { mapLimit } from '../../../base/concurrency.ts';
 import { NO_CLIENT, type RunProgram } from '../../../base/run-program.ts';
 import { isScheduled } from '../../../model/jobs/schedule.ts';
+import { takeoverDigest } from '../../../model/policy/takeover.ts';
 import { STACK_LABEL } from '../../../model/stack.ts';
 import type { ClusterRef } from '../../../providers/provider.ts';
 import { Refusal } from '../../exit.ts';
@@ -9,7 +10,9 @@ import { composeText } from './compose-text.ts';
 import { isUserDefined } from './declarations.ts';
 import { envText } from './env-text.ts';
 import { hideValues } from './hide-values.ts';
+import { type KnownSecret, knownSecretsIn, passwordsLeftIn } from './known-secrets.ts';
 import type { LivingSwarm, ServiceSpec } from './living.ts';
+import { looksPlain } from './may-be-secret.ts';
 import { rehearse, type StackTexts } from './rehearse.ts';
 import { specDifferences } from './spec-differences.ts';
 
@@ -21,6 +24,8 @@ export interface FoundStack extends StackTexts {
   readonly services: number;
   /** What a person should know before skep deploys them. */
   readonly notes: readonly string[];
+  /** Its `takeoverDigest`. Null: taking it over would restart a task or run a job, or it is not a stack. */
+  readonly takeover: string | null;
 }
 
 interface FoundStacks {
@@ -40,10 +45,14 @@ export async function findStacks(
 ): Promise<FoundStacks> {
   const has = new Set(ref.spec.spec.stacks?.map(({ name }) => name));
   const known = namesIn(swarm);
+  // From all stacks: a client in one stack often has the password of a database in another.
+  const secrets = stacksIn(swarm).flatMap((stack) =>
+    knownSecretsIn(hideValues(composeFile(stack, swarm), known).values),
+  );
   const found = await mapLimit(
     stacksIn(swarm).filter(({ name, isStack }) => !isStack || !has.has(name)),
     AT_ONCE,
-    (stack) => describeStack(stack, swarm, known, ref, run, signal),
+    (stack) => describeStack(stack, swarm, { known, secrets }, ref, run, signal),
   );
   return {
     stacks: found.flatMap((one) => (typeof one === 'string' ? [] : one)),
@@ -54,13 +63,21 @@ export async function findStacks(
 async function describeStack(
   stack: LivingStack,
   swarm: LivingSwarm,
-  known: ReadonlySet<string>,
+  { known, secrets }: { readonly known: ReadonlySet<string>; readonly secrets: readonly KnownSecret[] },
   ref: ClusterRef,
   run: RunProgram,
   signal: AbortSignal,
 ): Promise<FoundStack | string> {
   const { name, isStack, services } = stack;
-  const { file, values } = hideValues(composeFile(stack, swarm), known);
+  const { file, values } = hideValues(composeFile(stack, swarm), known, secrets);
+  // A name, image or path cannot become a variable: changing the password would then change the volume or the image.
+  const exposed = passwordsLeftIn(file, secrets);
+  const leak = exposed.find(({ value }) => !looksPlain(value));
+  if (leak) return `${name}: the password in ${leak.variable} is also part of a name or path, and would end up in git`;
+  const warnings = [...new Set(exposed.map(({ variable }) => variable))].map(
+    (variable) =>
+      `the password in ${variable} is a plain word that compose.yaml also uses as a name. Change that password`,
+  );
   const env = Object.keys(values).length > 0 ? envText(values) : null;
   const texts = { compose: composeText(file, headOf(stack, env !== null)), env };
   // A service alone is not there when its stack is deployed.
@@ -92,7 +109,10 @@ async function describeStack(
     .map(
       ({ Spec }) => `when skep takes it over, the job ${Spec.Name} runs once more: Docker does that at each deployment`,
     );
-  return { name, isStack, services: services.length, ...texts, notes: isStack ? [...notes, ...jobs] : [] };
+  const restarts = isStack ? [...notes, ...jobs] : [];
+  const versions = services.map(({ ID, Version }) => ({ id: ID, version: Version.Index }));
+  const takeover = isStack && restarts.length === 0 ? takeoverDigest(rehearsed.value.hash, versions) : null;
+  return { name, isStack, services: services.length, ...texts, notes: [...restarts, ...warnings], takeover };
 }
 
 /** Each update begins a job anew, also one of its labels alone (swarmkit, controlapi, UpdateService). One with a schedule has no tasks then. */

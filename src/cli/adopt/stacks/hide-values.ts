@@ -1,6 +1,7 @@
 import { isOfTheLoader } from '../../../docker/client-env.ts';
 import type { ComposeFile } from './compose-file.ts';
 import type { Fields } from './declarations.ts';
+import { contains, type KnownSecret } from './known-secrets.ts';
 import { beginOf, isSecretLabel, isSecretVariable, secretArguments } from './may-be-secret.ts';
 
 /** What stands in the place of a value that is in the `env` file. */
@@ -22,8 +23,16 @@ interface Hidden {
 
 type Texts = Readonly<Record<string, string | null>>;
 
-/** Takes each value that may be a secret out of a compose file, with a variable in its place. Pure. */
-export function hideValues(file: ComposeFile, known: ReadonlySet<string>): Hidden {
+/**
+ * Replaces each value of a compose file that may be a secret with a variable. Pure.
+ * @param secrets values that contain one of these are replaced, however harmless they look
+ */
+export function hideValues(
+  file: ComposeFile,
+  known: ReadonlySet<string>,
+  secrets: readonly KnownSecret[] = [],
+): Hidden {
+  const hasSecret = (value: string): boolean => secrets.some((secret) => contains(value, secret));
   const values = new Map<string, string>();
   /** These get their values from outside, and must not find one. */
   const open = new Set(
@@ -53,21 +62,24 @@ export function hideValues(file: ComposeFile, known: ReadonlySet<string>): Hidde
   const options = (all: unknown): unknown =>
     map(all, (key, fields) => {
       const hidden = (some: unknown): unknown =>
-        map(some, (name, value) => (isSecretLabel(name, value, known) ? hide(key, name, value) : value));
+        map(some, (name, value) =>
+          isSecretLabel(name, value, known) || hasSecret(value) ? hide(key, name, value) : value,
+        );
       return within(within(fields, 'driver_opts', hidden), 'labels', hidden);
     });
 
   const services = Object.entries(file.services).map(([key, service]) => {
     const variables = (name: string, value: string): unknown =>
-      isSecretVariable(name, value, known) ? hide(key, name, value) : value;
+      isSecretVariable(name, value, known) || hasSecret(value) ? hide(key, name, value) : value;
     const labels = (name: string, value: string): unknown =>
-      isSecretLabel(name, value, known) ? hide(key, lastWords(name), value) : value;
+      isSecretLabel(name, value, known) || hasSecret(value) ? hide(key, lastWords(name), value) : value;
     const command = (name: string, parts: unknown): unknown => {
       const all = parts as readonly string[] | undefined;
-      const secret = all ? secretArguments(all, known) : [];
+      const secret = secretArguments(all ?? [], known).map((isSecret, i) => isSecret || hasSecret(all?.[i] ?? ''));
       return all?.map((part, i) => {
         if (!secret[i]) return part;
-        const begin = beginOf(part, all[i - 1] ?? '');
+        const named = beginOf(part, all[i - 1] ?? '');
+        const begin = hasSecret(named) ? '' : named;
         const before = secret[i - 1] ? undefined : /^-+([\w.-]{2,})$/.exec(all[i - 1] ?? '')?.[1];
         const option = begin.replace(/^-+|=$/g, '') || before;
         return hide(key, `${key}_${lastWords(option ?? name)}`, part.slice(begin.length), begin);

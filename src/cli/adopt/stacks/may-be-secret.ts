@@ -101,7 +101,7 @@ const isOfWords = (value: string, known: ReadonlySet<string>): boolean =>
   value.split(/[\s:/,]+/).every((word) => word === '' || known.has(word) || HARMLESS_VALUE.test(word));
 
 /** No login and no hook in an address, no password behind an option, and only what a person would type as a word. */
-const looksPlain = (value: string): boolean =>
+export const looksPlain = (value: string): boolean =>
   !LOGIN.test(value) &&
   !/:\/\/\S*(hook|token|secret)|[?&]\w+=|(^|\s)-[pauPw]\s*["']?\w/.test(value) &&
   !TOLD.test(value) &&

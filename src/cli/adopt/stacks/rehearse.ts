@@ -12,6 +12,8 @@ import type { LivingFile, LivingNetwork, LivingService, LivingSwarm, ServiceSpec
 
 /** What the docker client would do to a living swarm. */
 interface Rehearsal {
+  /** The hash of the rendered stack. */
+  readonly hash: string;
   /** Service → the spec that it would get. */
   readonly services: ReadonlyMap<string, ServiceSpec>;
   /** What it would make besides, e.g. `networks back`. */
@@ -71,7 +73,7 @@ export async function rehearseRendered(
   const names = services.map((service) => service.name);
   const step = { kind: 'deploy', stack: name, hash, services: names, kept: {}, first: [], why: '' } as const;
   const { problem } = await createCarryOut({ run, env: {}, unseal, render })(plain, copy, step, signal);
-  return problem === null ? ok(copy) : fail(problem);
+  return problem === null ? ok({ hash, services: copy.services, made: copy.made }) : fail(problem);
 }
 
 /** Where there is one, a folder in memory: the values are secret. */
@@ -81,7 +83,7 @@ const memory = (): Promise<string> =>
     () => tmpdir(),
   );
 
-function copyOf(swarm: LivingSwarm): Rehearsal & { readonly dial: ReturnType<typeof dialImagined> } {
+function copyOf(swarm: LivingSwarm): Omit<Rehearsal, 'hash'> & { readonly dial: ReturnType<typeof dialImagined> } {
   const services = new Map<string, ServiceSpec>();
   const made: string[] = [];
   const { apiVersion, services: living, networks, secrets, configs } = swarm;

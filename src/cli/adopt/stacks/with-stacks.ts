@@ -2,12 +2,15 @@ import { runProgram } from '../../../base/run-program.ts';
 import type { ClusterSpec } from '../../../model/cluster-spec/schema.ts';
 import { SKEP } from '../../../model/commands.ts';
 import type { ClusterName } from '../../../model/ids.ts';
+import type { Paths } from '../../../model/paths.ts';
 import type { Provider } from '../../../providers/provider.ts';
 import { printable } from '../../../report/printable.ts';
 import { nameList } from '../../../report/words.ts';
 import { print, say } from '../../command.ts';
 import type { CliContext } from '../../context.ts';
 import { appendTo } from '../../edit/change-document.ts';
+import { askController } from '../../intents/ask-controller.ts';
+import { warnIfNobodyActs } from '../../wait/wait-for.ts';
 import { findStacks } from './find-stacks.ts';
 import { lookAtLiving } from './living.ts';
 import { declarationOf, describeFiles, type PlacedStack, placeStack } from './place-stacks.ts';
@@ -68,16 +71,47 @@ export function showStacks({ stacks }: WithStacks, context: CliContext): void {
   for (const { folder, compose } of stacks) print(context, `\n# ${folder}/compose.yaml\n${compose.trimEnd()}`);
 }
 
-export const stackSteps = ({ stacks }: WithStacks): readonly string[] =>
-  stacks.map((stack) => `write ${describeFiles(stack)}`);
+const namesOf = (stacks: readonly PlacedStack[]): string => nameList(stacks.map(({ name }) => name));
+const withoutRestart = (stacks: readonly PlacedStack[]) => stacks.filter(({ takeover }) => takeover !== null);
+
+export function stackSteps({ stacks }: WithStacks): readonly string[] {
+  const names = withoutRestart(stacks).map(({ name }) => name);
+  return [
+    ...stacks.map((stack) => `write ${describeFiles(stack)}`),
+    ...(names.length > 0 ? [`let the controller take over ${names.join(', ')}, which restarts no task`] : []),
+  ];
+}
+
+/** Long enough to commit the files and copy each secrets.env to the controller's server. */
+const CONSENT_MS = 86_400_000;
+
+/** Passes the operator's "yes" on to the controller. Call it after the spec is saved: intents for unknown clusters are dropped. */
+export async function confirmTakeovers(
+  name: string,
+  { stacks }: WithStacks,
+  paths: Paths,
+  context: CliContext,
+): Promise<void> {
+  const takeovers = stacks.flatMap(({ takeover }) => takeover ?? []);
+  if (takeovers.length === 0) return warnIfNobodyActs(paths.status, context);
+  const reason = `take over ${namesOf(withoutRestart(stacks))}`;
+  const until = context.clock.now() + CONSENT_MS;
+  await askController(name, { kind: 'confirm-change', reason, until, takeovers }, paths, context);
+}
 
 /** What is left to do after the files were written. */
 export function sayWhatFollows(name: string, { stacks }: WithStacks, context: CliContext): void {
-  const kept = stacks.filter(({ isStack }) => isStack);
-  if (kept.length > 0)
+  const confirmed = withoutRestart(stacks);
+  if (confirmed.length > 0)
     print(
       context,
-      `skep takes ${nameList(kept.map((stack) => stack.name))} over when you agree to it: ${SKEP.status(name)} has the command for each.`,
+      `The takeover of ${namesOf(confirmed)} is confirmed for 24 hours, unless the files or the services change. Follow it with: ${SKEP.status(name)}`,
+    );
+  const held = stacks.filter(({ isStack, takeover }) => isStack && takeover === null);
+  if (held.length > 0)
+    print(
+      context,
+      `Taking over ${namesOf(held)} restarts tasks, so each needs its own confirmation. ${SKEP.status(name)} shows the commands.`,
     );
   if (stacks.some(({ env }) => env !== null))
     print(

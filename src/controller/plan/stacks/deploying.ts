@@ -4,6 +4,7 @@ import { isScheduled } from '../../../model/jobs/schedule.ts';
 import { keptAt } from '../../../model/policy/home.ts';
 import { pinOf, withPin } from '../../../model/policy/pin.ts';
 import { surgeOf } from '../../../model/policy/surge.ts';
+import { takeoverDigest } from '../../../model/policy/takeover.ts';
 import type { LiveSettings, StackRecord, StackState } from '../../../model/stack.ts';
 import type { StackStep } from '../../../model/step.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
@@ -94,6 +95,9 @@ function touchedBy({ look: { doing }, desired }: StackSituation): readonly strin
 /** Others deployed services of a stack of this name. Null: a person agreed that skep deploys over them. */
 function takeover(one: StackSituation): StackPlan | null {
   const { name } = one.look;
+  const { record, now } = one.at;
+  const digest = takeoverDigest(one.desired.hash, one.seen);
+  if (record.intents.some(({ takeovers, until }) => takeovers?.includes(digest) && now < (until ?? 0))) return null;
   const gone = leftoversOf(one).map((service) => service.name);
   const removes = gone.length > 0 ? ` and removes ${gone.join(', ')}, which its files do not have` : '';
   const restarts = restartsOf(one);

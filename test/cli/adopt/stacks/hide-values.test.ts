@@ -2,6 +2,7 @@ import { expect, it } from 'vitest';
 import type { ComposeFile } from '../../../../src/cli/adopt/stacks/compose-file.ts';
 import { composeText } from '../../../../src/cli/adopt/stacks/compose-text.ts';
 import { hideValues } from '../../../../src/cli/adopt/stacks/hide-values.ts';
+import { knownSecretsIn } from '../../../../src/cli/adopt/stacks/known-secrets.ts';
 
 const web = (service: ComposeFile['services'][string]): ComposeFile => ({ services: { web: service } });
 
@@ -27,4 +28,24 @@ it('the name of an option stays where its value goes', () => {
 it('no variable is named after a secret that stands before its value', () => {
   const { file } = hideValues(web({ command: ['-phunter2', 'hG7kq0x9'] }), new Set());
   expect(composeText(file, [])).not.toMatch(/hunter2/i);
+});
+
+it.each<[string, Record<string, string>, ComposeFile]>([
+  ['a variable', { WEBPASSWORD: 'sunflower' }, web({ environment: { REPLICAS: 'http://host|sunflower' } })],
+  ['a label', { DB_PASS: 'sunflower' }, web({ deploy: { labels: { note: 'sunflower' } } })],
+  ['a container label', { DB_PASS: 'sunflower' }, web({ labels: { note: 'sunflower' } })],
+  ['a volume option', { DB_PASS: 'sunflower' }, { services: {}, volumes: { v: { driver_opts: { o: 'sunflower' } } } }],
+  ['a health check', { UNSEAL: 'sunflower-fields' }, web({ healthcheck: { test: ['CMD', 'open sunflower-fields'] } })],
+  ['an argument', { DATABASE_URL: 'postgres://ada:sunflower@db' }, web({ command: ['serve', 'sunflower'] })],
+  ['the name of an option', { DB_PASS: 'sunflower' }, web({ command: ['sunflower=1'] })],
+  ['a URL, encoded', { DB_PASS: 'sunflower!' }, web({ environment: { URL: 'http://db/sunflower%21' } })],
+])('a hidden secret is also hidden where %s repeats it', (_, hidden, living) => {
+  expect(composeText(hideValues(living, new Set()).file, []), 'on its own').toContain('sunflower');
+  expect(composeText(hideValues(living, new Set(), knownSecretsIn(hidden)).file, [])).not.toMatch(/sunflower/i);
+});
+
+it('neither a hidden setting nor a short password inside a word hides other values', () => {
+  const living = web({ environment: { PROTOCOL: 'smtp', MODE: 'chroot' } });
+  const secrets = knownSecretsIn({ MAIL_MAILER: 'smtp', DB_PASSWORD: 'root' });
+  expect(hideValues(living, new Set(), secrets).values).toEqual({});
 });

@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { ok } from '../../../../src/base/result.ts';
 import { situationOf } from '../../../../src/controller/plan/situation.ts';
 import { planStacks } from '../../../../src/controller/plan/stacks/stacks.ts';
+import { takeoverDigest } from '../../../../src/model/policy/takeover.ts';
 import type { ClusterRecord } from '../../../../src/model/record.ts';
 import { NO_VALUES, type ObservedStack, type StackRecord } from '../../../../src/model/stack.ts';
 import type { Step } from '../../../../src/model/step.ts';
@@ -463,6 +464,19 @@ describe('a compose stack', () => {
     expect(more.states[0]?.change, 'who agreed to less has not agreed to this').not.toBe(change);
     const intents = [{ ...retry, kind: 'confirm-change', change } as const];
     expect(kinds(plan({ services, note: null, record: { intents } }))).toEqual(['deploy']);
+  });
+
+  it('that others deployed is taken over with the consent given to adopt, unless something changed since', () => {
+    const service = aStackService('shop_web', { labels: { 'com.docker.stack.namespace': 'shop' } });
+    const stepsWith = (digest: string, until = Number.MAX_SAFE_INTEGER) => {
+      const intents = [{ ...retry, kind: 'confirm-change', until, takeovers: ['other', digest] } as const];
+      return kinds(plan({ services: [service], note: null, record: { intents } }));
+    };
+    const verified = takeoverDigest(NOTE.hash, [service]);
+    expect(stepsWith(verified)).toEqual(['deploy']);
+    expect(stepsWith(verified, 1), 'expired').toEqual([]);
+    expect(stepsWith(takeoverDigest('other files', [service]))).toEqual([]);
+    expect(stepsWith(takeoverDigest(NOTE.hash, [{ ...service, version: service.version - 1 }]))).toEqual([]);
   });
 
   it('that the document no longer names goes as the deletion policy says', () => {
