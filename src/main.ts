@@ -72,8 +72,13 @@ export async function main(argv: readonly string[], overrides: Overrides = {}): 
     spawn,
     ask: (question) => askPerson(question, stop.signal),
     defaultOwner: ({ specs, status }) => defaultOwner(specs, status),
-    provider: (kind, owner, { state, specs, table: stateTable }) =>
-      buildProvider(kind, { ...needs, owner, state, stateTable, specs }),
+    async provider(kind, owner, paths) {
+      const { state, specs, table: stateTable } = paths;
+      const provider = await buildProvider(kind, { ...needs, owner, state, stateTable, specs });
+      const { ignoreState } = await import('./cli/files/ignore-in-git.ts');
+      // A provider creates the state directory when it first stores how to reach a machine.
+      return { ...provider, close: () => provider.close().finally(() => ignoreState(paths)) };
+    },
     async runController(options, signal, onPage) {
       isResult = false;
       const { runSkep } = await import('./main/run-skep.ts');

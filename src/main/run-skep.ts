@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import process from 'node:process';
 import { type EventSink, fanOut } from '../base/events.ts';
 import type { RunOptions } from '../cli/context.ts';
+import { ignoreInGit } from '../cli/files/ignore-in-git.ts';
 import type { ControllerEnd } from '../controller/loop/controller.ts';
 import type { LeaseTimes } from '../controller/loop/lease-times.ts';
 import { createLogSink } from '../controller/store/log-sink.ts';
@@ -31,6 +32,7 @@ export async function runSkep(
   const { paths, owner } = options;
   const fleet = options.fleet ? { fleet: options.fleet } : {};
   for (const path of [paths.status, paths.state]) await mkdir(path, { recursive: true });
+  ignoreInGit(paths);
   const all = { ...needs, owner, state: paths.state, stateTable: paths.table, specs: paths.specs };
   const own = openLog(options, needs);
   const kept = await openState(options, needs, own);

@@ -253,6 +253,7 @@ export const HERE = {
   asRootBySsh: (ssh: string, command: string) => `${ssh} sudo ${command}`,
   /** @param ssh the whole command that logs in */
   askEngine: (ssh: string) => `${ssh} docker version`,
+  untrack: (path: string) => `git rm --cached -- ${typed(path)}`,
   pullCommits: () => 'git pull',
   /** Where the checkout is on no branch, nothing can be pulled. */
   checkOut: (commit: string) => `git checkout ${commit.slice(0, 10)}`,

@@ -21,6 +21,8 @@ describe('npm start where no Docker engine answers', () => {
     const started = startProgram(program, place, ['run', '--demo', '--deletion-grace', '1s'], NO_DOCKER);
     await place.until('demo', 'Ready with 3 nodes', (f) => f.status.phase === 'Ready' && f.status.nodes.length === 3);
     expect(started.log()).toMatch(/World: simulated/);
+    expect(await readFile(join(place.state, '.gitignore'), 'utf8')).toMatch(/^\*$/m);
+    expect(await readFile(join(place.status, '.gitignore'), 'utf8')).toContain('_lease.sqlite');
     expect(started.log()).toMatch(/Why: no Docker engine answers/);
     expect((await place.statusOf('demo'))?.status.simulated).toBe(true);
     const text = await readFile(join(place.specs, 'demo.yaml'), 'utf8');

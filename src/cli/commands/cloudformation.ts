@@ -7,6 +7,7 @@ import type { Region } from '../cloudformation/region.ts';
 import { type AddCommand, type CommandSetup, print, say } from '../command.ts';
 import type { CliContext } from '../context.ts';
 import { badInput, EXIT, Refusal } from '../exit.ts';
+import { ignoreState } from '../files/ignore-in-git.ts';
 import { type PathFlags, pathsOf } from '../files/paths.ts';
 import { outputOption, parseCount } from '../flags.ts';
 
@@ -50,9 +51,11 @@ async function withRegion(
   run: (region: Region) => Promise<number>,
   port = 0,
 ): Promise<number> {
-  const directory = join(pathsOf(flags, context).state, 'region');
+  const paths = pathsOf(flags, context);
+  const directory = join(paths.state, 'region');
   const region = await context.openRegion({ directory, name: regionName(flags, context), port });
   try {
+    ignoreState(paths);
     return await run(region);
   } finally {
     await region.close();

@@ -43,10 +43,12 @@ export const addValidate: AddCommand = ({ program, context, action }) => {
       const named = await mapLimit(documents, AT_ONCE, async (place) => {
         const root = roots.get(place.file) ?? specs;
         const { checkBackupSettings } = await import('../backup/check-settings.ts');
+        const { checkTrackedSecrets } = await import('../files/tracked-secrets.ts');
         return [
           await judgeTemplate(place, root),
           await judgeStacks(place, root, context),
           await checkBackupSettings(place, root, context),
+          await checkTrackedSecrets(place, root, context),
         ];
       });
       const wrong = [

@@ -2,6 +2,7 @@ import { type Disk, realDisk } from '../../controller/store/disk.ts';
 import type { Paths } from '../../model/paths.ts';
 import { readStatus } from '../../report/status-files.ts';
 import type { CliContext } from '../context.ts';
+import { ignoreState } from '../files/ignore-in-git.ts';
 import { ownerOf } from '../files/owner.ts';
 
 /** Calls `use` with the place of the controller's inbox: the state directory, or the table that holds the state. */
@@ -11,7 +12,7 @@ export async function withInbox<T>(
   context: CliContext,
   use: (directory: string, disk: Disk) => Promise<T>,
 ): Promise<T> {
-  if (paths.table === undefined) return use(paths.state, realDisk);
+  if (paths.table === undefined) return use(paths.state, realDisk).finally(() => ignoreState(paths));
   const owner = await ownerOf(await readStatus(paths.status, name), paths, context);
   const shared = await context.sharedState(paths.table, owner);
   try {

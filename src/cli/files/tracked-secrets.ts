@@ -1,0 +1,78 @@
+import { existsSync, realpathSync } from 'node:fs';
+import { basename, dirname, join, relative, resolve, sep } from 'node:path';
+import { readWithin } from '../../base/read-within.ts';
+import { runProgram } from '../../base/run-program.ts';
+import { isSealed } from '../../controller/stacks/sealed-files.ts';
+import { HERE } from '../../model/commands.ts';
+import { passwordsIn } from '../../model/passwords.ts';
+import { printable } from '../../report/printable.ts';
+import type { CliContext } from '../context.ts';
+import { type SecretFile, secretFilesOf } from './secret-files.ts';
+import type { FoundDocument } from './spec-files.ts';
+
+const GIT_TIMEOUT_MS = 10_000;
+/** git-crypt and transcrypt leave plain text in the working tree, and store this in git. */
+const ENCRYPTED_BY_FILTER = ['\0GITCRYPT', 'U2FsdGVk'];
+
+/**
+ * Warnings of `skep validate` for secret files that git tracks without encryption. They never contain a value.
+ * @param root the directory that must contain the files
+ */
+export async function checkTrackedSecrets(
+  place: FoundDocument,
+  root: string,
+  context: CliContext,
+): Promise<{ readonly wrong: readonly string[]; readonly odd: readonly string[] }> {
+  const read = (path: string): string => {
+    const text = readWithin(root, place.file.path, path);
+    return text.ok ? text.value : '';
+  };
+  const odd: string[] = [];
+  for (const file of secretFilesOf(place, read)) {
+    if (!file.path.startsWith(root + sep) || !existsSync(file.path)) continue;
+    const warning = await checkFile({ ...file, path: realpathSync(file.path) }, context);
+    if (warning !== null) odd.push(printable(warning));
+  }
+  return { wrong: [], odd };
+}
+
+async function checkFile({ path, role, isEnvFile }: SecretFile, context: CliContext): Promise<string | null> {
+  if (!isInRepository(dirname(path))) return null;
+  const shown = relative(realpathSync(context.cwd), path);
+  const env = { PATH: context.env.PATH ?? '', HOME: context.env.HOME ?? '' };
+  const git = (...args: string[]) =>
+    runProgram(
+      'git',
+      ['-C', dirname(path), '--literal-pathspecs', ...args],
+      { env, limitMs: GIT_TIMEOUT_MS },
+      context.signal,
+    ).catch(({ code }: NodeJS.ErrnoException) => ({
+      code: null,
+      stdout: Buffer.alloc(0),
+      said: `cannot run git (${code})`,
+    }));
+  const listed = await git('ls-files', '--', basename(path));
+  if (listed.code === 0 && listed.stdout.length === 0) return null;
+  // The index has what the next commit publishes, whatever the working tree has.
+  const staged = listed.code === 0 ? await git('cat-file', 'blob', `:./${basename(path)}`) : listed;
+  if (staged.code !== 0)
+    return `${shown}: could not check whether git tracks ${role}: ${staged.said || 'git timed out'}`;
+
+  const text = staged.stdout.toString();
+  if (text.trim() === '' || isSealed(staged.stdout) || ENCRYPTED_BY_FILTER.some((mark) => text.startsWith(mark)))
+    return null;
+  // An env file may hold only settings, such as the image tag that a pipeline commits.
+  const passwords = isEnvFile ? passwordVariablesIn(text) : [];
+  if (isEnvFile && passwords.length === 0) return null;
+  const what = isEnvFile ? `${role}, with ${passwords.join(', ')},` : role;
+  return `${shown}: git tracks ${what} unencrypted. Encrypt the file with sops, or add it to .gitignore and run: ${HERE.untrack(shown)}`;
+}
+
+const isInRepository = (directory: string): boolean =>
+  existsSync(join(directory, '.git')) || (directory !== dirname(directory) && isInRepository(resolve(directory, '..')));
+
+/** Reads line by line, so that a syntax error elsewhere in the file hides nothing. */
+const passwordVariablesIn = (text: string): readonly string[] =>
+  [...text.matchAll(/^[ \t]*(?:export[ \t]+)?([A-Za-z_][\w.]*)[ \t]*[=:][ \t]*(.*)$/gm)]
+    .filter(([, name = '', value = '']) => passwordsIn(name, value.trim().replace(/^(["'])(.*)\1$/, '$2')).length > 0)
+    .map(([, name = '']) => name);
