@@ -63,7 +63,7 @@ describe('skep, installed from its package outside the checkout', { timeout: 1_8
     return JSON.parse((await skep('status one -o json')).stdout).status.phase;
   }
 
-  it('runs after npm install --global from a tarball', async () => {
+  it.runIf(LONG)('runs after npm install --global from a tarball', async () => {
     const archive = (await readdir(place)).find((name) => name.endsWith('.tgz')) ?? '';
     expect(await installGloballyAndRun('from-tarball', join(place, archive))).toBe('Ready');
   });
