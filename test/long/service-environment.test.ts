@@ -32,7 +32,7 @@ beforeAll(async () => {
   for (const part of ['manifests/systemd', 'dist/main/systemd', 'package.json'])
     await cp(path(part), join(place, 'opt/skep', part), { recursive: true });
   await cp(process.execPath, join(place, 'opt/skep/node'));
-  engine = await startEngine('service-environment');
+  engine = await startEngine('service-env');
   const images = (await run(path('test/env/instance-image'))).stdout.trim();
   await engine.docker('import', '--change', 'CMD ["/sbin/init"]', join(images, 'bare.tar'), 'server');
   await engine.docker(
