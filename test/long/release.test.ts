@@ -35,7 +35,9 @@ it('is installed on a server with arm64, keeps a cluster there, and goes again',
   const skep = join(place, '.local/share/skep');
   await arm64('--only', place, join(skep, 'node'), join(skep, 'bin/skep.js'), 'run', '--once', '--web', 'off');
   expect(await readFile(join(place, 'status/one.json'), 'utf8')).toContain('"phase": "Ready"');
-  expect(await arm64(place, 'sh', '.local/share/skep/manifests/install.sh', '--remove')).toContain('skep is uninstalled');
+  expect(await arm64(place, 'sh', '.local/share/skep/manifests/install.sh', '--remove')).toContain(
+    'skep is uninstalled',
+  );
 });
 
 it('has programs for Macs with processors of Apple', async () => {
