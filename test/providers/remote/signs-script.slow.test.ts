@@ -21,6 +21,7 @@ const HEALTHY = {
   lsblk: 'echo "/dev/sda1 part"; echo "/dev/sda disk"',
   smartctl: '[ ! -e /run/smart ] || exit 8',
   dpkg: '',
+  docker: 'exit 1',
   systemctl: `case "$*" in
   'is-enabled --quiet '*) grep -qx "$3" /etc/timers 2>/dev/null ;;
   'is-enabled docker.service') echo enabled ;;
