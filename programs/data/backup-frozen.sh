@@ -22,8 +22,11 @@ await_watchdog() {
 open_repository create
 touch -d "@$(($(date +%s) - RECENT_SECONDS))" "$TMPDIR/recent" || exit
 progress 'copying the files while they are in use'
-RESTIC_PREFIX='nice -n 10'
-create_snapshot --tag "moving,swarm=${SKEP_SWARM-}" --exclude '.skep_*' /data >/dev/null || exit
+# Only this pass gets a low priority: the service waits for the second one.
+first_pass=$(
+  read -r pid _ </proc/self/stat && renice -n 10 "$pid" >/dev/null 2>&1
+  create_snapshot --tag "moving,swarm=${SKEP_SWARM-}" --exclude '.skep_*' /data >/dev/null && echo "$snapshot_id"
+) || exit
 
 # restic skips a file whose size and timestamps are unchanged. A chmod that changes nothing still updates the ctime. A
 # file that is not recent now gets a new mtime with its next write.
@@ -44,7 +47,7 @@ progress 'copying the latest changes while the service is paused'
 freeze || fail 'a container that uses the files could not be paused'
 RESTIC_PREFIX="timeout $SKEP_PAUSE_SECONDS"
 MAX_LOCK_WAIT_SECONDS=0
-create_snapshot --tag "$SKEP_TAGS" --parent "$snapshot_id" --exclude '.skep_*' /data
+create_snapshot --tag "$SKEP_TAGS" --parent "$first_pass" --exclude '.skep_*' /data
 code=$?
 [ ! -e "$SKEP_FREEZE/thawed" ] || is_late=1
 thaw

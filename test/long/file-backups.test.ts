@@ -99,7 +99,7 @@ describe('a repository', { timeout: 600_000 }, () => {
   it('at a wrong address is reported with the setting to check', async () => {
     const { data, ref, machine, store, signal } = bench.port;
     const listed = await data.list(ref, machine, 'prod', { ...store, to: store.to.replace(':8000', ':8009') }, signal);
-    expect(listed).toMatchObject({ error: { detail: expect.stringMatching(/connection refused.*spec.backups.to/) } });
+    expect(listed).toMatchObject({ problem: { detail: expect.stringMatching(/connection refused.*spec.backups.to/) } });
   });
 });
 

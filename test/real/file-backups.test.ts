@@ -170,7 +170,7 @@ describe('the repository', () => {
 
   it('opens with the password as skep 0.6 changed it, and with no other', async () => {
     const env = { RESTIC_PASSWORD: 'wrong' };
-    expect(await list({ env })).toMatchObject({ error: { detail: expect.stringMatching(/^wrong password/) } });
+    expect(await list({ env })).toMatchObject({ problem: { detail: expect.stringMatching(/^wrong password/) } });
     const result = await bench.work('notes', { kind: 'backup', way: 'files' }, { env, legacyPassword: PASSWORD });
     expect(result).toMatchObject({ problem: null, usedLegacyPassword: true });
   });

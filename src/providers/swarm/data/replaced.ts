@@ -48,6 +48,7 @@ async function find(context: NodeContext, binds: readonly string[]): Promise<rea
   );
   const journals = await listJournals(engine, signal);
   const replaced = volumes.filter(({ Labels }) => Labels?.[LABEL.kind] === VOLUME_KIND.replaced);
+  replaced.sort((a, b) => a.Name.localeCompare(b.Name));
   const roots = new Map([
     ...binds.map((path) => [path, path] as const),
     ...volumes.filter(({ Labels }) => !Labels?.[LABEL.kind]).map((one) => [directoryOf(one), one.Name] as const),
