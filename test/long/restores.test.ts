@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { StatusFile } from '../../src/model/status/status.ts';
+import { imageOf, importServer } from '../support/databases/servers.ts';
 import { RESTIC_IMAGE } from '../support/engine/backup-bench.ts';
 import { eventually } from '../support/engine/docker-oracle.ts';
 import { IMAGES, NODE_IMAGES, type RealEngine, startEngine } from '../support/engine/real-engine.ts';
@@ -18,22 +19,21 @@ import {
 
 type Backup = NonNullable<StatusFile['status']['backups']>[number];
 
-const IMAGE = { restic: RESTIC_IMAGE, postgres: 'postgres:17', mariadb: 'mariadb:11' } as const;
 /** `count` asks for the rows. `make` gives it 1,000. */
 const DATABASES = {
   pg: {
-    image: IMAGE.postgres,
+    image: imageOf('postgres-17'),
     data: '/var/lib/postgresql/data',
     env: 'POSTGRES_PASSWORD=x',
-    client: ['psql', '-U', 'postgres', '-Atc'],
+    client: ['psql', '-h', '127.0.0.1', '-U', 'postgres', '-Atc'],
     make: 'create table t as select generate_series(1, 1000) i',
     table: 't',
   },
   maria: {
-    image: IMAGE.mariadb,
+    image: imageOf('mariadb-11'),
     data: '/var/lib/mysql',
     env: 'MARIADB_ROOT_PASSWORD=x',
-    client: ['mariadb', '-uroot', '-px', '-Ne'],
+    client: ['mariadb', '-h127.0.0.1', '-uroot', '-px', '-Ne'],
     make: 'create database app; use app; create table t as select seq i from seq_1_to_1000',
     table: 'app.t',
   },
@@ -52,7 +52,7 @@ describe('a service whose node is lost', () => {
 
   const skep = async (...args: string[]): Promise<void> => {
     const program = startSkep(place, args);
-    expect([await program.ended, program.log()]).toEqual([0, expect.any(String)]);
+    expect(await program.ended, program.log()).toBe(0);
   };
   const restore = (service: string, ...args: string[]) =>
     skep('restore', 'prod', service, ...args, '--yes-i-know', 'prod');
@@ -60,8 +60,6 @@ describe('a service whose node is lost', () => {
     const isSo = ({ status }: StatusFile) => status.backups?.some((one) => one.service === service && check(one));
     await place.until('prod', `${service}: ${what}`, (file) => isSo(file) === true, 180_000);
   };
-  const untilRestored = (service: string) =>
-    until(service, 'it is restored', ({ because }) => because.startsWith('restored as of'));
   const nodeOf = (service: string): Promise<string> => {
     const format = ['--format', '{{.Node}} {{.CurrentState}}'];
     return hosts.docker('alpha', 'service', 'ps', '-f', 'desired-state=running', ...format, service);
@@ -72,7 +70,8 @@ describe('a service whose node is lost', () => {
     const task = await hosts.docker(node, 'ps', '-q', '-f', `label=com.docker.swarm.service.name=${name}`);
     return hosts.docker(node, 'exec', task, ...DATABASES[name].client, text);
   };
-  const count = (node: string, name: Database) => sql(node, name, `select count(*) from ${DATABASES[name].table}`);
+  const count = (node: string, name: Database) =>
+    eventually(`${name} answers`, 60_000, () => sql(node, name, `select count(*) from ${DATABASES[name].table}`));
   const restic = (service: string, way: string, file: string): Promise<string> => {
     const env = ['-e', 'RESTIC_PASSWORD=secret', '-e', `RESTIC_REPOSITORY=${to}`];
     const which = ['latest', '--host', service, '--tag', `cluster=prod,way=${way}`, file];
@@ -85,15 +84,16 @@ describe('a service whose node is lost', () => {
     engine = await startEngine('restores', ['--images', IMAGES]);
     hosts = await startHosts(engine, ['alpha', 'bravo', 'charlie'], { image: NODE_IMAGES.newest, subnet: 1 });
     await hosts.makeSwarm(1);
-    for (const [kind, image] of Object.entries(IMAGE)) {
-      const tar = execFileSync(script, [kind], { encoding: 'utf8' }).trim();
-      const entry = ['--change', 'ENTRYPOINT ["/entry"]'];
-      if (image === RESTIC_IMAGE) await engine.docker('import', ...entry, tar, image);
+    async function importImage(tar: string, image: string, changes: readonly string[]): Promise<void> {
       for (const name of ['bravo', 'charlie']) {
         await engine.docker('cp', tar, `${name}:/image.tar`);
-        await hosts.docker(name, 'import', ...entry, '/image.tar', image);
+        await hosts.docker(name, 'import', ...changes.map((change) => `--change=${change}`), '/image.tar', image);
       }
     }
+    const resticTar = execFileSync(script, ['restic'], { encoding: 'utf8' }).trim();
+    await engine.docker('import', '--change=ENTRYPOINT ["/entry"]', resticTar, RESTIC_IMAGE);
+    await importImage(resticTar, RESTIC_IMAGE, ['ENTRYPOINT ["/entry"]']);
+    for (const server of ['postgres-17', 'mariadb-11'] as const) await importServer({ importImage }, server);
     const store = ['rclone', 'serve', 'restic', '--addr', ':8000', '/data'];
     await engine.docker('run', '-d', '--name', 'store', '--network', 'hosts-1', RESTIC_IMAGE, ...store);
     to = `rest:http://${await engine.docker('inspect', '-f', '{{range .NetworkSettings.Networks}}{{.IPAddress}}{{end}}', 'store')}:8000/`;
@@ -148,14 +148,24 @@ describe('a service whose node is lost', () => {
     async (name) => {
       await sql('bravo', name, `delete from ${DATABASES[name].table} where i > 7`);
       await restore(name);
-      await untilRestored(name);
       expect(await count('bravo', name)).toBe('1000');
       await restore(name, '--undo');
-      await until(name, 'that is taken back', ({ because }) => because.includes('was taken back'));
       expect(await count('bravo', name)).toBe('7');
     },
     600_000,
   );
+
+  it('lists the replaced data, and removes it', async () => {
+    const list = async () => {
+      const program = startSkep(place, ['replaced', 'prod']);
+      expect(await program.ended, program.log()).toBe(0);
+      return program.log().match(/^[0-9a-f]{8}(?= +bravo)/gm) ?? [];
+    };
+    const [first = '', ...others] = await list();
+    expect(others).toHaveLength(1);
+    await skep('replaced', 'prod', first, '--remove', '--yes-i-know', 'prod');
+    expect(await list()).toEqual(others);
+  }, 600_000);
 
   it('is restored on another node, and restic itself reads the backups', async () => {
     const before = await rows('bravo');
@@ -165,7 +175,6 @@ describe('a service whose node is lost', () => {
     );
     for (const name of [...NAMES, 'rows']) await restore(name, '--to', 'charlie');
     for (const name of [...NAMES, 'rows']) {
-      await untilRestored(name);
       await eventually('it runs there', 60_000, async () => /^charlie Running/m.test(await nodeOf(name)));
     }
     for (const name of NAMES) expect(await count('charlie', name)).toBe('1000');

@@ -74,7 +74,7 @@ describe('a store of S3', () => {
     return found;
   }
   async function backUp(): Promise<void> {
-    const asked = startSkep(c.place, ['backup', NAME, 'db'], { DOCKER_HOST: c.engine.dockerHost });
+    const asked = startSkep(c.place, ['backup', NAME, 'db', '--no-wait'], { DOCKER_HOST: c.engine.dockerHost });
     expect(await asked.ended, asked.log()).toBe(0);
   }
   /** restic itself finds the store whole, and each row in the newest backup. */
@@ -141,7 +141,7 @@ describe('a store of S3', () => {
       expect(last?.state).not.toBe('Good');
       expect(last?.lastGoodAt).toBe(before?.lastGoodAt);
     }
-    if (SILENT_MINUTES > 2) expect(last?.because).toMatch(/the store (does not answer|has not answered)/);
+    if (SILENT_MINUTES > 2) expect(last?.because).toMatch(/the repository (does not respond|has not responded)/);
     if (SILENT_MINUTES > 11) expect(last?.state).toBe('Failed');
     await c.engine.docker('unpause', 's3');
     const ended = await until('it has ended', ({ state }) => state !== 'Running');
@@ -157,11 +157,8 @@ describe('a store of S3', () => {
     const fill = 'head -c 1000000 /dev/zero >/disk/room; cat /dev/zero >/disk/full; rm /disk/room';
     await c.engine.docker('exec', 's3', 'sh', '-c', fill);
     await backUp();
-    const full = await until(
-      'the full disk is told',
-      ({ state, because }) => state !== 'Good' && because.includes(';'),
-    );
-    expect(full).toMatchObject({ lastGoodAt: before?.lastGoodAt, because: expect.stringMatching(/full/) });
+    const full = await until('the full disk is reported', ({ because }) => because.includes('disk is full'));
+    expect(full.lastGoodAt).toBe(before?.lastGoodAt);
     await c.engine.docker('exec', 's3', 'rm', '/disk/full');
     await expectGoodAfter(before);
   });

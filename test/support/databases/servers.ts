@@ -23,7 +23,7 @@ export const dataDirectoryOf = (server: Server): string =>
   server === 'postgres-18' ? '/var/lib/postgresql/18/docker' : volumeOf(server);
 
 /** Imports the image that test/env/database-image builds, with the settings of the official Dockerfile. */
-export async function importServer(node: SwarmNode, server: Server): Promise<void> {
+export async function importServer(node: Pick<SwarmNode, 'importImage'>, server: Server): Promise<void> {
   const tar = (await promisify(execFile)(script, [server])).stdout.trim();
   const version = server.split('-')[1];
   const settings = isPostgres(server)

@@ -36,8 +36,6 @@ export interface Job {
   readonly exclusive?: { readonly sources: readonly string[]; readonly except?: string };
   /** The line that `await_release` in common.sh reads. It is sent after the check of `exclusive`. */
   readonly release?: string;
-  /** The text of `script`, for scripts that are still generated. */
-  readonly generated?: string;
 }
 
 /** Where a container runs. */

@@ -91,7 +91,7 @@ async function startIdleContainer(
     await pullImage(engine, store.image, signal);
     return createContainer(engine, name, body, signal);
   });
-  await putFiles(engine, Id, scriptFiles(job), signal);
+  await putFiles(engine, Id, scriptFiles(), signal);
   // The request is sent only if it has a body, which Docker does not read. start.sh skips it.
   const attach = { query: { stream: true, stdin: true }, body: { stdin: true } };
   const input = await engine.hijack({ method: 'POST', path: `/containers/${Id}/attach`, ...attach }, signal);
@@ -171,12 +171,11 @@ function containerSpec(
   };
 }
 
-function scriptFiles({ script, generated }: Job): Readonly<Record<string, string>> {
-  const files = readdirSync(SCRIPTS).filter((name) => !name.startsWith('.'));
-  return Object.fromEntries([
-    ...files.map((name) => [`${SCRIPT_DIRECTORY}/${name}`, readFileSync(new URL(name, SCRIPTS), 'utf8')]),
-    ...(generated === undefined ? [] : [[`${SCRIPT_DIRECTORY}/${script}`, generated]]),
-  ]);
+function scriptFiles(): Readonly<Record<string, string>> {
+  const names = readdirSync(SCRIPTS).filter((name) => !name.startsWith('.'));
+  return Object.fromEntries(
+    names.map((name) => [`${SCRIPT_DIRECTORY}/${name}`, readFileSync(new URL(name, SCRIPTS), 'utf8')]),
+  );
 }
 
 function exportLines({ cluster, swarm, store }: NodeContext, job: Job): string {
