@@ -35,6 +35,7 @@ export const EVENTS = {
   SKP210: { level: 'warn', text: 'deletion is near' },
   SKP211: { level: 'info', text: 'stack changed' },
   SKP212: { level: 'info', text: 'request is over' },
+  SKP213: { level: 'warn', text: 'service rolled back' },
 
   SKP301: { level: 'debug', text: 'step begun' },
   SKP302: { level: 'info', text: 'step done' },

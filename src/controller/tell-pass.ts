@@ -81,8 +81,12 @@ export function tellPass(
     if (request === undefined || told?.some((one) => one.at === at && one.what === what)) continue;
     sink.emit('SKP212', { what: why === '' ? what : `${what}: ${why}` });
   }
-  for (const { name, state, because, commit } of after.status.stacks ?? []) {
+  for (const { name, state, because, commit, rolledBack = [] } of after.status.stacks ?? []) {
     const known = before?.status.stacks?.find((one) => one.name === name);
+    for (const service of rolledBack.filter((one) => !known?.rolledBack?.includes(one)))
+      sink.emit('SKP213', {
+        what: `Docker rolled back an update of ${service}; stack ${name} is ${state}: ${because}`,
+      });
     if (!known || !BEGINS.includes(known.state) || !ENDS.includes(state)) continue;
     sink.emit('SKP211', { what: `${name} is ${state}${commitOf(commit)}: ${because}` });
   }

@@ -4,10 +4,12 @@ import { type ManagerSocket, openManagerSocket } from './manager-socket.ts';
 /**
  * A socket that answers a docker client as the manager of an empty swarm, in which all that is external to a stack is there. It agrees to
  * everything and makes nothing.
+ * @param onService gets the spec of each service that the client would create
  */
-export const openEmptySwarm = (signal: AbortSignal): Promise<ManagerSocket> =>
+export const openEmptySwarm = (signal: AbortSignal, onService?: (spec: unknown) => void): Promise<ManagerSocket> =>
   openManagerSocket(
-    dialImagined(({ method, kind, name, filter }) => {
+    dialImagined(({ method, kind, name, filter, body }) => {
+      if (method === 'POST' && kind === 'services') onService?.(body);
       if (method === 'POST') return [201, { ID: 'new', Id: 'new' }];
       // The client asks by name for external networks, and for those secrets and configs that it would make.
       if (kind === 'networks' && name) return [200, { Id: name, Name: name, Scope: 'swarm' }];

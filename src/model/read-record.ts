@@ -100,6 +100,13 @@ const recordSchema = z.object({
         at: z.number(),
         commit: z.string().nullable(),
         services: z.record(z.string(), z.string()),
+        verified: z.exactOptional(
+          z.record(
+            z.string(),
+            z.object({ of: z.string(), digest: z.exactOptional(z.string()), networks: z.exactOptional(z.string()) }),
+          ),
+        ),
+        mismatches: z.exactOptional(z.record(z.string(), z.int())),
         isClean: z.boolean(),
         loginAt: z.exactOptional(z.number()),
         rolledBack: z.exactOptional(z.record(z.string(), z.string())),

@@ -50,6 +50,25 @@ export interface DesiredService {
   readonly otherwise?: readonly string[];
 }
 
+/** A service as the docker client translates it from its files. See `spec-fields.ts`. */
+export interface DeclaredSpec {
+  /** Field → a digest of its value. */
+  readonly fields: Readonly<Record<string, string>>;
+  readonly constraints: readonly string[];
+  /** Only those that operators may also add to the running service. */
+  readonly labels: Readonly<Record<string, string>>;
+}
+
+/** What the files leave open about a service, as it was when the service last matched them. */
+export interface VerifiedService {
+  /** A hash of the declared image to which `digest` belongs. */
+  readonly of: string;
+  /** Of the image. Empty: it has none. Left out: not known yet. */
+  readonly digest?: string;
+  /** A hash of its networks' IDs. Left out: not known yet. */
+  readonly networks?: string;
+}
+
 /** What a service keeps on the nodes where it runs. */
 export interface DeclaredData {
   /** Volumes and folders, as Docker names them. */
@@ -102,6 +121,8 @@ export interface ObservedStack {
   readonly notices?: readonly string[];
   /** What in the files makes requests fail at each update, and what ends it: a line each, for `skep validate`. */
   readonly updateGaps?: readonly string[];
+  /** By service. Left out, or without a service: the docker client did not translate it. */
+  readonly specs?: Readonly<Record<string, DeclaredSpec>>;
   /** Null: nothing is under way. */
   readonly doing: StackWork | null;
   /** What this controller did last with the stack. Null: nothing yet. */
@@ -124,6 +145,10 @@ export interface StackRecord {
   readonly commit: string | null;
   /** Service → the hash of its spec as Docker stored it. Another one later is drift. */
   readonly services: Readonly<Record<string, string>>;
+  /** By service. Left out, or without a service: only an earlier version of skep deployed it, which verified nothing. */
+  readonly verified?: Readonly<Record<string, VerifiedService>>;
+  /** Service that differs from its files → how many deployments in a row did not correct that. Left out: none. */
+  readonly mismatches?: Readonly<Record<string, number>>;
   /** True: all services were healthy, and what the stack no longer needs was removed. */
   readonly isClean: boolean;
   /** When its services got the docker login without a deployment. Left out: never since the last one. */
@@ -162,6 +187,8 @@ export interface StackState {
   readonly because: string;
   /** What people should know of the stack, whatever its state. Left out: nothing. */
   readonly notices?: string[];
+  /** Services whose last update Docker rolled back. Left out: none. */
+  readonly rolledBack?: string[];
   /** Tasks of its services that run, and that should. */
   readonly running: number;
   readonly declared: number;

@@ -124,6 +124,10 @@ export type Step = { readonly why: string } & (
       readonly first: readonly string[];
       /** Of `services`, those whose tasks Docker no longer starts by itself: it starts them anew. Left out: none. */
       readonly anew?: readonly string[];
+      /** Of `services`, those that were deployed before and are no longer in the stack. Left out: none. */
+      readonly missing?: readonly string[];
+      /** Service → the image to restore, where the docker client would keep the running one. Left out: none. */
+      readonly images?: Readonly<Record<string, string>>;
       /** Of `services`, those whose running version gets the pin in `kept` first, for a rollback. Left out: none. */
       readonly pinFirst?: readonly string[];
     }

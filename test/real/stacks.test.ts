@@ -123,14 +123,19 @@ describe('a stack', () => {
     await eventually('one task', 20_000, async () => (await services()).join() === 'shop_web 1/1');
   });
 
-  it.runIf(LONG)('is put right after a change by hand', async () => {
-    await c.swarm('service', 'update', '--detach', '--env-add', 'BY=hand', 'shop_web');
-    await eventually(
-      'no such variable',
-      30_000,
-      async () => !(await inspect('shop_web', '{{json .Spec}}')).includes('BY='),
-    );
-    await until('Healthy');
+  it('is corrected after an update by hand that Docker cannot finish', async () => {
+    for (const options of [
+      ['--entrypoint', '/nothing'],
+      ['--constraint-add', 'node.labels.nothing==here'],
+    ]) {
+      await c.swarm('service', 'update', '--detach', ...options, 'shop_web');
+      await eventually(
+        'it is reverted',
+        60_000,
+        async () => !(await inspect('shop_web', '{{json .Spec}}')).includes('nothing'),
+      );
+      await until('Healthy');
+    }
   });
 
   it('keeps a service on the node with its volume through an update and a rollback, and reports when it leaves', async () => {
@@ -261,6 +266,7 @@ describe('a stack', () => {
     await write('stacks/shop/compose.yaml', { services: { web: how(['/nothing']) } });
     const { because } = await until('RolledBack');
     expect(because).toMatch(/^shop_web was rolled back: .*"\/nothing".*; a new commit or skep retry st tries again$/);
+    await eventually('the event', 10_000, async () => c.controller.log().includes('rolled back an update of shop_web'));
     const state = await inspect('shop_web', '{{.UpdateStatus.StartedAt}}');
     await new Promise((resolve) => setTimeout(resolve, 3_000));
     expect(await inspect('shop_web', '{{.UpdateStatus.StartedAt}}')).toBe(state);

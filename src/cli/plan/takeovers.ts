@@ -3,26 +3,12 @@ import { runProgram } from '../../base/run-program.ts';
 import { createRenderer } from '../../controller/stacks/render.ts';
 import { createUnseal } from '../../controller/stacks/sealed-files.ts';
 import type { ObservedStack } from '../../model/stack.ts';
+import { composeNameOf } from '../../model/swarm/spec-fields.ts';
 import type { ClusterRef, Provider } from '../../providers/provider.ts';
 import { lookAtLiving } from '../adopt/stacks/living.ts';
 import { rehearseRendered } from '../adopt/stacks/rehearse.ts';
 import { specDifferences } from '../adopt/stacks/spec-differences.ts';
 import type { CliContext } from '../context.ts';
-
-/** Fields of Docker's API that compose files call otherwise. */
-const WRITTEN: Readonly<Record<string, string>> = {
-  Args: 'command',
-  CapabilityAdd: 'cap_add',
-  CapabilityDrop: 'cap_drop',
-  Command: 'entrypoint',
-  Dir: 'working_dir',
-  DNSConfig: 'dns',
-  EndpointSpec: 'ports',
-  Env: 'environment',
-  Hosts: 'extra_hosts',
-  LogDriver: 'logging',
-  Mounts: 'volumes',
-};
 
 /**
  * Finds out in which fields the files of these stacks would change the tasks that others deployed. The docker client deploys them to
@@ -64,5 +50,5 @@ export async function withTakeovers(
 /** Empty: a change of it restarts no task. Only its first word is told: further ones may be names that people chose. */
 function writtenAs(field: string): readonly string[] {
   const [, name] = /^(?:TaskTemplate\.(?:ContainerSpec\.)?|(?=EndpointSpec))(\w+)/.exec(field) ?? [];
-  return name === undefined ? [] : [WRITTEN[name] ?? name.replace(/(?<=[a-z])(?=[A-Z])/g, '_').toLowerCase()];
+  return name === undefined ? [] : [composeNameOf(name)];
 }

@@ -17,9 +17,10 @@ import { detachFlag } from './detach-flag.ts';
 import { complaintOf } from './docker-words.ts';
 import { remarksIn } from './notices.ts';
 import { pinBeforeUpdate, unpinServices } from './pin-services.ts';
-import { type LivingService, withoutDigest, withPlatforms } from './registry/images.ts';
+import { type LivingService, runningDigests, withoutDigest } from './registry/images.ts';
 import { createLogins } from './registry/registry-logins.ts';
 import type { Rendered } from './render.ts';
+import { restoreStackLabels } from './restore-stack-labels.ts';
 import { isSealed, type Unseal } from './sealed-files.ts';
 import { takenPort } from './shared-ports.ts';
 import { fileToDeploy, namesIn, type StackFile, withFiles } from './stack-file.ts';
@@ -81,6 +82,12 @@ export function createCarryOut({ run, env, unseal, render }: CarryOutOptions): C
     // Asked after the copies were made: so they are what the hash was made from.
     const now = await render(ref, stack, signal);
     if (!now?.ok || now.value.desired.hash !== hash) return failed('its files changed meanwhile');
+    await restoreStackLabels(
+      engine,
+      stack,
+      rendered.value.desired.services.filter(({ name }) => step.missing?.includes(name)),
+      signal,
+    );
     const there = <T>(kind: Parameters<typeof listOf>[1], known: object = {}): Promise<readonly T[]> =>
       Object.keys(known).length === 0 ? Promise.resolve([]) : listOf<T>(engine, kind, stack, signal);
     const [networks, configs, secrets, services] = await Promise.all([
@@ -95,10 +102,11 @@ export function createCarryOut({ run, env, unseal, render }: CarryOutOptions): C
     const ports = desired.flatMap((one) => one.ports);
     const taken = ports.length > 0 ? takenPort(stack, ports, await allServices(engine, signal)) : null;
     if (taken !== null) return failed(taken);
-    const images = withPlatforms(stack, file, services);
+    const images = { ...runningDigests(stack, file, services, step.images !== undefined), ...step.images };
     const hasAuth = ref.spec.spec.stacks?.some(({ name, registryAuth }) => name === stack && registryAuth);
     if (hasAuth) await logIn(Object.values(file.services).flatMap(({ image }) => image ?? []));
     const auth = hasAuth ? ['--with-registry-auth'] : [];
+    // With `changed`, the client keeps the running image whenever the file names the same image as last time.
     const resolveImage = names.some((name) => images[name]) ? 'always' : 'changed';
     const args = [
       'stack',

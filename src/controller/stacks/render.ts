@@ -8,7 +8,8 @@ import { decodeText, isText } from '../../base/text-file.ts';
 import { withoutValues } from '../../docker/without-values.ts';
 import type { StackDeclaration } from '../../model/cluster-spec/stacks-schema.ts';
 import { canonicalJson } from '../../model/hash.ts';
-import { type DeclaredStack, NO_VALUES } from '../../model/stack.ts';
+import { type DeclaredSpec, type DeclaredStack, NO_VALUES } from '../../model/stack.ts';
+import { declaredSpecsOf } from './declared-spec.ts';
 import { readEnvFile } from './env-file.ts';
 import { labelWarnings } from './label-warnings.ts';
 import { ignoredIn, remarksIn } from './notices.ts';
@@ -22,6 +23,7 @@ import { updateGapsIn } from './update-gaps.ts';
 export interface Rendered {
   readonly file: StackFile;
   readonly desired: DeclaredStack;
+  readonly specs?: Readonly<Record<string, DeclaredSpec>>;
   readonly written?: Written;
   /** What a swarm does otherwise than the files say. */
   readonly notices: readonly string[];
@@ -101,7 +103,8 @@ export function createRenderer(specs: string, run: RunProgram, unseal: Unseal): 
       if (!bytes || !isSealed(bytes)) sizes.set(path, bytes?.length ?? null);
     }
     const named = withDigests(stack.name, file, digests);
-    const refusals = await refusalsOf(stack.name, named, sizes, run, signal);
+    const sent: unknown[] = [];
+    const refusals = await refusalsOf(stack.name, named, sizes, run, signal, (spec) => sent.push(spec));
     if (refusals.length > 0) return fail(withoutValues(describeRefusals(refusals, files), values));
     const notices = [
       ...remarks,
@@ -114,6 +117,7 @@ export function createRenderer(specs: string, run: RunProgram, unseal: Unseal): 
     return ok({
       file: named,
       desired: desiredFrom(stack.name, named, written),
+      specs: declaredSpecsOf(sent),
       written,
       notices,
       updateGaps: updateGapsIn(stack.name, file),

@@ -140,12 +140,13 @@ export function createStacks({ specs, env, run, renderer, followed }: StacksOpti
       followed?.forget(key);
     }
     const desired = rendered?.ok ? ok(rendered.value.desired) : rendered;
-    const { notices = [], updateGaps = [] } = rendered?.ok ? rendered.value : {};
+    const { notices = [], updateGaps = [], specs: declared } = rendered?.ok ? rendered.value : {};
     return {
       name,
       desired,
       notices,
       updateGaps,
+      ...(declared && { specs: declared }),
       doing: underWay.get(key)?.work ?? null,
       last: results.get(key) ?? null,
     };

@@ -118,6 +118,7 @@ const stack = z.strictObject({
     .array(z.string())
     .optional()
     .describe('What a swarm does otherwise than the files say, and what docker remarked; missing: nothing'),
+  rolledBack: z.array(z.string()).optional().describe('Services whose last update Docker rolled back; missing: none'),
   running: z.int().describe('Tasks of its services that run'),
   declared: z.int().describe('Tasks that should run'),
   hash: z.string().nullable().describe('Of all that its files declare now; null: they cannot be read'),

@@ -154,12 +154,23 @@ export interface ServiceView {
 export interface StackFacts {
   /** The hash of its spec, without what skep changes on living services. */
   readonly specHash: string;
+  /** For comparison with its files. Left out: the swarm is simulated, or an older agent looked. */
+  readonly spec?: {
+    /** Field → a digest of its value. See `spec-fields.ts`. */
+    readonly fields: Readonly<Record<string, string>>;
+    /** Of its image. Empty: it has none. */
+    readonly digest: string;
+    /** A hash of its networks' IDs. */
+    readonly networks: string;
+  };
   /** How long a task must run until Docker calls it good. */
   readonly monitorMs: number;
   /** When the newest of its running tasks started, in ms since the epoch by the node's clock. Null: none runs. */
   readonly startedAt: number | null;
   /** Set when Docker stopped an update because tasks failed. */
   readonly stopped?: 'paused' | 'rolled back';
+  /** True: the rollback was requested with `docker service rollback`, and was not Docker's own decision. */
+  readonly isManualRollback?: true;
   /**
    * Why its last failed task failed. `isOfThis`: the task was made from the spec that the service has now. Left out:
    * none did, or all its tasks run.

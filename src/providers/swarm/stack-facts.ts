@@ -6,6 +6,7 @@ import { withoutHome } from '../../model/policy/home.ts';
 import { keptOff, withSurge } from '../../model/policy/surge.ts';
 import { STACK_LABEL } from '../../model/stack.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
+import { digestOf, specFieldsOf } from '../../model/swarm/spec-fields.ts';
 import type { StackFacts } from '../../model/swarm/swarm-view.ts';
 import type { ApiService, ApiServiceSpec, ApiTask, ApiTaskSpec } from './api.ts';
 import type { HealthOfEnded } from './health-of-ended.ts';
@@ -64,9 +65,16 @@ export function stackFactsOf(
   const run = runFactsOf(service, own);
   return {
     specHash: specHashOf(service.Spec),
+    spec: {
+      fields: specFieldsOf(service.Spec),
+      digest: service.Spec.TaskTemplate?.ContainerSpec?.Image?.split('@')[1] ?? '',
+      networks: digestOf((service.Spec.TaskTemplate?.Networks ?? []).map(({ Target }) => Target).sort()),
+    },
     monitorMs: (service.Spec.UpdateConfig?.Monitor ?? 0) / 1e6 || MONITOR_MS,
     startedAt: started.length > 0 ? Math.max(...started) : null,
     ...(stop && { stopped: stop }),
+    // An automatic rollback clears the previous spec, and a requested one swaps the two (swarmkit, UpdateService).
+    ...(stop === 'rolled back' && service.PreviousSpec && { isManualRollback: true }),
     ...(error && { error }),
     ...(done > 0 && { done }),
     ...(givenUp > 0 && { givenUp }),

@@ -16,6 +16,7 @@ import { takenJobs } from '../jobs/who-starts.ts';
 import { isSettled, nodeChanges, optionChanges } from '../members/upkeep.ts';
 import { isLive, type LiveSituation, type PlanFacts, type Situation } from '../situation.ts';
 import { serviceDifferences } from '../stacks/differences.ts';
+import { driftDifferences } from '../stacks/drift.ts';
 import { activePauses } from './deletion-due.ts';
 import { judgeDeletion } from './may-be-deleted.ts';
 
@@ -175,7 +176,7 @@ function liveDifferences(at: LiveSituation): readonly Difference[] {
     const changes = nodeChanges(pool, machine, member, record);
     return changes.map((change) => ({ sign: '~', subject: `node ${machine.id}`, change }));
   });
-  return [...options, ...changed, ...serviceDifferences(at.stacks, swarm), ...takenJobs(at)];
+  return [...options, ...changed, ...serviceDifferences(at.stacks, swarm), ...driftDifferences(at), ...takenJobs(at)];
 }
 
 /** Fields that cannot change on a living cluster. A difference is refused, with the reason. */

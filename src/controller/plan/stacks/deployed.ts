@@ -1,6 +1,5 @@
 import { durationMs } from '../../../model/cluster-spec/duration.ts';
 import { SKEP } from '../../../model/commands.ts';
-import { timeInWords } from '../../../model/iso-time.ts';
 import { isScheduled } from '../../../model/jobs/schedule.ts';
 import type { StackRecord } from '../../../model/stack.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
@@ -8,12 +7,12 @@ import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
 import { isJob } from '../drains/placement.ts';
 import { recheckAfter } from '../situation.ts';
 import { lastRestoredAt } from './awaiting-data.ts';
-import { deploy, isAtWork } from './deploying.ts';
-import { changesByHand } from './differences.ts';
+import { deploy } from './deploying.ts';
+import { judgeDrift } from './drift.ts';
 import { explained, isShort, mayLackLogin, mustBeginAnew, strengthOf, undone, weakest } from './health.ts';
 import { unsettled } from './homes.ts';
 import { withUnpinning } from './pins.ts';
-import { isAskedAgain, pauseOf, type StackPlan, type StackSituation, subjectOf, UNDER_WAY_MS } from './verdict.ts';
+import { isAskedAgain, pauseOf, type StackPlan, type StackSituation, UNDER_WAY_MS } from './verdict.ts';
 
 /** How often nodes that cannot pull an image get the registry login anew. Registries give logins for some hours. */
 const LOGIN_MS = 3_600_000;
@@ -60,7 +59,7 @@ function judgeServices(one: StackSituation, note: StackRecord): StackPlan {
   const own = all.filter((service) => !jobs.includes(service));
   const stopped = judgeStopped(one, own, note);
   if (stopped !== null) return stopped;
-  const drifted = judgeDrift(one, all, note);
+  const drifted = judgeDrift(one, note);
   if (drifted !== null) return drifted;
   const settled = settle(one, all, note);
   if (settled !== null) return settled;
@@ -100,14 +99,17 @@ const awaitingRemoval = (services: readonly string[], problem?: string): StackPl
     : { state: 'Degraded', because: `could not remove ${services.join(', ')}: ${problem}` };
 
 /**
- * Why Docker took services back to the version before, by their names. Empty: none of its tasks had failed, so somebody asked for it. Docker forgets that when anybody updates the
- * service, also by another number of replicas, so the record keeps it.
+ * Why Docker rolled services back, by their names. Empty: none of its failed tasks is known. Docker forgets a rollback when
+ * anybody updates the service, also by another number of replicas, so the record keeps it.
  */
 function rolledBackOf({ desired, seen }: StackSituation, note: StackRecord): Readonly<Record<string, string>> {
   const entries = desired.services.flatMap(({ name, hash }) => {
     const { labels = {}, deployment } = seen.find((one) => one.name === name) ?? {};
-    const isAsDeclared = labels[LABEL.deployed] === hash && deployment?.specHash === note.services[name];
-    const now = deployment?.stopped === 'rolled back' ? (deployment.error?.why ?? '') : undefined;
+    const isAsDeclared =
+      labels[LABEL.deployed] === hash && deployment?.specHash === note.services[name] && !note.mismatches?.[name];
+    // A requested rollback is drift, unless it ends a deployment whose tasks failed: that one would fail again.
+    const isDrift = deployment?.isManualRollback && (note.isClean || deployment.error === undefined);
+    const now = deployment?.stopped === 'rolled back' && !isDrift ? (deployment.error?.why ?? '') : undefined;
     const known = note.rolledBack?.[name];
     const why = (known || now) ?? known;
     return why === undefined || isAsDeclared ? [] : [[name, why] as const];
@@ -117,13 +119,18 @@ function rolledBackOf({ desired, seen }: StackSituation, note: StackRecord): Rea
 
 /** Docker stopped an update, or took a service back. Null: neither happened. */
 function judgeStopped(
-  { declared, at }: StackSituation,
+  { declared, desired, at }: StackSituation,
   own: readonly ServiceView[],
   note: StackRecord,
 ): StackPlan | null {
   const { rolledBack = {} } = note;
   const [first] = Object.entries(rolledBack);
-  const paused = own.find(({ deployment }) => deployment?.stopped === 'paused');
+  // An update by hand that failed is drift like any other.
+  const isCorrected = ({ name, labels, deployment }: ServiceView): boolean =>
+    declared.drift === 'Correct' &&
+    deployment?.specHash !== note.services[name] &&
+    desired.services.some((service) => service.name === name && service.hash === labels[LABEL.deployed]);
+  const paused = own.find((service) => service.deployment?.stopped === 'paused' && !isCorrected(service));
   const [name, why] = paused ? [paused.name, paused.deployment?.error?.why ?? 'its tasks failed'] : (first ?? []);
   if (name === undefined || why === undefined) return null;
   const others = own.filter((one) => one !== paused && !(one.name in rolledBack)).length;
@@ -139,31 +146,6 @@ function judgeStopped(
 function whatTriesAgain({ images }: StackSituation['declared']): string {
   const moved = images === 'Follow' ? 'another image behind its tag, ' : '';
   return `${moved}a new commit or ${SKEP.retry('NAME')} tries again`;
-}
-
-/** Autoscalers and schedulers change a living service on purpose. */
-const LEFT_TO_OTHERS = `; a service whose replicas others set needs the label ${LABEL.replicas}: live`;
-
-/** Services were changed by hand since they were deployed. Null: none was. */
-function judgeDrift(one: StackSituation, own: readonly ServiceView[], note: StackRecord): StackPlan | null {
-  const { look, desired, at, declared } = one;
-  const changes = changesByHand(one, note);
-  if (changes.length === 0 || own.some(({ updating }) => updating)) return null;
-  if (changes.some(({ name }) => isAtWork(name, one))) return null;
-  const names = changes.map(({ name }) => name);
-  const why = `changed by hand: ${changes.map(({ name, isThere }) => (isThere ? name : `${name} is gone`)).join(', ')}`;
-  const count = at.record.corrections[subjectOf({ stack: look.name, hash: desired.hash })]?.count ?? 0;
-  const what = `stack ${look.name}`;
-  if (declared.drift === 'Report') {
-    const answer = `skep only reports it: drift is Report${LEFT_TO_OTHERS}`;
-    return { state: 'Drifted', because: why, drift: { what, difference: why, answer, count } };
-  }
-  const dueMs = pauseOf(look.name, desired.hash, at);
-  const when = dueMs > 0 ? ` at ${timeInWords(at.now + dueMs)}` : '';
-  const answer = `deployed again${when}${LEFT_TO_OTHERS}`;
-  const drift = { what, difference: why, answer, count };
-  if (dueMs > 0) return { state: 'Drifted', because: `${why}; ${answer}`, recheckMs: dueMs, drift };
-  return { ...deploy(one, names, why, note), isAgain: true, drift };
 }
 
 /** Keeps services on the nodes where they began, if their files say that they have a home. Null: all have theirs. */

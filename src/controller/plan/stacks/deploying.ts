@@ -11,11 +11,13 @@ import { LABEL } from '../../../model/swarm/labels.ts';
 import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
 import { isJob, isThere } from '../drains/placement.ts';
 import type { LiveSituation } from '../situation.ts';
+import { baselineAfter, baselineDuring, imagesToRestore, inheritedDrift, inheritedDriftHold } from './baseline.ts';
+import { advisedLabels } from './comparison.ts';
 import { dataLeftBy } from './data-left.ts';
 import { describeDifferent, differing, leftoversOf, restartsOf } from './differences.ts';
 import { isShort, mustBeginAnew } from './health.ts';
 import { homesOf } from './homes.ts';
-import { displacementHold, obstacleHold, pinsOf } from './pins.ts';
+import { displacementHold, obstacleHold, onlyGrows, pinsOf } from './pins.ts';
 import {
   confirmation,
   isAskedAgain,
@@ -35,7 +37,8 @@ const SOON_MS = 50;
 export function judgeNew(one: StackSituation, note: StackRecord | undefined, before: readonly StackState[]): StackPlan {
   const { look, declared, desired, seen, at } = one;
   const { doing, last } = look;
-  const again = note !== undefined && isAskedAgain(note, at) ? unwell(seen, at) : [];
+  const mismatched = Object.keys(note?.mismatches ?? {});
+  const again = note !== undefined && isAskedAgain(note, at) ? [...unwell(seen, at), ...mismatched] : [];
   // Another controller may have deployed something else since this one did, and then the record names that.
   const isDone = note?.hash === '' && last?.kind === 'deploy' && last.hash === desired.hash && last.problem === null;
   const all = differing(one, note?.services);
@@ -52,7 +55,7 @@ export function judgeNew(one: StackSituation, note: StackRecord | undefined, bef
   }
   // A controller may have died right after the deployment: then the services themselves say that it is done.
   if (doing === null && (isDeployed || different.length + again.length === 0))
-    return { state: 'Deploying', because: 'its services were updated', recheckMs: SOON_MS, note: noteOf(one) };
+    return { state: 'Deploying', because: 'its services were updated', recheckMs: SOON_MS, note: noteOf(one, note) };
   if (doing?.kind === 'deploy' && doing.hash === desired.hash)
     return { state: 'Deploying', because: 'docker updates its services', recheckMs: UNDER_WAY_MS };
   const unready = declared.after.filter((name) => !isSettled(before.find((other) => other.name === name)));
@@ -70,7 +73,7 @@ export function judgeNew(one: StackSituation, note: StackRecord | undefined, bef
     const because = `${failure}; tried again at ${timeInWords(at.now + dueMs)}`;
     return { state: count < TRIES ? 'Deploying' : 'Failed', because, recheckMs: dueMs };
   }
-  const names = [...different.map(({ name }) => name), ...unwell(seen, at), ...touchedBy(one)];
+  const names = [...different.map(({ name }) => name), ...again, ...unwell(seen, at), ...touchedBy(one)];
   return { ...deploy(one, names, why, note), isAgain: failure !== null };
 }
 
@@ -115,6 +118,9 @@ export function deploy(
   before: StackRecord | undefined,
 ): StackPlan {
   const { look, desired, seen, at } = one;
+  const inherited = inheritedDrift(one, before);
+  if (inherited && !inherited.isGiven && inherited.names.some((name) => names.includes(name)))
+    return inheritedDriftHold(inherited);
   const displaced = displacementHold(one, names);
   if (displaced !== null) return displaced;
   const left = dataLeftBy(one, names, before?.agreed);
@@ -123,7 +129,7 @@ export function deploy(
   if (homes.because !== null) return { state: 'Held', because: homes.because };
   const pins = pinsOf(
     one,
-    names.filter((name) => !homes.at.has(name)),
+    names.filter((name) => !homes.at.has(name) && !onlyGrows(name, one, before)),
   );
   // An operator who agreed to leave data behind is not asked a second time.
   const unpinned = left ? null : obstacleHold(one, pins, before?.agreed);
@@ -141,6 +147,8 @@ export function deploy(
   const anew = seen.filter(
     (one) => !changed.includes(one.name) && names.includes(one.name) && mustBeginAnew(one, at.swarm),
   );
+  const images = imagesToRestore(one, names, before);
+  const missing = names.filter((name) => before?.verified?.[name] && !seen.some((service) => service.name === name));
   const step: StackStep = {
     kind: 'deploy',
     stack: look.name,
@@ -152,32 +160,39 @@ export function deploy(
       .map(({ name }) => name),
     ...(anew.length > 0 && { anew: anew.map(({ name }) => name) }),
     ...(pinFirst.length > 0 && { pinFirst: pinFirst.map(({ name }) => name) }),
+    ...(Object.keys(images).length > 0 && { images }),
+    ...(missing.length > 0 && { missing }),
     why,
   };
   // Until the deployment is over, the record names no hash: so after a crash in between skep looks again and believes nothing.
-  // It still knows how services are to be whose files did not change, and so what others changed; and that a person asked.
-  const same = Object.entries(before?.services ?? {}).filter(([name]) => !changed.includes(name));
-  const since = before && isAskedAgain(before, at) ? before.at : at.now;
-  const images = before?.images && { images: before.images };
+  // The record still knows that a person asked.
+  const isRetry = before !== undefined && isAskedAgain(before, at);
   const note: StackRecord = {
     hash: '',
-    at: since,
+    at: isRetry ? before.at : at.now,
     commit: null,
-    services: Object.fromEntries(same),
+    ...baselineDuring(one, before, names, changed, isRetry),
     isClean: false,
-    ...images,
+    ...(before?.images && { images: before.images }),
     ...(agreed && { agreed }),
   };
   return { state: 'Deploying', because: why, recheckMs: UNDER_WAY_MS, steps: [step], note };
 }
 
 /** What the services keep of what they have now. */
-const keptFor = ({ desired, seen }: StackSituation): LiveSettings =>
+const keptFor = ({ look, desired, seen }: StackSituation): LiveSettings =>
   Object.fromEntries(
     seen.map((service) => {
       const isLeft = desired.services.some(({ name, isLive: is }) => name === service.name && is);
       const replicas = isLeft && service.replicas !== null ? { replicas: service.replicas } : {};
-      return [service.name, { ...replicas, ...surgeOf(service) }];
+      const { constraints, labels } = surgeOf(service);
+      const spec = look.specs?.[service.name];
+      // After a change of the files, skep cannot tell an operator's label from one that the files no longer have.
+      const isSame = desired.services.some(
+        ({ name, hash }) => name === service.name && hash === service.labels[LABEL.deployed],
+      );
+      const advised = spec && isSame ? advisedLabels(spec, service) : {};
+      return [service.name, { ...replicas, constraints, labels: { ...advised, ...labels } }];
     }),
   );
 
@@ -220,12 +235,19 @@ export function isAtWork(name: string, { seen, at }: Pick<StackSituation, 'seen'
   );
 }
 
-const noteOf = ({ look: { last }, desired, seen, at }: StackSituation): StackRecord => ({
-  hash: desired.hash,
-  at: at.now,
-  commit: at.desired.source.commit,
-  services: Object.fromEntries(seen.map(({ name, deployment }) => [name, deployment?.specHash ?? ''])),
-  isClean: false,
-  ...(desired.followed && { images: desired.followed.images }),
-  ...(last?.notices?.length && { notices: last.notices }),
-});
+function noteOf(one: StackSituation, before: StackRecord | undefined): StackRecord {
+  const {
+    look: { last },
+    desired,
+    at,
+  } = one;
+  return {
+    hash: desired.hash,
+    at: at.now,
+    commit: at.desired.source.commit,
+    ...baselineAfter(one, before),
+    isClean: false,
+    ...(desired.followed && { images: desired.followed.images }),
+    ...(last?.notices?.length && { notices: last.notices }),
+  };
+}

@@ -12,6 +12,7 @@ import { LABEL } from '../../../model/swarm/labels.ts';
 import type { ServiceView, SwarmView } from '../../../model/swarm/swarm-view.ts';
 import { timesInWords } from '../jobs/who-starts.ts';
 import { changedFields, hasOtherImage } from './changed-fields.ts';
+import { isSameImage, SHORT_DIGEST } from './comparison.ts';
 import type { StackSituation } from './verdict.ts';
 
 /** In what the services of compose stacks differ from their files, or from what skep deployed. */
@@ -36,18 +37,6 @@ export const differing = (
     const service = seen.find((one) => one.name === name);
     const specHash = service?.deployment?.specHash ?? '';
     const isSame = service?.labels[LABEL.deployed] === hash && (noted[name] ?? specHash) === specHash;
-    return isSame ? [] : [{ name, isThere: service !== undefined }];
-  });
-
-/**
- * Services whose spec is not the one that Docker stored after the deployment, or that are another version: others may have
- * changed one while Docker rolled it back, and then Docker forgets the rollback.
- */
-export const changesByHand = ({ desired, seen }: StackSituation, note: StackRecord): readonly Different[] =>
-  desired.services.flatMap(({ name, hash }) => {
-    const service = seen.find((one) => one.name === name);
-    const isSame =
-      service?.labels[LABEL.deployed] === hash && (service.deployment?.specHash ?? '') === note.services[name];
     return isSame ? [] : [{ name, isThere: service !== undefined }];
   });
 
@@ -87,9 +76,6 @@ export function describeDifferent(
   ].join('; ');
 }
 
-/** `sha256:` and 12 digits, as docker shows it. */
-const SHORT_DIGEST = 19;
-
 /** What changes in a living service. */
 function changeOf(service: ServiceView, desired: DesiredService, followed: DeclaredStack['followed']): string {
   const { labels } = service;
@@ -123,7 +109,8 @@ function whyRestarted(
 ): string {
   const before = labels[STACK_IMAGE_LABEL];
   // Somebody may have given the service the very image that its files have now.
-  const isSame = before === image || digests.some((digest) => image === `${living}@${digest}`);
+  const isSame =
+    (before === image && isSameImage(image, living)) || digests.some((digest) => image === `${living}@${digest}`);
   // Under other constraints, tasks stay where these allow it.
   const told = ['image', 'placement', ...renamed.map((one) => `${one.split(' ')[0]}s`)];
   const fields = otherwise.filter((field) => !told.includes(field));

@@ -7,10 +7,13 @@ import type { DeclaredData, StackRecord } from '../../../model/stack.ts';
 import { meetsConstraints } from '../../../model/swarm/constraints.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import { isDiscarded } from '../../../model/swarm/local-thing.ts';
+import { REPLICAS_FIELD } from '../../../model/swarm/spec-fields.ts';
 import type { Member, ServiceView } from '../../../model/swarm/swarm-view.ts';
 import { isJob, takesTasks } from '../drains/placement.ts';
 import type { LiveSituation } from '../situation.ts';
+import { differingFields, isFromOlderAgent, pairsOf } from './comparison.ts';
 import { placesOf } from './data-places.ts';
+import { isShort } from './health.ts';
 import { confirmation, pauseOf, type StackPlan, type StackSituation, UNDER_WAY_MS } from './verdict.ts';
 import { acceptanceOf } from './volume-locations.ts';
 
@@ -45,6 +48,15 @@ export function pinsOf(one: StackSituation, names: readonly string[]): Pins {
     else constraints.set(name, [...new Set(others.map(({ hostname }) => `node.hostname!=${hostname}`))]);
   }
   return { constraints, obstacles };
+}
+
+/** The deployment only adds replicas. It replaces no task, and a pin would crowd the new ones onto the old nodes. */
+export function onlyGrows(name: string, one: StackSituation, note: StackRecord | undefined): boolean {
+  const [declared, service] = pairsOf(one).find(([other]) => other.name === name) ?? [];
+  // A new registry login replaces tasks.
+  if (!declared || !service || one.declared.registryAuth || isShort(service, one.at.swarm)) return false;
+  const isGrowing = (service.replicas ?? 0) > 0 && (declared.data?.replicas ?? 1) > (service.replicas ?? 0);
+  return isGrowing && differingFields(declared, service, one, note?.verified?.[name]).join() === REPLICAS_FIELD;
 }
 
 /** Where its tasks run or last ran; otherwise wherever its volumes are. A bind mount counts only while a task uses it. */
@@ -123,8 +135,9 @@ export function displacementHold({ desired, seen, at }: StackSituation, names: r
 }
 
 /** Adds the step that removes pins which are no longer needed, unless the stack has other work. */
-export function withUnpinning({ look, desired, seen, at }: StackSituation, plan: StackPlan): StackPlan {
-  const pinned = seen.filter((service) => mayUnpin(service, at));
+export function withUnpinning(one: StackSituation, plan: StackPlan): StackPlan {
+  const { look, desired, seen, at } = one;
+  const pinned = seen.filter((service) => mayUnpin(service, at) && !isFromOlderAgent(service, one));
   if (pinned.length === 0 || plan.steps?.length || look.doing !== null) return plan;
   const isAgain = look.last?.kind === 'unpin-services';
   const dueMs = isAgain ? pauseOf(look.name, desired.hash, at) : 0;

@@ -3,9 +3,12 @@ import { servicesStoppedBy } from '../../../model/data/operation.ts';
 import type { Drift } from '../../../model/plan.ts';
 import { filesHashOf, NO_VALUES, type ObservedStack, type StackRecord, type StackState } from '../../../model/stack.ts';
 import type { StackStep, Step } from '../../../model/step.ts';
+import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
 import { isStandingStill } from '../moves/move.ts';
 import { isLive, type Situation } from '../situation.ts';
 import { withRestoreGate } from './awaiting-data.ts';
+import { refreshed } from './baseline.ts';
+import { uncompared } from './comparison.ts';
 import { judgeDeployed, renewLogin } from './deployed.ts';
 import { judgeNew, unwell } from './deploying.ts';
 import { differing, servicesOf } from './differences.ts';
@@ -43,9 +46,11 @@ export function planStacks(at: Situation, isBorn: boolean, beside: readonly Step
     const strength = isLive(at) ? strengthOf(servicesOf(look.name, at.swarm), at.swarm) : { running: 0, declared: 0 };
     const commit = notes[look.name]?.commit ?? null;
     const hash = look.desired?.ok ? filesHashOf(look.desired.value) : null;
-    const notices = [...(look.notices ?? []), ...(notes[look.name]?.notices ?? [])];
+    const notices = [...(look.notices ?? []), ...(notes[look.name]?.notices ?? []), ...(verdict.notices ?? [])];
+    const rolledBack = isLive(at) ? rolledBackIn(servicesOf(look.name, at.swarm), notes[look.name]) : [];
     const more = {
       ...(change && { change }),
+      ...(rolledBack.length > 0 && { rolledBack }),
       ...(isUnseen && { isUnseen }),
       ...(notices.length > 0 && { notices }),
     };
@@ -62,6 +67,13 @@ export function planStacks(at: Situation, isBorn: boolean, beside: readonly Step
     corrected: verdicts.flatMap(({ isAgain, steps: some = [] }) => (isAgain ? some.map(subjectOf) : [])),
   };
 }
+
+/** Also after a failed update by hand, when the stack matches its files again. */
+const rolledBackIn = (services: readonly ServiceView[], note: StackRecord | undefined): string[] =>
+  services.flatMap(({ name, deployment }) => {
+    const isAutomatic = deployment?.stopped === 'rolled back' && !deployment.isManualRollback;
+    return isAutomatic || note?.rolledBack?.[name] !== undefined ? name : [];
+  });
 
 const UNBORN: StackPlan = { state: 'Waiting', because: 'it is deployed when the cluster is Ready' };
 
@@ -85,9 +97,10 @@ function judge(look: ObservedStack, at: Situation, before: readonly StackState[]
     const because = `${still.name} ${why.what}`;
     return { state: 'Waiting', because, recheckMs: UNDER_WAY_MS };
   }
-  const note = at.record.deployments?.[look.name];
+  const recorded = at.record.deployments?.[look.name];
+  const note = recorded && refreshed(one, recorded);
   const verdict = note?.hash === one.desired.hash ? judgeAgain(one, note, before) : judgeNew(one, note, before);
-  return withRestoreGate(one, verdict);
+  return { ...(note && { note }), ...withRestoreGate(one, verdict), notices: uncompared(one) };
 }
 
 /** The services that skep has stopped, since it works on their data. Null: none. */
@@ -110,7 +123,7 @@ function judgeAgain(one: StackSituation, note: StackRecord, before: readonly Sta
   const renewal = renewLogin(one, note);
   if (renewal !== null) return renewal;
   if (!isAskedAgain(note, one.at)) return judgeDeployed(one, note);
-  if (differing(one, note.services).length > 0 || unwell(one.seen, one.at).length > 0)
+  if (note.mismatches || differing(one, note.services).length > 0 || unwell(one.seen, one.at).length > 0)
     return judgeNew(one, note, before);
   const verdict = judgeDeployed(one, note);
   return { ...verdict, note: { ...(verdict.note ?? note), askedAt: askedAt(one.at) } };

@@ -24,6 +24,7 @@ export interface StackPlan {
   readonly isAgain?: boolean;
   readonly note?: StackRecord | null;
   readonly drift?: Drift;
+  readonly notices?: readonly string[];
 }
 
 /** One declared stack of a swarm that answers. */

@@ -19,11 +19,12 @@ export async function clientRefusals(
   file: StackFile,
   run: RunProgram,
   signal: AbortSignal,
+  onService?: (spec: unknown) => void,
 ): Promise<readonly Refusal[]> {
   // Their content does not matter here, and may be secret.
   const empty = await withFiles(file, async () => '/dev/null');
   const refusals: Refusal[] = [];
-  const swarm = await openEmptySwarm(signal);
+  const swarm = await openEmptySwarm(signal, onService);
   try {
     const begin = [...clientArgs(swarm.path, '/nonexistent'), 'stack', 'deploy', ...(await detachFlag(run, signal))];
     const args = [...begin, '--resolve-image=never', '-c', '-', stack];

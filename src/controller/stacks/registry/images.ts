@@ -52,17 +52,20 @@ const DIGEST = /@sha256:[0-9a-f]+$/;
  * Docker forgets for which platforms an image is when it does not ask the registry anew, and then tasks go to nodes that
  * cannot run them. So it is asked for the very digest that the service has: then nothing moves.
  * Service → image with its digest, for those whose image stays as it is.
+ * @param isResolved the client resolves every tag in this deployment, so each service must name its digest to keep it
  */
-export function withPlatforms(
+export function runningDigests(
   stack: string,
   { services }: StackFile,
   living: readonly LivingService[],
+  isResolved = false,
 ): Readonly<Record<string, string>> {
   const all = Object.entries(services).flatMap(([key, { image = '' }]) => {
     const { Labels = {}, TaskTemplate } = living.find(({ Spec }) => Spec.Name === `${stack}_${key}`)?.Spec ?? {};
     const { ContainerSpec: { Image = '' } = {}, Placement } = TaskTemplate ?? {};
     const isSame = (Labels[LABEL.image] ?? Labels[STACK_IMAGE_LABEL]) === image;
-    return isSame && DIGEST.test(Image) && Placement?.Platforms?.length ? [[`${stack}_${key}`, Image]] : [];
+    const wouldMove = isResolved || LABEL.image in Labels || Placement?.Platforms?.length;
+    return isSame && DIGEST.test(Image) && wouldMove ? [[`${stack}_${key}`, Image]] : [];
   });
   return Object.fromEntries(all);
 }

@@ -149,7 +149,7 @@ describe('a compose stack', () => {
   it('names the label for services whose replicas others set', () => {
     const services = [aStackService('shop_web', {}, { specHash: 'scaled' })];
     expect(plan({ services }).drift[0]?.answer).toBe(
-      'deployed again; a service whose replicas others set needs the label skep.replicas: live',
+      'skep deploys the stack again; if an autoscaler sets the replicas, add the label skep.replicas: live to the file',
     );
   });
 
@@ -254,7 +254,7 @@ describe('a compose stack', () => {
     it('gets the login of where skep runs, at most once an hour or when a person asks', () => {
       const first = plan(short);
       expect(first.steps).toMatchObject([{ kind: 'renew-login', services: ['shop_web'] }]);
-      expect(first.note).toEqual({ ...NOTE, at: START, loginAt: START });
+      expect(first.note).toMatchObject({ ...NOTE, at: START, loginAt: START });
       const note = { ...NOTE, loginAt: START - 3_599_000 };
       expect(plan({ ...short, note })).toMatchObject({ state: 'Degraded', steps: [] });
       expect(plan({ ...short, note }).because).toContain('log in where skep runs, then skep retry NAME');

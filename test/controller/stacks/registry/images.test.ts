@@ -2,8 +2,8 @@ import { expect, it } from 'vitest';
 import {
   imageOf,
   imageProblem,
+  runningDigests,
   withoutDigest,
-  withPlatforms,
 } from '../../../../src/controller/stacks/registry/images.ts';
 
 const DIGEST = `@sha256:${'0'.repeat(64)}`;
@@ -15,7 +15,7 @@ const living = (image: string, labels: object, platforms: readonly unknown[] | n
   },
 });
 const kept = (image: string, service: ReturnType<typeof living>) =>
-  withPlatforms('shop', { services: { web: { image } } }, [service]).shop_web;
+  runningDigests('shop', { services: { web: { image } } }, [service]).shop_web;
 
 it('a service keeps its platforms, since docker is asked again for the digest that it has', () => {
   expect(kept('web:1', living(`web:1${DIGEST}`, {}))).toBe(`web:1${DIGEST}`);

@@ -1,0 +1,146 @@
+import { isScheduled } from '../../../model/jobs/schedule.ts';
+import { withoutHome } from '../../../model/policy/home.ts';
+import { keptOff, withSurge } from '../../../model/policy/surge.ts';
+import { isSimulated } from '../../../model/provider-traits.ts';
+import type { DeclaredSpec, DesiredService, VerifiedService } from '../../../model/stack.ts';
+import { LABEL } from '../../../model/swarm/labels.ts';
+import { digestOf, OPERATOR_LABELS, REPLICAS_FIELD } from '../../../model/swarm/spec-fields.ts';
+import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
+import type { StackSituation } from './verdict.ts';
+
+/** Compares a running service with the service that the stack's files declare. */
+
+type Stack = Pick<StackSituation, 'look' | 'desired'>;
+
+/** The declared services that exist, each with its running counterpart. */
+export const pairsOf = ({ desired, seen }: StackSituation): readonly (readonly [DesiredService, ServiceView])[] =>
+  desired.services.flatMap((declared) => {
+    const service = seen.find(({ name }) => name === declared.name);
+    return service ? [[declared, service] as const] : [];
+  });
+
+/** False: only the image can be compared. */
+export const isComparable = ({ name, deployment }: ServiceView, { look }: Stack): boolean =>
+  deployment?.spec !== undefined && look.specs?.[name] !== undefined;
+
+/** An agent of an earlier version reports no fields, and takes skep's temporary pin for a change. */
+export const isFromOlderAgent = ({ name, deployment }: ServiceView, { look, at }: StackSituation): boolean =>
+  deployment?.spec === undefined && look.specs?.[name] !== undefined && !isSimulated(at.desired.spec.spec.provider);
+
+/** Notices for services on real engines that skep could not compare. */
+export function uncompared(one: StackSituation): readonly string[] {
+  const services = pairsOf(one).map(([, service]) => service);
+  const notice = (some: readonly ServiceView[], why: string): readonly string[] =>
+    some.length === 0 ? [] : [`only the image of ${some.map(({ name }) => name).join(', ')} is verified: ${why}`];
+  const undeclared = services.filter((service) => service.deployment?.spec && !isComparable(service, one));
+  const unreported = services.filter((service) => isFromOlderAgent(service, one));
+  return [
+    ...notice(undeclared, 'the docker client did not translate the files'),
+    ...notice(unreported, 'the agent on the manager is too old to report other fields'),
+  ];
+}
+
+/**
+ * The fields in which the service differs, e.g. `environment`. Only image and replicas come with their values: others
+ * may be secret.
+ * @param verified what the files leave open, as it was after the last deployment
+ */
+export function differingFields(
+  declared: DesiredService,
+  service: ServiceView,
+  stack: Stack,
+  verified?: VerifiedService,
+): readonly string[] {
+  const image = imageDifference(declared, service, stack, verified);
+  const images = image === null ? [] : [image];
+  const [wanted, running] = [stack.look.specs?.[declared.name], service.deployment?.spec];
+  if (!wanted || !running) return images;
+  const names = new Set([...Object.keys(wanted.fields), ...Object.keys(running.fields)]);
+  if (declared.isLive || isScheduled(service.labels)) names.delete(REPLICAS_FIELD);
+  const fields = [
+    ...[...names].filter((name) => wanted.fields[name] !== running.fields[name]),
+    ...((verified?.networks ?? running.networks) === running.networks ? [] : ['networks']),
+    ...(hasOtherConstraints(wanted, service) ? ['deploy.placement'] : []),
+    ...(hasOtherLabels(wanted, service) ? ['deploy.labels'] : []),
+  ];
+  return [...images, ...[...new Set(fields)].sort()];
+}
+
+/** With the digest that `images: Follow` resolved. */
+export function declaredImage({ image = '' }: DesiredService, { desired }: Pick<Stack, 'desired'>): string {
+  const digest = desired.followed?.images[image];
+  return digest === undefined ? image : `${image}@${digest}`;
+}
+
+/** The digest to which the declared tag led when it was deployed. Empty: none. Undefined: not known. */
+export const deployedDigest = (
+  declared: DesiredService,
+  stack: Stack,
+  verified?: VerifiedService,
+): string | undefined => (verified?.of === digestOf(declaredImage(declared, stack)) ? verified.digest : undefined);
+
+/** Null: the service has the declared image. */
+export function imageDifference(
+  declared: DesiredService,
+  service: ServiceView,
+  stack: Stack,
+  verified?: VerifiedService,
+): string | null {
+  if (declared.image === undefined || service.image === undefined) return null;
+  const image = declaredImage(declared, stack);
+  // With this label, swarm-cronjob resolves the tag again at each run.
+  const isFloating = service.labels['swarm.cronjob.query-registry'] === 'true';
+  const expected = partsOf(image).digest ?? (isFloating ? undefined : deployedDigest(declared, stack, verified));
+  const actual = service.deployment?.spec?.digest;
+  const isOtherDigest = expected !== undefined && actual !== undefined && expected !== actual;
+  const isOtherName = !isSameImage(image, service.image);
+  if (!isOtherName && !isOtherDigest) return null;
+  // A part of the name came from the stack's env file, which may be secret.
+  if ((declared.fields?.image ?? declared.image) !== declared.image) return 'image';
+  const shown = (name: string, digest = ''): string =>
+    isOtherName || digest === '' ? name : `${name.split('@')[0]}@${digest.slice(0, SHORT_DIGEST)}`;
+  return `image is ${shown(service.image, actual)} instead of ${shown(declared.image, expected)}`;
+}
+
+/** `sha256:` and 12 digits, as docker shows a digest. */
+export const SHORT_DIGEST = 19;
+
+/** Docker adds `:latest`, and removes `docker.io/` and `library/`. */
+export function partsOf(image: string): { repository: string; tag: string; digest: string | undefined } {
+  const short = image.replace(/^(index\.)?docker\.io\//, '').replace(/^library\/(?=[^/]+$)/, '');
+  const [, repository = short, tag = 'latest', digest] = /^(.+?)(?::([^/:@]+))?(?:@(.+))?$/.exec(short) ?? [];
+  return { repository, tag, digest };
+}
+
+/** Compares names and tags. True also when one of them is not known. */
+export function isSameImage(declared: string | undefined, running: string | undefined): boolean {
+  if (declared === undefined || running === undefined) return true;
+  const [wanted, actual] = [partsOf(declared), partsOf(running)];
+  return wanted.repository === actual.repository && (wanted.digest !== undefined || wanted.tag === actual.tag);
+}
+
+/** skep's own constraints do not count: a home, the pin of a deployment, and those of a drain. */
+function hasOtherConstraints({ constraints }: DeclaredSpec, service: ServiceView): boolean {
+  const own = keptOff(service.labels).reduce((rest, node) => withSurge(rest, node, false), withoutHome(service));
+  return (
+    own.constraints.some((one) => !constraints.includes(one)) ||
+    constraints.some((one) => !service.constraints.includes(one))
+  );
+}
+
+function hasOtherLabels(wanted: DeclaredSpec, service: ServiceView): boolean {
+  const advised = advisedLabels(wanted, service);
+  return OPERATOR_LABELS.some((name) => service.labels[name] !== (advised[name] ?? wanted.labels[name]));
+}
+
+/** The labels that an operator added on skep's advice. No such label may switch off a backup that the files declare. */
+export function advisedLabels({ labels: declared }: DeclaredSpec, { labels }: ServiceView): ServiceView['labels'] {
+  const advice: Readonly<Record<string, readonly string[]>> = {
+    [LABEL.data]: ['discard'],
+    [LABEL.drain]: ['force', 'skip', 'surge'],
+    [LABEL.backup]: LABEL.backup in declared ? [] : ['none'],
+  };
+  return Object.fromEntries(
+    Object.entries(labels).filter(([name, value]) => advice[name]?.includes(value) && declared[name] !== value),
+  );
+}

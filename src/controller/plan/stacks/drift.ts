@@ -1,0 +1,120 @@
+import { SKEP } from '../../../model/commands.ts';
+import { timeInWords } from '../../../model/iso-time.ts';
+import type { Difference } from '../../../model/plan.ts';
+import type { StackRecord } from '../../../model/stack.ts';
+import { LABEL } from '../../../model/swarm/labels.ts';
+import { REPLICAS_FIELD } from '../../../model/swarm/spec-fields.ts';
+import type { LiveSituation } from '../situation.ts';
+import { inheritedDrift, inheritedDriftHold, refreshed } from './baseline.ts';
+import { differingFields, isComparable, pairsOf } from './comparison.ts';
+import { deploy, isAtWork } from './deploying.ts';
+import { servicesOf } from './differences.ts';
+import { pauseOf, type StackPlan, type StackSituation, subjectOf, UNDER_WAY_MS } from './verdict.ts';
+
+/** Services that differ from their files although the files did not change. */
+
+/** The first mismatch may be a change by hand right after the deployment. After the second, deploying again is futile. */
+const MAX_MISMATCHES = 2;
+
+interface Drifted {
+  readonly name: string;
+  /** Null: the service is gone. Empty: the fields are not known. */
+  readonly fields: readonly string[] | null;
+  /** How many deployments in a row left it as it is now. 0: it was changed since the last one. */
+  readonly mismatches: number;
+}
+
+/** Another version counts too: others may have changed a service while Docker rolled it back, and then Docker forgets the rollback. */
+function driftedServices(one: StackSituation, note: StackRecord): readonly Drifted[] {
+  return one.desired.services.flatMap((declared): readonly Drifted[] => {
+    const { name, hash } = declared;
+    const service = one.seen.find((other) => other.name === name);
+    if (!service) return [{ name, fields: null, mismatches: 0 }];
+    const isUnchanged =
+      service.labels[LABEL.deployed] === hash && (service.deployment?.specHash ?? '') === note.services[name];
+    const mismatches = note.mismatches?.[name];
+    if (isUnchanged && mismatches === undefined) return [];
+    const fields = differingFields(declared, service, one, note.verified?.[name]);
+    return [{ name, fields, mismatches: isUnchanged ? (mismatches ?? 0) : 0 }];
+  });
+}
+
+function describe(drifted: readonly Drifted[]): string {
+  const list = (heading: string, some: readonly Drifted[]): readonly string[] => {
+    const items = some.map(({ name, fields }) =>
+      fields === null ? `${name} is gone` : fields.length > 0 ? `${name} (${fields.join(', ')})` : name,
+    );
+    return items.length > 0 ? [`${heading}: ${items.join(', ')}`] : [];
+  };
+  const changed = drifted.filter(({ mismatches }) => mismatches === 0);
+  const uncorrected = drifted.filter(({ mismatches }) => mismatches > 0);
+  return [...list('changed by hand', changed), ...list('still different after the deployment', uncorrected)].join('; ');
+}
+
+/** Null: no service has drifted. */
+export function judgeDrift(one: StackSituation, note: StackRecord): StackPlan | null {
+  const { look, desired, at, declared } = one;
+  const inherited = inheritedDrift(one, note);
+  const drifted = driftedServices(one, note).filter(({ name }) => !inherited?.names.includes(name));
+  const isUpdating = one.seen.some((service) => service.updating && !hasUnschedulableTask(service.id, at));
+  const count = at.record.corrections[subjectOf({ stack: look.name, hash: desired.hash })]?.count ?? 0;
+  const report = (difference: string, answer: string) => ({ what: `stack ${look.name}`, difference, answer, count });
+  if (declared.drift === 'Report' && inherited) {
+    const why = describe([...drifted, { name: inherited.what, fields: [], mismatches: 0 }]);
+    return { state: 'Drifted', because: why, drift: report(why, ONLY_REPORTED) };
+  }
+  if (drifted.length === 0 || (isUpdating && !note.isClean))
+    return inherited && { ...inheritedDriftHold(inherited), drift: report(inherited.what, 'held for confirmation') };
+  const why = describe(drifted);
+  const hint = drifted.some((service) => mayBeScaled(service, one)) ? LEFT_TO_OTHERS : '';
+  if (declared.drift === 'Report') return { state: 'Drifted', because: why, drift: report(why, ONLY_REPORTED + hint) };
+  const waiting = (answer: string, recheckMs?: number): StackPlan => ({
+    ...{ state: 'Drifted', because: `${why}; ${answer}`, drift: report(why, answer) },
+    ...(recheckMs !== undefined && { recheckMs }),
+  });
+  const names = drifted.flatMap(({ name, mismatches }) => (mismatches < MAX_MISMATCHES ? name : []));
+  if (names.length === 0)
+    return waiting(`the engine may not support the setting: correct the file, or run ${SKEP.retry('NAME')}`);
+  if (isUpdating || names.some((name) => isAtWork(name, one)))
+    return waiting(`skep deploys the stack again after the current ${isUpdating ? 'update' : 'run'}`, UNDER_WAY_MS);
+  const dueMs = pauseOf(look.name, desired.hash, at);
+  if (dueMs > 0) return waiting(`skep deploys the stack again at ${timeInWords(at.now + dueMs)}${hint}`, dueMs);
+  const correction = deploy(one, names, why, note);
+  if (correction.state === 'Held') return { ...correction, drift: report(why, 'the correction is held') };
+  return { ...correction, isAgain: true, drift: report(why, `skep deploys the stack again${hint}`) };
+}
+
+const ONLY_REPORTED = 'skep only reports it: drift is Report';
+const LEFT_TO_OTHERS = `; if an autoscaler sets the replicas, add the label ${LABEL.replicas}: live to the file`;
+
+const mayBeScaled = ({ name, fields }: Drifted, one: StackSituation): boolean =>
+  fields?.includes(REPLICAS_FIELD) || one.seen.some((service) => service.name === name && !isComparable(service, one));
+
+/** An update with such a task never ends, so skep does not wait for it. */
+const hasUnschedulableTask = (id: string, { swarm }: LiveSituation): boolean =>
+  swarm.tasks.some(
+    ({ serviceId, state, desired }) => serviceId === id && state === 'pending' && desired !== 'shutdown',
+  );
+
+/** Drift for the diff that people read, whatever state the stack is in. `serviceDifferences` lists missing services and other versions. */
+export function driftDifferences(at: LiveSituation): readonly Difference[] {
+  return at.stacks.flatMap((look): readonly Difference[] => {
+    const declared = at.desired.spec.spec.stacks?.find(({ name }) => name === look.name);
+    if (!declared || !look.desired?.ok) return [];
+    const one = { look, declared, desired: look.desired.value, seen: servicesOf(look.name, at.swarm), at };
+    const before = at.record.deployments?.[look.name];
+    const note = before && refreshed(one, before);
+    const drifted = note ? driftedServices(one, note).filter(({ name }) => name in note.services) : [];
+    const inherited = inheritedDrift(one, note)?.names ?? [];
+    return pairsOf(one).flatMap(([wanted, service]): readonly Difference[] => {
+      const { name, hash } = wanted;
+      const isDrifted = inherited.includes(name) || drifted.some((other) => other.name === name);
+      if (!isDrifted || service.labels[LABEL.deployed] !== hash) return [];
+      const fields = differingFields(wanted, service, one, note?.verified?.[name]);
+      const what = `differs from its files${fields.length > 0 ? `: ${fields.join(', ')}` : ''}`;
+      return declared.drift === 'Report'
+        ? [{ sign: '!', subject: `service ${name}`, change: `${what}; ${ONLY_REPORTED}` }]
+        : [{ sign: '~', subject: `service ${name}`, change: what }];
+    });
+  });
+}

@@ -1,0 +1,30 @@
+import { unless } from '../../docker/containers.ts';
+import { type Engine, segment } from '../../docker/engine.ts';
+import { type DesiredService, STACK_LABEL } from '../../model/stack.ts';
+import { LABEL } from '../../model/swarm/labels.ts';
+
+interface Service {
+  readonly Version: { readonly Index: number };
+  readonly Spec: { readonly Labels?: Readonly<Record<string, string>> | null };
+}
+
+/**
+ * Returns services to their stack after somebody removed or changed the stack label. Without it the docker client would
+ * try to create them, and fail on the name. Touches only a service that skep deployed from these very files.
+ */
+export async function restoreStackLabels(
+  engine: Engine,
+  stack: string,
+  missing: readonly DesiredService[],
+  signal: AbortSignal,
+): Promise<void> {
+  for (const { name, hash } of missing) {
+    const path = `/services/${segment(name)}`;
+    const service = await engine.call<Service>({ method: 'GET', path }, signal).catch(unless(404));
+    const labels = service?.Spec.Labels ?? {};
+    if (!service || labels[LABEL.deployed] !== hash || labels[STACK_LABEL] === stack) continue;
+    const query = { version: service.Version.Index, registryAuthFrom: 'spec' };
+    const body = { ...service.Spec, Labels: { ...labels, [STACK_LABEL]: stack } };
+    await engine.call({ method: 'POST', path: `${path}/update`, query, body }, signal);
+  }
+}
