@@ -35,7 +35,7 @@ export async function chooseSnapshot(
   // Lists show whole seconds, and a time copied from a list must select that backup.
   const snapshot = at === undefined ? good.at(-1) : own.findLast((one) => Math.floor(one.at / 1_000) * 1_000 <= at);
   if (!snapshot) return fail(`the oldest backup of ${subject} is from ${timeInWords(oldest.at)}`);
-  if (isForeign && way !== undefined && snapshot.way !== way)
+  if (way !== undefined && snapshot.way !== way)
     return fail(`the backup of ${subject} was created with the method ${snapshot.way}, but ${service} uses ${way}`);
   return ok({ snapshot, isSuspect: !good.includes(snapshot) });
 }
