@@ -68,8 +68,8 @@ export function createBackupStores(options: BackupStoresOptions): BackupStores {
       if (!bytes.ok) return fail(bytes.problem.message);
       const parsed = parseBackupEnv(bytes.value, name);
       if (!parsed.ok) return fail(describeComplaint(parsed.problem));
-      const { warnings: _, ...credentials } = parsed.value;
-      return ok({ to, image, ...credentials });
+      const { warnings, ...credentials } = parsed.value;
+      return ok({ to, image, ...credentials, warnings: warnings.map(describeComplaint) });
     },
   };
 }

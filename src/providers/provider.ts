@@ -253,6 +253,8 @@ export interface BackupStore {
   readonly image: string;
   /** RESTIC_PASSWORD as skep 0.6 interpolated it, if that differs. Repositories created by that version need it. */
   readonly legacyPassword?: string;
+  /** What is suspicious in the credentials file, with file and line. Shown when the repository cannot be read. */
+  readonly warnings?: readonly string[];
 }
 
 /** A restore reads the spec of its service, and may start a twin of it, through this manager. */

@@ -35,6 +35,9 @@ describe('repository credentials', () => {
   it('keep the values of keys that were escaped for skep 0.6', async () => {
     const text = 'RESTIC_PASSWORD=x\nRESTIC_REST_USERNAME=ada # the login\nRESTIC_REST_PASSWORD=a$$b\n';
     expect(await read(text)).toMatchObject({ env: { RESTIC_REST_USERNAME: 'ada', RESTIC_REST_PASSWORD: 'a$b' } });
+    expect(await read(text)).toMatchObject({
+      warnings: ['2:22', '3:22'].map((at) => expect.stringContaining(`backup.env:${at}: `)),
+    });
   });
 
   it.each([

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { eventually } from '../support/engine/docker-oracle.ts';
 import { expectRecovered, followGuide, loseEverythingAndRebuild, openShop } from '../support/hosts/disaster-guide.ts';
-import { type ShopSite, startShopSite } from '../support/hosts/shop-site.ts';
+import { SHOP_PASSWORD, type ShopSite, startShopSite } from '../support/hosts/shop-site.ts';
 
 describe('the disaster recovery guide', () => {
   let site: ShopSite;
@@ -17,6 +17,14 @@ describe('the disaster recovery guide', () => {
   afterAll(() => site?.down());
 
   it('recovers from the loss of all servers', () => loseEverythingAndRebuild(site, ['b0', 'b1']));
+
+  it('names a wrong password, and what is suspicious about it', async () => {
+    await site.place.commit('backup.env', 'RESTIC_PASSWORD=wrong$$\n');
+    const command = site.skep('backups', 'prod');
+    const code = await command.ended;
+    await site.place.commit('backup.env', `RESTIC_PASSWORD=${SHOP_PASSWORD}\n`);
+    expect([code, command.log()]).toEqual([1, expect.stringMatching(/on b\d: .*password.*\nbackup\.env:1:17: /is)]);
+  });
 
   it('recovers from a second loss on the same day', () => loseEverythingAndRebuild(site, ['m1', 'w1', 'w2']));
 

@@ -32,16 +32,15 @@ async function listThrough(opened: Opened, of: string, { env, signal }: CliConte
   if (!provider.data) throw new Refusal(`skep cannot reach the Docker engines of ${name}, so it cannot list backups`);
   const store = await createBackupStores({ specs: paths.specs, env, run: runProgram }).read(ref, signal);
   if (!store.ok) throw badInput(`Cannot read the repository credentials: ${store.problem}`);
-  const { to } = store.value;
+  const { to, warnings = [] } = store.value;
   const errors: string[] = [];
   for (const machine of candidates(opened).slice(0, MAX_NODES)) {
     const listing = await provider.data.list(ref, machine, of, store.value, signal);
     if (listing.ok) return { ...listing.value, to, swarm: seen.record.swarmId };
     errors.push(`  on ${machine}: ${describeProblem(listing.problem)}`);
   }
-  throw new Refusal(
-    [`Cannot list the backups in ${to}:`, ...errors].join('\n') + (errors.length > 0 ? '' : ' no node is reachable'),
-  );
+  if (errors.length === 0) errors.push('  no node is reachable');
+  throw new Refusal([`Cannot list the backups in ${to}:`, ...errors, ...warnings].join('\n'));
 }
 
 /** Nodes that hold backed-up data come first, because they already have the restic image. */
