@@ -161,7 +161,9 @@ describe('skep help', () => {
       When it burns:
         doctor   what is wrong with this host or with servers
         backup   save the keys and the state of a swarm, or the data of a service
-        restore  give a database what a backup has
+        backups  list the backups of services
+        restore  restore a service's database or files from a backup
+        replaced list or remove the data that restores and moves have left
         recover  bring back a swarm that lost most managers
 
       For pipelines, programs and rare cases:

@@ -35,7 +35,7 @@ const entry = ({ id, kind, at }: RequestRef, service: string, state: Request['st
 
 function whyQueued({ record, plan }: StatusInput): string {
   const { operation, move } = record?.backups ?? {};
-  if (operation) return `waiting while skep is ${describePhase(operation)}`;
+  if (operation) return `another operation is in progress: ${describePhase(operation)}`;
   if (move && isUnderWay(move)) return `waiting for the move of ${move.service}`;
   const [hold] = plan.backups ? [] : plan.holds;
   return hold ? `waiting while the cluster is held (${hold.reason})` : 'waiting to start';

@@ -62,7 +62,7 @@ export async function loseEverythingAndRebuild(site: ShopSite, servers: readonly
 
 /** Every backed-up row is there, the client writes again, and the application never found its data missing. */
 export async function expectRecovered(site: ShopSite, backedUp: Awaited<ReturnType<ShopSite['rows']>>): Promise<void> {
-  const restored = await site.rows();
+  const restored = await eventually('the services accept connections', 60_000, site.rows);
   expect(restored.db).toEqual(expect.arrayContaining([...backedUp.db]));
   expect(restored.files).toEqual(expect.arrayContaining([...backedUp.files]));
   await eventually('the client writes', 60_000, async () => (await site.rows()).db.length > restored.db.length);

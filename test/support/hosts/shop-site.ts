@@ -179,7 +179,8 @@ function clusterSpec(hosts: Hosts, to: string): string {
 function composeFile(reports: string, hasWorkers: boolean): string {
   const uuid = '$$(cat /proc/sys/kernel/random/uuid)';
   const report = (what: string) => `busybox wget -qO- --post-data 1 http://${reports}/keys/${what}-${uuid}`;
-  const psql = 'psql -h db -U postgres -qc';
+  // A task's own address works on kernels without IPVS.
+  const psql = 'psql -h tasks.db -U postgres -qc';
   const client = `while :; do ${psql} "insert into orders values ('${uuid}')" || { ${psql} 'create table orders (id text)' && ${report('db')}; }; sleep 1; done`;
   const files = `[ -s /data/rows ] || ${report('files')}; while :; do echo ${uuid} >>/data/rows; sleep 1; done`;
   const deploy = (labels: Readonly<Record<string, string>>) => ({
