@@ -5,6 +5,7 @@
 set -euo pipefail
 config=$1 address=$2 compose=$3 restic_image=$4 postgres_image=$5
 
+# shellcheck disable=SC2087 # The arguments are expanded here, on purpose.
 ssh -F "$config" -o StrictHostKeyChecking=accept-new -o LogLevel=error "$address" sh -e <<SCRIPT
 export RESTIC_REPOSITORY='$RESTIC_REPOSITORY' RESTIC_PASSWORD='$RESTIC_PASSWORD'
 restic() {

@@ -13,7 +13,7 @@ const { startShopSite, SHOP_IMAGES, SHOP_PASSWORD } = (
   await runnerImport(join(root, 'test/support/hosts/shop-site.ts'))
 ).module;
 const [pairs = 3, rows = 1_000_000] = process.argv.slice(2).map(Number);
-const site = await startShopSite('bench-rebuild', ['old']);
+const site = await startShopSite('bench-shop', ['old']);
 const sql = (text) => site.exec('shop_db', 'psql', '-U', 'postgres', '-Atc', text);
 
 async function skep(expected, ...args) {

@@ -24,7 +24,7 @@ describe('a restore whose controller is killed at every step', () => {
   let site: ShopSite;
 
   beforeAll(async () => {
-    site = await startShopSite('restore-crash', [SERVER]);
+    site = await startShopSite('crash-data', [SERVER]);
     await openShop(site);
   });
   afterAll(() => site?.down());
