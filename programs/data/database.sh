@@ -17,7 +17,7 @@ follow_task() {
 
 # in_task FUNCTION ARGS...: see database-task.sh. client_error prints the reason for a failure. The task's programs do not
 # get the pipes to the twin.
-in_task() { sh "$SCRIPTS/database-task.sh" "$@" 2>>"$TMPDIR/client-errors" 7>&- 8<&-; }
+in_task() { sh "$SCRIPTS/database-task.sh" "$@" 2>>"$TMPDIR/client-errors" 6>&- 7>&- 8<&-; }
 
 # Clients print the cause first, followed by hints and consequences.
 client_error() {

@@ -22,6 +22,9 @@ refuse() {
   if is_restore && [ -z "${SKEP_DROP_DATABASES-}" ]; then fail "$1"; fi
 }
 
+# has_link ROOT RELATIVE: whether the path leads through a symbolic link, which could point out of the mount.
+has_link() { [ "$2" != . ] && { [ -L "$1/$2" ] || has_link "$1" "$(dirname "$2")"; }; }
+
 # locate PATH: sets area, relative, staged and live for a path in the twin. Fails unless the path is on a staged mount.
 locate() {
   local path="${1%/}" target live_root
@@ -31,7 +34,7 @@ locate() {
     relative=.${path#"$target"}
     relative=${relative#./}
     staged=$area/$relative live=${live_root:-/nonexistent}/$relative
-    [ -n "$area" ]
+    [ -n "$area" ] && ! has_link "$area" "$relative" && ! has_link "$live_root" "$relative"
     return
   done <<END
 $SKEP_AREAS
@@ -81,8 +84,9 @@ check_live_server() {
 check_databases() {
   local missing
   [ -e "$TMPDIR/live-databases" ] || return 0
+  from_twin databases >"$TMPDIR/databases" || exit
   missing=$(awk 'FILENAME == ARGV[1] { restored[$0]; next } !($0 in restored) { printf "%s%s", count++ ? ", " : "", $0 }' \
-    $EXCHANGE/databases "$TMPDIR/live-databases")
+    "$TMPDIR/databases" "$TMPDIR/live-databases")
   [ -z "$missing" ] || refuse "the backup does not contain these databases: $missing. Add --drop-databases to restore anyway; they then remain only in the replaced data"
 }
 
@@ -95,7 +99,7 @@ storage_directories() {
   local link
   {
     echo "$data_directory"
-    cat $EXCHANGE/directories
+    from_twin directories
     for link in "$live_data"/pg_tblspc/*; do
       if [ -L "$link" ] && locate "$(readlink "$link")" && [ -d "$live" ]; then readlink "$link"; fi
     done
@@ -130,7 +134,7 @@ step initialize
 [ ! -e $EXCHANGE/init-script-failed ] ||
   caveat 'An init script failed in the temporary server, so server settings that init scripts write may be missing.'
 
-data_directory=$(sed 's|/*$||' $EXCHANGE/data-directory)
+data_directory=$(from_twin data-directory | sed 's|/*$||')
 live_data=/nonexistent
 if locate "$data_directory"; then
   staged_data=$staged
@@ -158,11 +162,15 @@ if [ -d "$live_data" ]; then
   check_live_server
   check_databases
 fi
-if [ -e "$TMPDIR/live-accounts" ]; then cp "$TMPDIR/live-accounts" $EXCHANGE/accounts; else cp "$EXCHANGE/$initial_accounts" $EXCHANGE/accounts; fi || exit
+if [ -e "$TMPDIR/live-accounts" ]; then cat "$TMPDIR/live-accounts"; else from_twin "$initial_accounts"; fi >&6 || exit
 progress 'stopping the temporary database server'
 step apply_accounts
 step stop
-[ ! -d "$live_data" ] || copy_configuration "$live_data" "$staged_data" || exit
+disconnect_twin
+if [ -d "$live_data" ]; then
+  locate "$data_directory" || not_on_a_volume "$data_directory"
+  copy_configuration "$live" "$staged" || exit
+fi
 
 if is_restore; then
   # A mount without storage directories, such as a WAL archive, stays as it is.
@@ -171,5 +179,5 @@ if is_restore; then
   for_each "$directories" replace_directory
   seal_staging || exit
 fi
-report proof "$(awk -F : '{ count += $NF; tables = tables (NR > 1 ? "," : "") $0 }
-  END { printf "{\"of\":\"rows\",\"count\":%.0f,\"tables\":{%s}}", count, tables }' $EXCHANGE/rows)"
+report proof "$(from_twin rows | awk -F : '{ count += $NF; tables = tables (NR > 1 ? "," : "") $0 }
+  END { printf "{\"of\":\"rows\",\"count\":%.0f,\"tables\":{%s}}", count, tables }')"

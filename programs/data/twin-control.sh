@@ -13,7 +13,7 @@ connect_twin() {
   } || exit
   # A pipe that is open for reading and writing never blocks its peer.
   exec 7<>$EXCHANGE/steps 9<>$EXCHANGE/done
-  exec 8<$EXCHANGE/done
+  exec 8<$EXCHANGE/done 6>$EXCHANGE/accounts
   : >$EXCHANGE/ready
   until [ -e $EXCHANGE/started ]; do
     [ $((attempts += 1)) -le 300 ] || twin_failed
@@ -23,10 +23,21 @@ connect_twin() {
   exec 9>&-
 }
 
+# from_twin NAME: prints a file that the twin has written. A dump can run code in the twin, which could replace the file
+# with a link to one that only this container can read. For the same reason, "accounts" was opened before the load.
+# shellcheck disable=SC2094 # the file is only read
+from_twin() { { [ "$(readlink /proc/self/fd/0)" = "$EXCHANGE/$1" ] && cat; } <"$EXCHANGE/$1"; }
+
+# Returns when the twin has exited, so that nothing writes to the staged data.
+disconnect_twin() {
+  exec 7>&-
+  cat <&8 >/dev/null
+}
+
 try_step() { echo "$1" >&7 && read -r _ <&8; }
 
 twin_failed() {
-  [ ! -s $EXCHANGE/error ] || fail "$(head -n 1 $EXCHANGE/error)"
+  [ ! -s $EXCHANGE/error ] || fail "$(from_twin error | head -n 1)"
   report isCut true
   fail "the temporary database server stopped unexpectedly. Check whether the node, or the service's memory limit, ran out of memory"
 }

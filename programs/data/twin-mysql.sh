@@ -91,7 +91,8 @@ count() {
 
 # The directories outside the data directory that hold logs, tablespaces, or tables with a DATA DIRECTORY clause.
 print_directories() {
-  local files='SELECT file_name FROM information_schema.files'
+  # MySQL scans innodb_directories at startup, and fails on a tablespace that is left over from the replaced data.
+  local files="SELECT file_name FROM information_schema.files; SELECT REPLACE(CONCAT(@@innodb_directories, '/'), ';', CONCAT('/', CHAR(10)))"
   [ "$flavor" = mysql ] || files='SELECT filename FROM information_schema.innodb_sys_tablespaces'
   sql "$files; SELECT CONCAT(@@innodb_log_group_home_dir, '/'); /*M!100520 SELECT CONCAT(@@aria_log_dir_path, '/') */" >"$EXCHANGE/files" &&
     find "$(cat "$EXCHANGE/data-directory")" -mindepth 2 -type l -exec readlink {} + >>"$EXCHANGE/files" &&
