@@ -22,7 +22,10 @@ export interface Row {
 
 /** Plans the row's situation and checks what it says. */
 export function checkRow({ at, look, declared, never, steps, held, waits }: Row): void {
-  const plan = planCluster(declared ?? at.declared, seen(at, look), FACTS);
+  const planOf = (world: Situation) => planCluster(declared ?? at.declared, seen(world, look), FACTS);
+  // An earlier pass has recorded where the volumes of its services are.
+  const volumes = planOf(at).batch.find((step) => step.kind === 'write-record')?.next.volumes;
+  const plan = planOf(volumes ? withRecord(at, { volumes }) : at);
   const kinds = plan.batch.map((s) => s.kind);
   if (never) expect(kinds).not.toContain(never);
   if (steps) expect(kinds).toEqual(steps);

@@ -67,7 +67,11 @@ function hasSettled({ updating, deployment }: ServiceView, { now }: LiveSituatio
 function isRelocating({ name }: ServiceView, { record }: LiveSituation): boolean {
   const { move, operation } = record.backups ?? {};
   if (move && isStandingStill(move) && movingWith(move).includes(name)) return true;
-  return operation?.kind === 'restore' && (operation.service === name || name in operation.stopped);
+  return (
+    operation?.kind === 'restore' &&
+    operation.data === 'new' &&
+    (operation.service === name || name in operation.stopped)
+  );
 }
 
 const nodeNamed = (hostname: string, { nodes }: LiveSituation): Node | undefined =>

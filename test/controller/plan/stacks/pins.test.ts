@@ -186,6 +186,15 @@ describe('a service that left its volume on w1 and runs on w2', () => {
 });
 
 describe('the remembered location of a volume', () => {
+  it('is forgotten when a restore has replaced the data, and not before', () => {
+    const { at } = plan({ disks: [W1, W2], remembered: [W2] });
+    const during = (data: string) => {
+      const backups = { services: {}, operation: { kind: 'restore', service: 'shop_db', stopped: {}, data } };
+      return volumeLocations({ ...at, record: { ...at.record, backups: backups as never } }).shop_db?.nodes;
+    };
+    expect([during('old'), during('new')]).toEqual([[W2], undefined]);
+  });
+
   it.each<[string, Case, readonly string[] | undefined]>([
     ['is where the service runs', {}, [W1]],
     ['is not where a task has only just started', { facts: { startedAt: START - 1_000 } }, undefined],
