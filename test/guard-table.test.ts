@@ -11,7 +11,7 @@ describe('the table of guards', () => {
   it.each(GUARDS)('$rule, $guard: its test is there', ({ file, test }) => {
     const titles = readFileSync(new URL(file, import.meta.url), 'utf8')
       .split('\n')
-      .filter((line) => /^\s*(it|guard:|it\.each.*\)\()|^\s*['`]|\{ guard: /.test(line));
+      .filter((line) => /^\s*(it|\]\)\(|guard:|it\.each.*\)\()|^\s*['`]|\{ guard: /.test(line));
     expect(titles.filter((line) => line.includes(test))).not.toEqual([]);
   });
 });
