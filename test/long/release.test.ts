@@ -119,11 +119,11 @@ describe('the image', () => {
     // The port of the page may be taken on this machine.
     const copied = 'cp release/image/hosts.compose.yaml compose.yaml';
     const portless = "sed '/ports:/d' release/image/hosts.compose.yaml >compose.yaml";
-    const key = (await type(typed('In a container', 0, { [copied]: portless }))).split('\n').at(-1) ?? '';
+    const key = (await type(typed('Run in a container', 0, { [copied]: portless }))).split('\n').at(-1) ?? '';
     expect(key).toMatch(/^ssh-ed25519 /);
     for (const name of hosts.names) await hosts.on(name, 'sh', '-c', `echo '${key}' >>/host/authorized`);
     await type(
-      typed('In a container', 1, {
+      typed('Run in a container', 1, {
         'deploy@203.0.113.11 --name prod': `deploy@${hosts.addressOf('m1')} --name prod --yes-i-know prod`,
       }),
     );

@@ -120,7 +120,7 @@ it('skep there has the settings and the key of the service, for root and for the
 
 it('a newer skep goes on with the same nodes', async () => {
   const before = await nodes();
-  await on('server', typed('A newer skep', 0));
+  await on('server', typed('Upgrade the controller', 0));
   await on('server', 'skep wait prod --for Ready --timeout 60s');
   expect(await on('server', 'readlink /usr/local/bin/skep')).toContain('as-service');
   expect(await nodes()).toBe(before);
@@ -134,7 +134,7 @@ it('it follows the repository', async () => {
 });
 
 it('pipelines find how clusters are on a branch with one commit', async () => {
-  await on('laptop', typed('Statuses for pipelines', 0), 'ada');
+  await on('laptop', typed('Publish status files for CI', 0), 'ada');
   const show = 'git fetch -q && git show origin/skep-status:prod.json && git rev-list --count origin/skep-status';
   await expect
     .poll(() => on('laptop', show, 'ada').catch(String), { timeout: LIMIT_MS })
@@ -144,7 +144,7 @@ it('pipelines find how clusters are on a branch with one commit', async () => {
 it('people log in to its page, and skep knows them by name', async () => {
   await on(
     'server',
-    typed('The page for everybody who may log in', 0, {
+    typed('Serve the web UI with HTTPS and a login', 0, {
       'caddy hash-password': `caddy hash-password --plaintext '${PASSWORD}' >/root/hash`,
     }),
   );
