@@ -59,6 +59,8 @@ import { withNames } from './with-names.ts';
  *      tells how it went. Each service carries the hash of what was declared in the label `skep.deployed`, so a crash repeats
  *      nothing. `stacks/stacks.ts`
  *    - **Jobs**: begin services of stacks whose time has come. Each run is noted on the record before it begins. `jobs/jobs.ts`
+ *    - **Backups**: advance the backup, restore or move in progress, or start the next one. `backups/backups.ts`, `moves/moves.ts`
+ *    - **Network repair**: restore missing overlay entries and DNS records, with `care.network: Mend`. `network/mend.ts`
  * 8. **Record** again: what was accepted and learnt is written first in the batch. `record.ts`
  */
 export function planCluster(declared: Declared, observed: Observed, facts: PlanFacts): Plan {
