@@ -34,6 +34,7 @@ export const RULES = {
   S29: 'A service that skep moves with its data misses nothing that it wrote before.',
   S30: 'skep restarts a service for its network only after three looks, and once an hour.',
   S31: 'No node is drained or removed for its network.',
+  S32: 'A cluster is reported as healthy only while its nodes, stacks and services match the spec.',
   S33: 'No snapshot of another swarm is removed, and none that is younger than 48 hours.',
   S34: 'No service is created on an empty volume while the repository has its data, unless a person agreed to that.',
   L1: 'When faults stop, a cluster becomes as declared, or rests in a hold that says what ends it.',

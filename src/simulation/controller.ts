@@ -117,6 +117,7 @@ function pass(
   const patience = patienceWith(sim, cluster);
   const facts: PassFacts = { term: cx.term, look: null, lies: [] };
   passes.set(cluster, facts);
+  const before = sim.worlds.read(cluster);
   const plan: Decide = (declared, observed, known) => {
     const decided = patience(sim.decide(declared, observed, known));
     const look: Look = {
@@ -131,6 +132,7 @@ function pass(
       plan: decided,
       listedAt: known.listedAt,
       lies: [...facts.lies],
+      worlds: { before, after: sim.worlds.read(cluster) },
       ...(hasFaults(observed) && forNetwork(decided, () => sim.decide(declared, withoutNetwork(observed), known))),
     };
     facts.look = look;

@@ -24,6 +24,8 @@ export interface Look {
   readonly listedAt: number;
   /** Faults that the looks of this pass met. */
   readonly lies: readonly string[];
+  /** The true state when the observation started and when it ended. Missing: not recorded. */
+  readonly worlds?: { readonly before: World | null; readonly after: World | null };
   /** What the plan takes away and would not if skep did not look at networks. Missing: nothing. */
   readonly forNetwork?: readonly string[];
 }

@@ -1,6 +1,7 @@
 import type { Rule } from '../../model/rules.ts';
 import type { Broken, Invariant, Trace } from '../trace.ts';
 import { L5 } from './advice.ts';
+import { S32 } from './as-declared.ts';
 import { S28, S33, S34 } from './backups.ts';
 import { S5, S7 } from './budgets.ts';
 import { S13, S16, S24, S26, S27 } from './data.ts';
@@ -54,6 +55,7 @@ export const INVARIANTS = {
   S29,
   S30,
   S31,
+  S32,
   S33,
   S34,
   L1,

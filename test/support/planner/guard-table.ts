@@ -374,6 +374,12 @@ export const GUARDS: readonly Guard[] = [
     'takes no tasks until the port is open, and a person is told after a minute',
   ),
   guard(
+    'S32',
+    'a cluster with a failed stack, a missing task or an overdue backup is not reported as healthy',
+    'controller/status/health.test.ts',
+    'is False while a stack has failed, and Ready stays True',
+  ),
+  guard(
     'L6',
     'a service that is not reached is in the status',
     'simulation/networks.test.ts',

@@ -1,0 +1,114 @@
+import { desiredFrom } from '../../controller/stacks/stack-file.ts';
+import type { ClusterSpec } from '../../model/cluster-spec/schema.ts';
+import { MANAGERS } from '../../model/ids.ts';
+import { isScheduled } from '../../model/jobs/schedule.ts';
+import { STACK_LABEL } from '../../model/stack.ts';
+import type { Condition } from '../../model/status/status.ts';
+import { LABEL } from '../../model/swarm/labels.ts';
+import { isOfSpec, type WorldService } from '../../providers/simulated/workload.ts';
+import type { World, WorldSwarm } from '../../providers/simulated/world.ts';
+import { PATHS } from '../simulation.ts';
+import { fileOf } from '../stacks/compose.ts';
+import type { Broken, Invariant, Look, Status, Trace } from '../trace.ts';
+
+/**
+ * S32: the `Healthy` condition is True although the world differs from the spec. The comparison reads the simulated world
+ * itself, and uses neither the controller's observation nor the planner.
+ */
+export const S32: Invariant = (trace) => [...afterEachReconciliation(trace), ...atEnd(trace)];
+
+/** The status that a reconciliation leaves behind, written or unchanged, is known when the same process starts the next one. */
+function afterEachReconciliation({ entries }: Trace): readonly Broken[] {
+  const looks = new Map<string, Look>();
+  const statuses = new Map<string, Status>();
+  return entries.flatMap((entry) => {
+    if (entry.kind === 'status') statuses.set(entry.path, entry);
+    // The status could not be written, so the file does not reflect the reconciliation under way.
+    if (entry.kind === 'said' && entry.code === 'SKP415') looks.clear();
+    if (entry.kind !== 'look') return [];
+    const look = looks.get(entry.cluster);
+    looks.set(entry.cluster, entry);
+    const status = statuses.get(`${PATHS.status}/${entry.cluster}.json`);
+    if (!look?.worlds || look.by !== entry.by || look.term !== entry.term || status?.by !== look.by) return [];
+    // A stale or false response is an injected fault that no controller can detect.
+    if (look.lies.length > 0 || look.declared.kind !== 'document' || !reportsHealthy(status)) return [];
+    const { spec } = look.declared.desired;
+    const { before, after } = look.worlds;
+    // The world may change while it is observed, so a difference counts only if it existed throughout.
+    const lasting = differencesOf(after, spec).filter((one) => differencesOf(before, spec).includes(one));
+    return report(look.at, look.cluster, lasting);
+  });
+}
+
+/** Status files are large, so only the list of conditions is parsed. */
+const reportsHealthy = ({ text }: Status): boolean =>
+  isHealthy(JSON.parse(/^ {4}"conditions": (\[.*?^ {4}\])/ms.exec(text)?.[1] ?? '[]'));
+
+const atEnd = ({ end }: Trace): readonly Broken[] =>
+  (end?.worlds ?? []).flatMap((world) => {
+    const file = end?.statuses.get(world.cluster);
+    if (!end || !file || !world.record || !isHealthy(file.status.conditions)) return [];
+    return report(end.at, world.cluster, differencesOf(world, world.record.spec));
+  });
+
+const isHealthy = (conditions: readonly Condition[]): boolean =>
+  conditions.some((condition) => condition.type === 'Healthy' && condition.status === 'True');
+
+const report = (at: number, cluster: string, differences: readonly string[]): readonly Broken[] =>
+  differences.map((what) => ({ invariant: 'S32', at, why: `${cluster} is reported as healthy, but ${what}` }));
+
+function differencesOf(world: World | null, { spec }: ClusterSpec): readonly string[] {
+  const swarm = world?.swarms.find(({ id }) => id === world.record?.swarmId);
+  if (!world || !swarm) return ['it has no swarm'];
+  return [
+    ...[{ name: MANAGERS, count: spec.managers.count }, ...spec.workers].flatMap(({ name, count }) => {
+      const { min, max } = typeof count === 'number' ? { min: count, max: count } : count;
+      const ready = readyNodes(world, swarm, name);
+      return ready < min || ready > max ? `pool ${name} has ${ready} ready nodes` : [];
+    }),
+    ...(spec.stacks ?? []).flatMap(({ name, compose }) => stackDifferences(swarm, name, compose)),
+    ...swarm.services.flatMap((service) => missingTasks(swarm, service)),
+  ];
+}
+
+const readyNodes = ({ machines }: World, { members }: WorldSwarm, pool: string): number =>
+  machines.filter((machine) => {
+    const member = members.find(({ id }) => id === machine.membership?.node);
+    const role = pool === MANAGERS ? 'manager' : 'worker';
+    // Existing servers get their pool from the node label, not from the machine.
+    const own = machine.host ? member?.labels[LABEL.pool] : machine.pool;
+    return own === pool && machine.state === 'running' && member?.state === 'ready' && member.role === role;
+  }).length;
+
+function stackDifferences(swarm: WorldSwarm, stack: string, compose: readonly string[]): readonly string[] {
+  const file = fileOf(compose);
+  const declared = desiredFrom(stack, file).services;
+  const existing = swarm.services.filter(({ labels }) => labels[STACK_LABEL] === stack);
+  const undeclared = existing.filter(({ name }) => declared.every((one) => one.name !== name));
+  return [
+    ...undeclared.map(({ name }) => `${name} is not declared and still exists`),
+    ...declared.flatMap(({ name, hash, isLive, job }) => {
+      const service = existing.find((one) => one.name === name);
+      if (!service) return `${name} does not exist`;
+      if (service.labels[LABEL.deployed] !== hash) return `${name} is another version`;
+      const { replicas = 1, placement } = file.services[name.slice(stack.length + 1)]?.deploy ?? {};
+      if (service.mode === 'replicated' && !isLive && !job && service.replicas !== Number(replicas))
+        return `${name} has ${service.replicas} replicas instead of ${replicas}`;
+      const lost = placement?.constraints?.find((constraint) => !service.constraints.includes(constraint));
+      return lost === undefined ? [] : `${name} lacks the constraint ${lost}`;
+    }),
+  ];
+}
+
+/** Tasks of a service in a stack count only if they run its current spec, or have completed by design. */
+function missingTasks({ tasks, members }: WorldSwarm, service: WorldService): readonly string[] {
+  if (service.mode !== 'replicated' || isScheduled(service.labels)) return [];
+  const good = tasks.filter((task) => {
+    if (task.service !== service.id || (service.stack && !isOfSpec(task, service))) return false;
+    const isUp = task.state === 'running' && members.some(({ id, state }) => id === task.node && state === 'ready');
+    return isUp || task.state === 'complete';
+  });
+  return good.length < (service.replicas ?? 0)
+    ? [`${service.name} runs ${good.length} of ${service.replicas} tasks`]
+    : [];
+}
