@@ -1,5 +1,6 @@
 import { describeDuration } from '../../model/cluster-spec/duration.ts';
 import { SKEP } from '../../model/commands.ts';
+import { headlineOf } from '../../report/headline.ts';
 import { printable } from '../../report/printable.ts';
 import { isAlive, readController, readFleet, readStatus } from '../../report/status-files.ts';
 import { dayAndTime, timeOfDay } from '../../report/time.ts';
@@ -59,7 +60,9 @@ export async function waitFor(
     }
     const isWell = stay.wellSince !== null;
     const goal = isWell ? ` for ${describeDuration(wellForMs)} from now on` : '';
-    tell(`${file?.status.phase ?? 'waiting'}  ${judgement.because.replace(/; looks again .*$/, '')}${goal}`);
+    tell(
+      `${file ? headlineOf(file.status).label : 'waiting'}  ${judgement.because.replace(/; looks again .*$/, '')}${goal}`,
+    );
     if (looks === 0) await warnIfNobodyActs(statusDir, context);
     if (signal.aborted) return EXIT.trouble;
     if (!isWell && leftMs <= 0) {

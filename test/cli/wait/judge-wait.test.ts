@@ -89,3 +89,21 @@ describe('waiting for StacksReady', () => {
     expect(judgeWait(file, { for: 'StacksReady', specHash: 'hash-1', stacks: { shop: 'h2' } }).kind).toBe(kind);
   });
 });
+
+describe('waiting for Deployed', () => {
+  const since = '2026-11-21T14:00:00Z';
+  const stack = { name: 'shop', because: '', running: 1, declared: 1, hash: 'files', commit: null, since };
+  const healthy = { stacks: [{ ...stack, state: 'Healthy' as const }] };
+  const failed = { stacks: [{ ...stack, state: 'Failed' as const }] };
+
+  it.each([
+    ['ready nodes and healthy stacks', healthy, 'done'],
+    ['healthy stacks while nodes are replaced', { ...healthy, phase: 'Updating' }, 'waiting'],
+    ['a failed stack while nodes are replaced', { ...failed, phase: 'Updating' }, 'failed'],
+    ['a paused cluster', { ...healthy, phase: 'Paused' }, 'failed'],
+    ['a status that could not be refreshed', { ...healthy, staleSince: since }, 'waiting'],
+  ] as const)('%s', (_, fields, kind) => {
+    const target = { for: 'Deployed', specHash: 'hash-1', stacks: { shop: 'files' } } as const;
+    expect(judgeWait(aStatus('demo', fields), target).kind).toBe(kind);
+  });
+});
