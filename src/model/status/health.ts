@@ -9,9 +9,9 @@ import type { ClusterStatus } from './status.ts';
 export const HEALTH_SEVERITY = {
   StackFailed: 'error',
   StackRolledBack: 'error',
+  AwaitingRestore: 'error',
   ServiceDown: 'error',
   BackupOverdue: 'error',
-  AwaitingRestore: 'warning',
   StackHeld: 'warning',
   StackDrifted: 'warning',
   StackDegraded: 'warning',
@@ -92,7 +92,7 @@ function serviceProblems({ servicesBelowStrength, stacks = [] }: Workloads): Hea
 
 function backupProblems({ service, state, because, restoreTestFailed }: Backup): HealthProblem[] {
   const restoreTest = (why: string) => problem('RestoreTestFailed', `the restore test of ${service} failed`, why);
-  switch (state as string) {
+  switch (state) {
     case 'None':
       return [];
     case 'Good':

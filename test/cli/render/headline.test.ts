@@ -34,6 +34,7 @@ const CASES: readonly (readonly [code: string, sign: string, label: string, fiel
   ['ServiceDown', '✗', 'Service down', { ...stack('Deploying'), ...service(0, 'mail_web') }],
   ['ServiceDegraded', '!', 'Service degraded', service(1)],
   ['StackDeploying', '◐', 'Stack deploying', { ...stack('Deploying'), ...service(0) }],
+  ['AwaitingRestore', '✗', 'Awaiting restore', { ...backup('AwaitingRestore'), ...service(0, 'shop_db') }],
   ['BackupOverdue', '✗', 'Backup overdue', backup('Old')],
   ['BackupFailed', '!', 'Backup failed', backup('Failed')],
   ['BackupShrank', '!', 'Backup shrank', backup('Shrank')],
