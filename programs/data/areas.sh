@@ -45,7 +45,9 @@ for_each_area() {
   shift
   # shellcheck disable=SC2034 # for the command
   while IFS=$TAB read -r of n type source live staged replaced staged_volume replaced_volume <&4; do
-    [ "$of" = "$wanted" ] || continue
+    # An empty SKEP_AREAS still yields one line, whose empty paths would resolve to the node's root directory.
+    if [ -z "$of" ] || [ "$of" != "$wanted" ]; then continue; fi
+    case $staged:$replaced in /?*:/?*) [ -n "$live" ] ;; *) false ;; esac || fail "the journal has invalid paths for $source"
     # A volume with a driver or with options has no path on the node, and is mounted by name.
     case $live in /*) live=$(host_path "$live") ;; *) live=$SKEP_VOLUMES/$live ;; esac &&
       staged=$(host_path "$staged") && replaced=$(host_path "$replaced") || return
@@ -70,9 +72,17 @@ area_directories() { if [ -e "$journal/$n.dirs" ]; then LC_ALL=C sort -u "$journ
 # remove_volume NAME: asks the controller to remove a Docker volume after this container has exited.
 remove_volume() { [ "$1" = - ] || printf '{"removeVolume":"%s"}\n' "$1"; }
 
-# remove_directory PATH: the root of a volume is only emptied, because Docker removes it.
+# Whether skep names its own directories like this.
+is_own_directory() {
+  local name="${1%/_data}"
+  case ${1##*/}:${name##*/} in _data:skep-staged-?* | _data:skep-replaced-?*) ;; _data:*) false ;; *.skep_?*:*) ;; *) false ;; esac
+}
+
+# remove_directory PATH: the root of a volume is only emptied, because Docker removes it. These scripts can write to the
+# whole node, so any directory that skep did not create is refused.
 remove_directory() {
   [ -d "$1" ] || return 0
+  is_own_directory "$1" || fail "refusing to remove ${1#"$SKEP_HOST"}/, which skep did not create"
   case $1 in */_data) find "$1" -mindepth 1 -maxdepth 1 -exec rm -rf {} + ;; *) rm -rf "$1" ;; esac
 }
 

@@ -5,7 +5,7 @@ import { PASSWORD, RESTIC_IMAGE } from '../support/engine/backup-bench.ts';
 import { eventually } from '../support/engine/docker-oracle.ts';
 import { type FileBench, fileBench, succeeded, volume } from '../support/engine/file-bench.ts';
 
-/** The cases of test/real/file-backups.test.ts that take minutes. */
+/** Repository faults and SQLite under writes. file-restores.test.ts has the basic cases. */
 
 const BACKUP = { kind: 'backup', way: 'files' } as const;
 let bench: FileBench;

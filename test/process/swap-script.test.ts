@@ -17,7 +17,7 @@ import { hostJob, type Journal } from '../../src/providers/swarm/data/journal.ts
 import { resultOf } from '../../src/providers/swarm/data/result.ts';
 import { removeFolder } from '../support/remove-folder.ts';
 
-/** Runs the scripts on a directory that stands for a node. test/real/backups.test.ts runs them in containers. */
+/** Runs the scripts on a directory that stands for a node. test/long/file-restores.test.ts runs them in containers. */
 
 type Files = Readonly<Record<string, string>>;
 
@@ -77,7 +77,7 @@ function aNode(sources: Readonly<Record<string, Files>>, isAcrossFileSystems = f
       live: `/${source}`,
       isNew: false,
       staged: directory(`${stagedIn}-${source}`),
-      replaced: directory(`replaced${mark}-${source}`),
+      replaced: directory(`skep-replaced-${mark}-${source}`),
     }));
     const journal = { service: 'db', mark, areas, ...directory(`journal${mark}`) };
     write(journal.path, state);
@@ -103,17 +103,18 @@ function aNode(sources: Readonly<Record<string, Files>>, isAcrossFileSystems = f
 
   return {
     root,
+    run,
     write,
     read,
     live: () => Object.keys(sources).map(read),
     replaced: ({ areas }: Journal) => areas.map(({ replaced }) => read(replaced.path)),
     stage(mark: string, files: Files, journalFiles: Files = { state: 'staged' }): Journal {
-      const journal = addJournal(mark, `staged${mark}`, journalFiles);
+      const journal = addJournal(mark, `skep-staged-${mark}`, journalFiles);
       for (const { staged } of journal.areas) write(staged.path, files);
       return journal;
     },
     undoOf: (undone: Journal, mark: string): Journal => ({
-      ...addJournal(mark, `replaced${undone.mark}`, {}),
+      ...addJournal(mark, `skep-replaced-${undone.mark}`, {}),
       undoes: undone.path,
     }),
     swap: ({ path, undoes = '' }: Journal, faults?: Faults) => {
@@ -140,7 +141,7 @@ describe('swap', () => {
       expect(wasKilled || killedAt > 10).toBe(true);
       expect(node.swap(journal), `step ${killedAt}`).toEqual({
         problem: null,
-        replaced: ['replaced_1-v', 'replaced_1-w'],
+        replaced: ['skep-replaced-_1-v', 'skep-replaced-_1-w'],
       });
       expect([node.live(), node.replaced(journal)], `step ${killedAt}`).toEqual([
         [NEW, NEW],
@@ -158,8 +159,15 @@ describe('swap', () => {
 
   it('does not report unchanged data once it has placed a file', () => {
     const node = aNode({ v: OLD });
-    const result = node.swap(node.stage('_1', NEW), { fails: 'staged_1-v/_data/./d' });
+    const result = node.swap(node.stage('_1', NEW), { fails: 'skep-staged-_1-v/_data/./d' });
     expect(result).toEqual({ problem: expect.any(String) });
+  });
+
+  it('removes nothing on a node that has no journal', () => {
+    const node = aNode({ v: OLD });
+    const result = node.run('swap.sh', { SKEP_JOURNAL: '', SKEP_MISSING: 'nothing is staged' });
+    expect(result).toEqual({ problem: 'nothing is staged', isUnchanged: true });
+    expect(node.live()).toEqual([OLD]);
   });
 
   it('refuses staged data that is incomplete', () => {
@@ -195,8 +203,8 @@ describe('swap', () => {
     const node = aNode({ v: before, archive: OLD });
     const files = { state: 'staged', '0.dirs': '18/db\n', '0.keep': '18/db/wal[1]\n', '1.dirs': '' };
     const journal = node.stage('_1', { '18/db/base': 'new', '18/db/wal[1]/x': 'new', other: 'new' }, files);
-    chmodSync(join(node.root, 'staged_1-v/_data/18/db'), 0o710);
-    expect(node.swap(journal)).toEqual({ problem: null, replaced: ['replaced_1-v'] });
+    chmodSync(join(node.root, 'skep-staged-_1-v/_data/18/db'), 0o710);
+    expect(node.swap(journal)).toEqual({ problem: null, replaced: ['skep-replaced-_1-v'] });
     expect(node.live()).toEqual([{ ...before, '18/db/base': 'new' }, OLD]);
     expect(statSync(join(node.root, 'v/18/db')).mode & 0o777).toBe(0o710);
     expect(node.swap(node.undoOf(journal, '_2')).problem).toBeNull();
@@ -240,12 +248,28 @@ describe('an undo', () => {
   });
 });
 
+describe('the removal of a directory', () => {
+  it.each(['/', '/v', '/v/d', '/v/_data'])('refuses %s, which skep did not create', (path) => {
+    const files = { ...OLD, '_data/a': 'old' };
+    const node = aNode({ v: files });
+    expect(node.run('remove-replaced.sh', { SKEP_JOURNAL: '', SKEP_PATHS: path }).problem).toMatch('refusing');
+    expect(node.live()).toEqual([files]);
+  });
+
+  it.each(['/v/.skep_before_1', '/v/a.skep_db_before_1', '/v/skep-replaced-db-0/_data'])('accepts %s', (path) => {
+    const node = aNode({ v: OLD });
+    node.write(path, NEW);
+    expect(node.run('remove-replaced.sh', { SKEP_JOURNAL: '', SKEP_PATHS: path }).problem).toBeNull();
+    expect(node.live()).toEqual([OLD]);
+  });
+});
+
 describe('discard', () => {
   it('removes staged data, after which a swap is refused', () => {
     const node = aNode({ v: OLD });
     const journal = node.stage('_1', NEW);
     expect(node.discard(journal)).toEqual({ problem: null });
-    expect(node.read('staged_1-v')).toEqual({});
+    expect(node.read('skep-staged-_1-v')).toEqual({});
     expect(node.swap(journal).isUnchanged).toBe(true);
   });
 

@@ -7,6 +7,7 @@ import { createEngine, type Engine, type EngineCall, EngineError } from '../../.
 import type { DataAct, DataResult } from '../../../src/model/data/data-work.ts';
 import type { ClusterName, MachineId } from '../../../src/model/ids.ts';
 import type { BackupStore, DataRef, ServiceData } from '../../../src/providers/provider.ts';
+import type { Mount } from '../../../src/providers/swarm/data/job.ts';
 import { createServiceData } from '../../../src/providers/swarm/data/service-data.ts';
 import type { ServiceMount } from '../../../src/providers/swarm/data/service-mounts.ts';
 import { eventually } from './docker-oracle.ts';
@@ -44,12 +45,33 @@ export interface BackupBench {
   down(): Promise<void>;
 }
 
-export async function backupBench(name: string): Promise<BackupBench> {
+/**
+ * The root directory of a test engine is that of the machine that runs the tests. A container that asks for it gets
+ * only these directories instead, at the same paths, so that a faulty script cannot damage the machine.
+ */
+function confined(engine: Engine, directories: readonly string[]): Engine {
+  const confine = (mount: Mount): readonly Mount[] =>
+    mount.Source === '/' ? directories.map((Source) => ({ ...mount, Source, Target: mount.Target + Source })) : [mount];
+  return {
+    ...engine,
+    call(call, signal) {
+      if (call.path !== '/containers/create') return engine.call(call, signal);
+      const body = call.body as { readonly HostConfig: { readonly Mounts?: readonly Mount[] } };
+      const HostConfig = { ...body.HostConfig, Mounts: body.HostConfig.Mounts?.flatMap(confine) };
+      return engine.call({ ...call, body: { ...body, HostConfig } }, signal);
+    },
+  };
+}
+
+/** @param binds directories that the test has created for bind mounts */
+export async function backupBench(name: string, binds: readonly string[] = []): Promise<BackupBench> {
   const { docker, dockerHost, down } = await startEngine(name, []);
   const closing = new AbortController();
   const { signal } = closing;
   const socket = dockerHost.replace('unix://', '');
-  const engine = createEngine({ clock: systemClock, keep: 2, connect: async () => connect(socket) });
+  const volumes = `${await docker('info', '-f', '{{.DockerRootDir}}')}/volumes`;
+  const direct = createEngine({ clock: systemClock, keep: 2, connect: async () => connect(socket) });
+  const engine = confined(direct, [volumes, ...binds]);
   const specs = new Map<string, readonly ServiceMount[]>();
   const manager = {
     async call({ path }: EngineCall) {

@@ -28,8 +28,8 @@ export function succeeded(result: DataResult): DataResult {
 }
 
 /** A `BackupBench` with shorthands for backups of files. */
-export async function fileBench(name: string) {
-  const bench: BackupBench = await backupBench(name);
+export async function fileBench(name: string, binds?: readonly string[]) {
+  const bench: BackupBench = await backupBench(name, binds);
   await bench.image('sqlite', SQLITE_IMAGE);
   const { docker } = bench;
   const sh = (script: string, ...mounts: readonly ServiceMount[]): Promise<string> =>

@@ -11,12 +11,12 @@ import { bind, type FileBench, fileBench, succeeded, volume } from '../support/e
 import { obey } from '../support/obey.ts';
 import { removeFolder } from '../support/remove-folder.ts';
 
-/** Backups of files with restic and BusyBox on one engine. test/long/file-backups.test.ts has the slower cases. */
+/** Backups of files with restic and BusyBox on one engine. test/long/file-backups.test.ts has more cases. */
 
 let bench: FileBench;
 const host = mkdtempSync(join(tmpdir(), 'skep-binds-'));
 beforeAll(async () => {
-  bench = await fileBench('file-bak');
+  bench = await fileBench('file-bak', [host]);
 });
 afterAll(async () => {
   await bench?.down();
