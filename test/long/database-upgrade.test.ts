@@ -4,9 +4,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import type { createServiceData } from '../../src/providers/swarm/data/service-data.ts';
 import { createDatabase } from '../support/databases/database.ts';
-import { type DatabaseBench, databaseBench } from '../support/databases/database-bench.ts';
+import { type DatabaseBench, databaseBench, type Version } from '../support/databases/database-bench.ts';
 import { isPostgres } from '../support/databases/servers.ts';
 
 const VERSION_0_6 = 'c8a07c68';
@@ -17,14 +16,17 @@ const root = fileURLToPath(new URL('../..', import.meta.url));
 describe('what skep 0.6 left behind', () => {
   let bench: DatabaseBench;
   let directory: string;
-  let createOld: typeof createServiceData;
+  let old: Version;
 
   beforeAll(async () => {
     directory = mkdtempSync(join(tmpdir(), 'skep-0.6-'));
     const unpack = `git archive ${VERSION_0_6} src package.json | tar -x -C "$0"`;
     execFileSync('sh', ['-ec', unpack, directory], { cwd: root });
     symlinkSync(join(root, 'node_modules'), join(directory, 'node_modules'));
-    createOld = (await import(join(directory, 'src/providers/swarm/data/service-data.ts'))).createServiceData;
+    old = {
+      ...(await import(join(directory, 'src/docker/engine.ts'))),
+      ...(await import(join(directory, 'src/providers/swarm/data/service-data.ts'))),
+    };
     bench = await databaseBench('db-upgrade', SERVERS);
   });
   afterAll(async () => {
@@ -40,7 +42,7 @@ describe('what skep 0.6 left behind', () => {
       CREATE VIEW totals AS SELECT COUNT(*) AS n FROM orders;
       ${isPostgres(server) ? '' : 'CREATE TRIGGER t BEFORE INSERT ON orders FOR EACH ROW SET @a = 1;'}`);
     const original = await db.dump();
-    bench.replaceProvider(createOld);
+    bench.replaceProvider(old);
     let snapshot = await bench.backup(db);
 
     // skep 0.6 could not restore MySQL.
@@ -64,7 +66,7 @@ describe('what skep 0.6 left behind', () => {
     }
     if (server === 'mariadb-11') {
       await db.sh('install -d -o mysql -m 700 /var/lib/mysql/lost+found');
-      bench.replaceProvider(createOld);
+      bench.replaceProvider(old);
       snapshot = await bench.backup(db);
       expect(await bench.sh(`restic --no-cache dump ${snapshot.id} /${service}.sql | grep ^USE`)).toContain(
         'lost+found',

@@ -17,7 +17,7 @@ describe.each(['mariadb-11', 'mysql-8.4'] as const)('restoring %s', (server) => 
     await db.sql(`${ORDERS} SET GLOBAL event_scheduler = OFF; ALTER USER shop IDENTIFIED BY 'production';
       CREATE EVENT tidy ON SCHEDULE EVERY 1 SECOND DO DELETE FROM orders;
       ${server === 'mariadb-11' ? '' : 'SET PERSIST_ONLY event_scheduler = ON'}`);
-    snapshot = await bench.backup(db);
+    snapshot = await bench.legacyBackup(db);
   });
   afterEach(() => bench.end());
   afterAll(() => bench?.down());

@@ -14,13 +14,19 @@ import { RESTIC_IMAGE } from '../engine/backup-bench.ts';
 import { eventually } from '../engine/docker-oracle.ts';
 import { IMAGES, NODE_FLAGS, NODE_IMAGES, startEngine } from '../engine/real-engine.ts';
 import type { Database } from './database.ts';
-import { importServer, type Server } from './servers.ts';
+import { importServer, type Server, volumeOf } from './servers.ts';
 import { REPOSITORY, RESTIC_PASSWORD, type SwarmNode, swarmNode } from './swarm-node.ts';
+
+/** The code of one version of skep. */
+export interface Version {
+  readonly createEngine: typeof createEngine;
+  readonly createServiceData: typeof createServiceData;
+}
 
 /** A swarm of one node, on which tests call the provider as the planner does. */
 export interface DatabaseBench extends SwarmNode {
   /** Continues with a new provider, as after a restart of the controller. */
-  replaceProvider(create?: typeof createServiceData): void;
+  replaceProvider(version?: Version): void;
   begin(service: string, act: DataAct): Promise<void>;
   look(): Promise<DataHelper | null>;
   ended(): Promise<DataResult>;
@@ -28,7 +34,9 @@ export interface DatabaseBench extends SwarmNode {
   end(): Promise<void>;
   backup(database: Database): Promise<Snapshot>;
   /** Stores the output of a shell command as a dump of the service. */
-  store(service: string, command: string): Promise<Snapshot>;
+  store(service: string, command: string, ...flags: string[]): Promise<Snapshot>;
+  /** Creates a backup with the dump command of skep 0.6. */
+  legacyBackup(database: Database): Promise<Snapshot>;
   /** Swaps in what `stage` staged last. */
   swap(database: Database): Promise<DataResult>;
   stage(database: Database, snapshot: Snapshot, more?: Partial<Stage>): Promise<DataResult>;
@@ -39,6 +47,12 @@ export interface DatabaseBench extends SwarmNode {
 
 const REF = { cluster: 'prod' as ClusterName, manager: 'node' as MachineId };
 const STORE = { to: REPOSITORY, env: { RESTIC_PASSWORD }, image: RESTIC_IMAGE };
+
+const LEGACY_DUMP = {
+  postgres: 'PGUSER=$POSTGRES_USER pg_dumpall --no-password',
+  mysql: `$(command -v mariadb-dump || command -v mysqldump) --socket=/run/mysqld/other.sock \\
+    --user=root --single-transaction --routines --events --triggers --databases mysql shop`,
+};
 
 export async function databaseBench(name: string, servers: readonly Server[]): Promise<DatabaseBench> {
   const outer = await startEngine(name, ['--images', IMAGES]);
@@ -56,7 +70,6 @@ export async function databaseBench(name: string, servers: readonly Server[]): P
 
   const { signal } = new AbortController();
   const socket = join(sockets, 'docker.sock');
-  const engine = createEngine({ clock: systemClock, keep: 2, limitMs: 60_000, connect: async () => connect(socket) });
   let closing = new AbortController();
   let data: ServiceData;
   let works = 0;
@@ -64,10 +77,13 @@ export async function databaseBench(name: string, servers: readonly Server[]): P
   const mark = (): string => `_before_20270101_${String(restores).padStart(6, '0')}`;
   const bench: DatabaseBench = {
     ...node,
-    replaceProvider(create = createServiceData) {
+    replaceProvider(version = { createEngine, createServiceData }) {
       closing.abort();
       closing = new AbortController();
-      data = create({ engineOf: () => engine, closed: closing.signal });
+      const options = { clock: systemClock, keep: 2, limitMs: 60_000, connect: async () => connect(socket) };
+      const engine = version.createEngine(options);
+      closing.signal.addEventListener('abort', () => engine.close());
+      data = version.createServiceData({ engineOf: () => engine, closed: closing.signal });
     },
     async begin(service, act) {
       works += 1;
@@ -92,10 +108,14 @@ export async function databaseBench(name: string, servers: readonly Server[]): P
       expect(problem).toBeNull();
       return made as Snapshot;
     },
-    async store(service, command) {
+    async store(service, command, ...flags) {
       const backup = `restic --no-cache --json --quiet backup --stdin --stdin-filename ${service}.sql --host ${service} --tag cluster=prod`;
-      const summary = JSON.parse(await node.sh(`${command} >/tmp/dump; ${backup} </tmp/dump`));
+      const summary = JSON.parse(await node.sh(`${command} >/tmp/dump; ${backup} </tmp/dump`, ...flags));
       return { id: summary.snapshot_id, bytes: summary.total_bytes_processed } as Snapshot;
+    },
+    async legacyBackup({ server, service, way, sources, sh }) {
+      await sh(`${LEGACY_DUMP[way]} >${volumeOf(server)}/.dump`);
+      return bench.store(service, '{ cat /data/.dump; rm /data/.dump; }', `--volume=${sources[0]}:/data`);
     },
     swap: ({ service, sources }) => bench.work(service, { kind: 'swap', sources, mark: mark() }),
     stage({ service, way, sources }, { id, bytes }, more) {
@@ -113,7 +133,6 @@ export async function databaseBench(name: string, servers: readonly Server[]): P
     },
     async down() {
       closing.abort();
-      engine.close();
       await outer.down();
       rmSync(sockets, { recursive: true, force: true });
     },
