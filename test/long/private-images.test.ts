@@ -67,6 +67,21 @@ describe('a stack with a private image', () => {
     expect(await c.swarm('service', 'inspect', '-f', PLATFORMS, 'shop_api')).toContain('"OS":"linux"');
   });
 
+  it('gets the deployed digest back after somebody changed its image', async () => {
+    const image = () => c.swarm('service', 'inspect', '-f', '{{.Spec.TaskTemplate.ContainerSpec.Image}}', 'shop_web');
+    const deployed = await image();
+    expect(deployed).toContain('@sha256:');
+    await c.swarm('create', '--name', 'hotfix', SERVICE_IMAGE);
+    await c.swarm('commit', '--change', 'LABEL hotfix=1', 'hotfix', `${registry.address}/web:hotfix`);
+    await c.swarm('login', '-u', 'skep', '-p', 'second', registry.address);
+    await c.swarm('push', '-q', `${registry.address}/web:hotfix`);
+    const update = ['service', 'update', '--detach', '--with-registry-auth'];
+    await c.swarm(...update, '--image', `${registry.address}/web:hotfix`, 'shop_web');
+    await c.swarm('logout', registry.address);
+    await expect.poll(image, { timeout: 90_000 }).toBe(deployed);
+    await until('Healthy', 2);
+  });
+
   it('gets another image when its tag leads there, and images is Follow', async () => {
     const digest = () => c.swarm('service', 'inspect', '-f', '{{.Spec.TaskTemplate.ContainerSpec.Image}}', 'shop_web');
     await c.commit(wish(1, [{ ...shop, images: 'Follow' }]));
