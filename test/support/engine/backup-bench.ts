@@ -32,6 +32,8 @@ export interface BackupBench {
   /** Sets the mounts in a service's spec. The engine is in no swarm, so a stub serves the specs. */
   declare(service: string, ...mounts: readonly ServiceMount[]): void;
   begin(service: string, act: DataAct, store?: Partial<BackupStore>): Promise<void>;
+  /** Starts a standby container for the next work. */
+  prepare(service: string, act: DataAct): void;
   ended(): Promise<DataResult>;
   work(service: string, act: DataAct, store?: Partial<BackupStore>): Promise<DataResult>;
   look(): ReturnType<ServiceData['look']>;
@@ -110,6 +112,7 @@ export async function backupBench(name: string, binds: readonly string[] = []): 
       );
       expect(begun).toMatchObject({ ok: true });
     },
+    prepare: (service, act) => data.prepare?.(ref, machine, { id: String(works + 1), service, act }, store),
     ended: () =>
       eventually('the work has ended', 60_000, async () => {
         const seen = await bench.look();

@@ -1,0 +1,91 @@
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { readFile, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import type { DataResult } from '../../src/model/data/data-work.ts';
+import { type BackupBench, backupBench, RESTIC_IMAGE } from '../support/engine/backup-bench.ts';
+import { eventually } from '../support/engine/docker-oracle.ts';
+
+/** Counts in a memory-mapped file until its input ends, and prints the last number. Only a write to a clean page changes the mtime. */
+const MMAP_WRITER = `
+import mmap, select, sys
+with open(sys.argv[1], 'r+b') as file, mmap.mmap(file.fileno(), 0) as page:
+    count = 0
+    while not select.select([sys.stdin], [], [], 0.02)[0]:
+        count += 1
+        page[:8] = b'%08d' % count
+print('%08d' % count, end='')`;
+
+/** One engine is both nodes: the copy arrives in the volume that it came from, and replaces the original. */
+describe('the copies of a move', () => {
+  let bench: BackupBench;
+  beforeAll(async () => {
+    bench = await backupBench('copies');
+    Object.assign(bench.port.ref, { swarm: 'one' });
+  });
+  afterAll(() => bench?.down());
+
+  const sources = ['db'];
+  const copy = (round: 'first' | 'again' | 'last') => ({ kind: 'copy', sources, round }) as const;
+  const receive = ({ copied }: DataResult) =>
+    ({
+      kind: 'restore',
+      way: 'files',
+      backup: copied?.id ?? '',
+      bytes: 1,
+      sources,
+      mark: '_before_1',
+      isOfMove: true,
+    }) as const;
+  const idOf = (name: string) => bench.docker('inspect', '-f', '{{.Id}}', name).catch(() => '');
+  const snapshotTags = async (): Promise<readonly string[]> =>
+    JSON.parse(await bench.restic('snapshots', '--json', '--no-lock')).map(({ tags }: { tags: string[] }) =>
+      tags.join(),
+    );
+
+  it('include writes through mmap that change no timestamp, when standby containers make the final copy', async () => {
+    await bench.docker('volume', 'create', 'db');
+    const file = join(await bench.docker('volume', 'inspect', '-f', '{{.Mountpoint}}', 'db'), 'counter');
+    await writeFile(file, '00000000');
+    const writer = spawn('python3', ['-c', MMAP_WRITER, file]);
+    onTestFinished(() => void writer.kill());
+    const copied = await bench.work('db', copy('first'));
+    expect(await bench.work('db', { ...receive(copied), isAhead: true })).toEqual({ problem: null });
+
+    bench.prepare('db', copy('last'));
+    await eventually('restic is waiting with its lock', 60_000, () => bench.restic('list', 'locks', '--no-lock', '-q'));
+    const standby = await idOf('skep-data-standby');
+    writer.stdin.end();
+    const [lastCount] = await once(writer.stdout, 'data');
+    const final = await bench.work('db', copy('last'));
+    expect(await idOf('skep-data')).toBe(standby);
+
+    // The standby container does not know the final snapshot yet.
+    bench.prepare('db', receive(copied));
+    expect(await bench.work('db', receive(final))).toEqual({ problem: null });
+    expect(await readFile(file, 'utf8')).toBe(String(lastCount));
+  });
+
+  it('do not include a final one while a container uses the volume, although its standby container was ready', async () => {
+    bench.prepare('db', copy('last'));
+    await eventually('the standby container exists', 60_000, () => idOf('skep-data-standby'));
+    await bench.task('late', '-v', 'db:/data', RESTIC_IMAGE, 'sleep', '600');
+    expect(await bench.work('db', copy('last'))).toMatchObject({ isInUse: true });
+    await bench.docker('rm', '-f', 'late');
+  });
+
+  it("are removed at the end, except those of another swarm, and the old data leaves the application's directory", async () => {
+    expect(await snapshotTags()).toEqual(Array(2).fill('cluster=prod,moving,swarm=one'));
+    await bench.restic('backup', '--host', 'db', '--tag', 'cluster=prod,moving,swarm=two', '/entry');
+    const volume = 'skep-replaced-db_moved_1-0';
+    expect(await bench.work('db', { kind: 'aside', sources, mark: '_moved_1' })).toEqual({
+      problem: null,
+      replaced: [volume],
+    });
+    expect(await snapshotTags()).toEqual(['cluster=prod,moving,swarm=two']);
+    const list = (name: string) =>
+      bench.docker('run', '--rm', '-v', `${name}:/data`, RESTIC_IMAGE, 'ls', '-A', '/data');
+    expect([await list('db'), await list(volume)]).toEqual(['', '.skep_before_1\ncounter']);
+  });
+});
