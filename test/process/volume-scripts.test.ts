@@ -18,7 +18,7 @@ import type { Job, JobContext } from '../../src/providers/swarm/data/job.ts';
 import { moveJob } from '../../src/providers/swarm/data/move-jobs.ts';
 import { removeFolder } from '../support/remove-folder.ts';
 
-/** The scripts of moves and of skep 0.6's restores, in this machine's shell. test/real/move-copies.test.ts runs them with BusyBox and restic. */
+/** The scripts of moves and of skep 0.6's restores, in this machine's shell. test/long/move-copies.test.ts runs them with BusyBox and restic. */
 
 type Files = Readonly<Record<string, string>>;
 
