@@ -1,4 +1,4 @@
-# Functions for the scripts that see the node's file system below $SKEP_HOST. Source common.sh first.
+# Functions for the scripts that see directories of the node below $SKEP_HOST (host-access.ts). Source common.sh first.
 #
 # A restore has a journal, and one area for each volume or bind mount. An area has three directories: live (the service's
 # data), staged (what replaces it) and replaced (what was there before). See src/providers/swarm/data/journal.ts.
@@ -17,6 +17,7 @@ TAB=$(printf '\t')
 # host_path PATH: prints where this container sees the node's PATH. Resolves symbolic links as the node would.
 host_path() {
   local rest="$1" resolved='' part links=0
+  case $rest in /?*) ;; *) fail "refusing to work on \"$rest\", which is not a path below the node's root directory" ;; esac
   while [ -n "$rest" ]; do
     part=${rest%%/*}
     case $rest in */*) rest=${rest#*/} ;; *) rest= ;; esac
@@ -78,8 +79,8 @@ is_own_directory() {
   case ${1##*/}:${name##*/} in _data:skep-staged-?* | _data:skep-replaced-?*) ;; _data:*) false ;; *.skep_?*:*) ;; *) false ;; esac
 }
 
-# remove_directory PATH: the root of a volume is only emptied, because Docker removes it. These scripts can write to the
-# whole node, so any directory that skep did not create is refused.
+# remove_directory PATH: the root of a volume is only emptied, because Docker removes it. These scripts can reach other
+# data too, so any directory that skep did not create is refused.
 remove_directory() {
   [ -d "$1" ] || return 0
   is_own_directory "$1" || fail "refusing to remove ${1#"$SKEP_HOST"}/, which skep did not create"

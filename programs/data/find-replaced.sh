@@ -17,7 +17,7 @@ print_size() { printf '{"path":%s,"kilobytes":%s}\n' "$(json_string "$1")" "$(ki
 
 print_folders() {
   local root folder is_interrupted=false
-  root=$(host_path "$1") || return
+  root=$(host_path "$1/.") || return
   for folder in "$root"/.skep_here* "$root"/.skep_*.part; do [ ! -d "$folder" ] || is_interrupted=true; done
   for folder in "$root"/.skep_before_* "$root"/.skep_moved_* "$root"/.skep_coming; do
     if [ ! -d "$folder" ] || [ -L "$folder" ]; then continue; fi

@@ -7,7 +7,7 @@
 # Only the parent is resolved. A service could replace the directory with a link, and rm must not follow that.
 remove_path() {
   local parent
-  parent=$(host_path "${1%/*}") && remove_directory "$parent/${1##*/}"
+  parent=$(host_path "${1%/*}/.") && remove_directory "$parent/${1##*/}"
 }
 
 if [ -n "$SKEP_JOURNAL" ]; then

@@ -83,7 +83,7 @@ copy_tree() {
   cp -a "$1/." "$2/" && copy_attributes "$1" "$2"
 }
 
-# This container can write to the whole node, so it must not follow links that a service has created.
+# This container can write outside the service's data, so it must not follow links that a service has created.
 expect_no_links() {
   local root path
   case /$dir/ in */../* | //*) fail "invalid directory $dir in $source" ;; esac

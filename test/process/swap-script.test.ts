@@ -89,7 +89,7 @@ function aNode(sources: Readonly<Record<string, Files>>, isAcrossFileSystems = f
     write('.', { count: '0\n' });
     const wrappers = killedAt === undefined && !fails ? '' : `${root}/wrappers:`;
     const env = {
-      ...hostJob(script, journals, variables).variables,
+      ...hostJob(script, 'read', journals, variables).variables,
       SKEP_HOST: root,
       PATH: `${wrappers}${process.env.PATH}`,
       AT: String(killedAt),

@@ -3,6 +3,7 @@ import { unless } from '../../../docker/containers.ts';
 import { type Engine, segment } from '../../../docker/engine.ts';
 import { isStatus } from '../../../docker/problems.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
+import { containingDirectory, HOST, type HostAccess, hostMounts } from './host-access.ts';
 import { asLines, type Job } from './job.ts';
 import { jsonLines, matching } from './result.ts';
 
@@ -13,8 +14,6 @@ import { jsonLines, matching } from './result.ts';
 
 /** Values of the label `skep.kind`. */
 export const VOLUME_KIND = { journal: 'restore-journal', staged: 'staged', replaced: 'replaced' } as const;
-/** Where scripts see the node's root directory. A rename works only within one mount, so each volume cannot have its own. */
-const HOST = '/host';
 /** Where scripts see volumes that have no path on the node. */
 const VOLUMES = '/volumes';
 const WRITE_LIMIT_MS = 30_000;
@@ -112,9 +111,19 @@ export function replacedDirectory(
 export const localVolumePath = (otherPath: string, name: string): string =>
   otherPath.replace(/[^/]+\/_data$/, () => `${name}/_data`);
 
-/** A job without network or credentials that sees the node's file system and the areas of these journals. */
+/** Write access to the journals and their areas, and to nothing else on the node. */
+export function accessTo(journals: readonly Journal[]): HostAccess {
+  const paths = journals.flatMap(({ path, areas }) => [
+    path,
+    ...areas.flatMap(({ live, staged, replaced }) => [...(live === null ? [] : [live]), staged.path, replaced.path]),
+  ]);
+  return { directories: paths.map(containingDirectory) };
+}
+
+/** A job without network or credentials that works on the node's file system and the areas of these journals. */
 export function hostJob(
   script: string,
+  access: HostAccess,
   journals: readonly Journal[],
   variables: Readonly<Record<string, string>>,
   namedVolumes: readonly string[] = [],
@@ -134,15 +143,16 @@ export function hostJob(
       ].join('\t'),
     ),
   );
+  const { mounts, hostConfig } = hostMounts(access);
   return {
     script,
     isOffline: true,
     variables: { SKEP_HOST: HOST, SKEP_VOLUMES: VOLUMES, SKEP_AREAS: asLines(rows), ...variables },
     mounts: [
-      { Type: 'bind', Source: '/', Target: HOST },
+      ...mounts,
       ...[...new Set(namedVolumes)].map((name) => ({ Type: 'volume', Source: name, Target: `${VOLUMES}/${name}` })),
     ],
-    hostConfig: { UsernsMode: 'host' },
+    hostConfig: { ...hostConfig, UsernsMode: 'host' },
   };
 }
 

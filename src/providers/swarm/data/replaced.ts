@@ -2,6 +2,7 @@ import { z } from 'zod';
 import { listVolumes, removeVolume } from '../../../docker/label-volume.ts';
 import type { ReplacedData } from '../../../model/data/replaced-data.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
+import { containingDirectory } from './host-access.ts';
 import { asLines, type NodeContext } from './job.ts';
 import { hostJob, type Journal, listJournals, VOLUME_KIND, type Volume } from './journal.ts';
 import { jsonLines, matching } from './result.ts';
@@ -37,7 +38,8 @@ export async function removeReplaced(context: NodeContext, binds: readonly strin
   if (found.item.origin === 'interrupted') throw new Error('an unfinished restore or move still needs this data');
   const variables = { SKEP_PATHS: asLines(found.paths), SKEP_JOURNAL: found.journal ?? '' };
   const exclusive = { sources: [...found.volumes, ...found.paths] };
-  await runScript(context, { ...hostJob('remove-replaced.sh', [], variables), exclusive });
+  const directories = [...found.paths, ...(found.journal ? [found.journal] : [])].map(containingDirectory);
+  await runScript(context, { ...hostJob('remove-replaced.sh', { directories }, [], variables), exclusive });
   for (const volume of found.volumes) await removeVolume(context.engine, volume, context.signal);
 }
 
@@ -60,7 +62,7 @@ async function find(context: NodeContext, binds: readonly string[]): Promise<rea
     SKEP_PATHS: asLines([...replaced.map(directoryOf), ...staged]),
     SKEP_ROOTS: asLines([...roots.keys()]),
   };
-  const messages = jsonLines(await runScript(context, hostJob('find-replaced.sh', [], variables)));
+  const messages = jsonLines(await runScript(context, hostJob('find-replaced.sh', 'read', [], variables)));
   const states = new Map(matching(messages, stateSchema).map(({ journal, state }) => [journal, state]));
   const sizes = new Map(matching(messages, sizeSchema).map(({ path, kilobytes }) => [path, kilobytes * 1024]));
   const labelled = replaced.map((volume) => ({

@@ -4,6 +4,7 @@ import { LABEL } from '../../../model/swarm/labels.ts';
 import { asLines, type Job, type JobContext, type Mount } from './job.ts';
 import {
   type Area,
+  accessTo,
   createJournal,
   createVolume,
   hostJob,
@@ -70,7 +71,8 @@ export async function createStaging(context: JobContext, { sources, mark, files 
     return path ? [`${source}\t${path}`] : [];
   });
   const variables = { SKEP_PATHS: asLines(paths), SKEP_SIBLING: siblingPrefix, SKEP_FILES: asLines(files ?? []) };
-  const output = paths.length > 0 ? await runScript(context, hostJob('create-staging.sh', [], variables)) : '';
+  const output =
+    paths.length > 0 ? await runScript(context, hostJob('create-staging.sh', 'create', [], variables)) : '';
   const examined = new Map(matching(jsonLines(output), examinedSchema).map((one) => [one.source, one]));
   const { DockerRootDir } = await engine.call<{ DockerRootDir: string }>({ method: 'GET', path: '/info' }, signal);
   const areas = sources.map((source, index): Area => {
@@ -130,7 +132,7 @@ const journalsOf = async ({ engine, service, signal }: JobContext): Promise<read
 
 function discardScript(journals: readonly Journal[], mark: string): Job {
   const created = journals.flatMap(({ areas }) => areas.filter(({ isNew }) => isNew));
-  return hostJob('discard.sh', journals, {
+  return hostJob('discard.sh', accessTo(journals), journals, {
     SKEP_JOURNALS: asLines(journals.map(({ path }) => path)),
     SKEP_STRICT: journals.find((journal) => journal.mark === mark)?.path ?? '',
     SKEP_UNDOS: asLines(journals.filter(({ undoes }) => undoes).map(({ path }) => path)),

@@ -3,6 +3,7 @@ import type { Swap } from '../../../model/data/data-work.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import { asLines, type Job, type JobContext, JobError } from './job.ts';
 import {
+  accessTo,
   createJournal,
   createVolume,
   hostJob,
@@ -42,7 +43,7 @@ export async function swapJob(act: Swap, context: JobContext): Promise<Job> {
     SKEP_EARLIER: asLines(earlier.map(({ path }) => path)),
     SKEP_UNDOES: undone?.path ?? '',
   };
-  return { ...hostJob('swap.sh', all, variables, named), exclusive: { sources } };
+  return { ...hostJob('swap.sh', accessTo(all), all, variables, named), exclusive: { sources } };
 }
 
 /** An undo is a swap whose staged data is the replaced data of an earlier one. */
@@ -67,7 +68,7 @@ async function createLiveVolumes(journal: Journal, context: JobContext): Promise
   for (const { source } of journal.areas)
     if (!source.startsWith('/') && !(await inspectVolume(engine, source, signal))) missing.push(source);
   if (missing.length === 0) return;
-  const job = hostJob('journal-state.sh', [journal], { SKEP_JOURNAL: journal.path });
+  const job = hostJob('journal-state.sh', 'read', [journal], { SKEP_JOURNAL: journal.path });
   const messages = jsonLines(await runScript(context, job));
   const state = matching(messages, z.object({ state: z.string() }))[0]?.state;
   if (state === 'done' || (!state && !journal.undoes)) return;
