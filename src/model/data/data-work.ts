@@ -98,7 +98,7 @@ export interface FilesRestore {
 }
 
 /** Copies volumes and folders of this node, to restore them on another one. It is no backup. */
-export interface Copy {
+interface Copy {
   readonly kind: 'copy';
   readonly sources: readonly string[];
   /** `first`: everything is read. `again`: what is new. `last`: the same, and no container may use them. */
@@ -141,7 +141,7 @@ export interface Proof {
 }
 
 /** Database files that a plain file copy may capture in an inconsistent state. */
-export interface DatabaseFile {
+interface DatabaseFile {
   /** For example `SQLite`, `Redis` or `MongoDB`. */
   readonly engine: string;
   /** One of the files, as `VOLUME/relative/path`. */

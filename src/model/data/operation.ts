@@ -3,7 +3,7 @@ import { actSchema, machineSchema } from './noted-work.ts';
 
 /** The backup, restore, restore test or pruning in progress. A cluster runs one at a time. */
 
-export const REQUEST_KINDS = ['Backup', 'Restore', 'Undo', 'StartEmpty'] as const;
+const REQUEST_KINDS = ['Backup', 'Restore', 'Undo', 'StartEmpty'] as const;
 
 /** Identifies the intent that an operator left. */
 const requestSchema = z.object({ id: z.string(), kind: z.enum(REQUEST_KINDS), at: z.number() });

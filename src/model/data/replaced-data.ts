@@ -1,5 +1,5 @@
 /** A volume or a directory that holds data which is no longer live. */
-export interface ReplacedCopy {
+interface ReplacedCopy {
   /** The service's volume or bind mount that had the data. */
   readonly source: string;
   /** A volume name, or a directory on the node. */

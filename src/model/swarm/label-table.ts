@@ -10,7 +10,7 @@ import { LABEL } from './labels.ts';
  * `service`: `deploy.labels` in a compose file. `container`: a standalone container, not the task of a service.
  * `infrastructure`: the containers, volumes, networks and configs that skep creates for its own use.
  */
-export type LabelPlace = 'service' | 'volume' | 'node' | 'container' | 'config or secret' | 'infrastructure';
+type LabelPlace = 'service' | 'volume' | 'node' | 'container' | 'config or secret' | 'infrastructure';
 
 /** A fixed list, or a description with an optional check. */
 export type LabelValues =

@@ -67,7 +67,7 @@ const BACK = [
 
 it('its page gives a role to a host, and takes all of it back before the stack goes: AWS deletes no policy that a role has', () => {
   const page = readFileSync(new URL('../../../docs/guides/aws.md', import.meta.url), 'utf8');
-  const [before = '', after = ''] = page.split('## Removing everything');
+  const [before = '', after = ''] = page.split('## Remove everything');
   const commandsIn = (text: string) =>
     [...text.matchAll(/^aws (?:iam|cloudformation) ([\w-]+)/gm)].map(([, name]) => name);
   const given = commandsIn(before).filter((name) => BACK.some(([there]) => there === name));

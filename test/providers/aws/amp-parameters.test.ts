@@ -12,7 +12,7 @@ const FIELDS = {
 
 it("docs/reference/aws-reference.md names the parameters of AMP's template whose fields are there", () => {
   const page = readFileSync(new URL('../../../docs/reference/aws-reference.md', import.meta.url), 'utf8');
-  const [, section = ''] = page.split("## The parameters of AMP's template");
+  const [, section = ''] = page.split("## Parameters of AMP's template");
   expect(Object.keys(FIELDS).filter((name) => !section.includes(`\`${name}\``))).toEqual([]);
   const known = specFields().map(({ path }) => path);
   expect(Object.values(FIELDS).filter((field) => !known.includes(field))).toEqual([]);

@@ -1,7 +1,7 @@
 /** Every way to change a service with the docker client, and what skep must report for it. */
 
 /** Nothing listens on this port, so the registry lookup of each deployment fails at once. No task ever needs the image. */
-export const IMAGE = '127.0.0.1:1/app:1';
+const IMAGE = '127.0.0.1:1/app:1';
 
 /** Sets every field that a compose file can set, so that each option has something to change or remove. */
 export const FULL_SERVICE = {

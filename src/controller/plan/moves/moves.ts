@@ -204,6 +204,6 @@ function newcomer(move: Move, { services }: SwarmView): string | null {
   const others = services.filter(({ name }) => !movingWith(move).includes(name));
   const found = others.find(({ localData }) => localData.some((source) => move.sources.includes(source)));
   return found
-    ? `${found.name} started using a volume of ${move.service} during the move; run skep move again to move both`
+    ? `${found.name} started using a volume of ${move.service} during the move; repeat the move to take both services`
     : null;
 }

@@ -69,7 +69,7 @@ export const createVolume = (
   signal: AbortSignal,
 ): Promise<Volume> => engine.call({ method: 'POST', path: '/volumes/create', body, limitMs: WRITE_LIMIT_MS }, signal);
 
-export async function volumesOfKind(engine: Engine, kind: string, signal: AbortSignal): Promise<readonly Volume[]> {
+async function volumesOfKind(engine: Engine, kind: string, signal: AbortSignal): Promise<readonly Volume[]> {
   const query = { filters: { label: [`${LABEL.kind}=${kind}`] } };
   const listed = await engine.call<{ Volumes: readonly Volume[] | null }>(
     { method: 'GET', path: '/volumes', query },

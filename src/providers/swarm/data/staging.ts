@@ -27,7 +27,7 @@ import { isBind } from './sources.ts';
 export const STAGED = '/skep-staged';
 const JOURNAL = '/skep-journal';
 
-export interface StagingArea {
+interface StagingArea {
   readonly source: string;
   /** An empty directory. Add a `Target` to mount it. For a file, the staged file is `fileName` in that directory. */
   readonly mount: Pick<Mount, 'Type' | 'Source'>;

@@ -69,7 +69,7 @@ async function awaitContainer(manager: Engine, service: string, image: string, s
     if (isPending ? ++pendingPolls <= MAX_PENDING_POLLS : isStarting) continue;
     // Docker does not reveal the registry credentials of a service, so the twin cannot use them.
     const advice = /no such image/i.test(Err ?? '')
-      ? `. If the image is private, run "docker pull ${image}" on the node`
+      ? `. If the image ${image} is private, pull it on the node first`
       : '';
     throw new Error(`could not start the temporary database server: ${Err ?? `its task is ${State}`}${advice}`);
   }
