@@ -56,6 +56,8 @@ export function createDesk(sim: Simulation, documents: Documents): Desk {
     for (const path of documents.paths()) there.set(`clusters/${path}`, documents.text(path) ?? '');
     for (const path of known.keys()) if (!there.has(path)) put(path, null);
     for (const [path, text] of there) put(path, text);
+    // A running controller has created its state directory, and commands refuse a request without it.
+    mkdirSync(join(at, '.skep'), { recursive: true });
   }
 
   /** Takes over what a program wrote here: requests to skep, and documents. */
