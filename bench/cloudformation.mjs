@@ -1,7 +1,7 @@
 // cloudformation: the time from a template to a swarm of 3+2 instances, and from a document of `provider: local` to as many nodes, in alternating
 // pairs on one engine. What the template's user data does itself, which is to make the swarm, is counted apart.
 //
-// Usage: npm run bench:cloudformation [-- PAIRS]     default 5 pairs; needs root (it brings up an engine of the tests' own)
+// Usage: npm run bench -- cloudformation [-- PAIRS]     default 5 pairs; needs root (it brings up an engine of the tests' own)
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -1,7 +1,7 @@
 // create: the time from a file's rename into the directory of a running controller until its status says Ready, with 3+2 real nodes.
 // A script that does only what Docker requires (create-baseline.sh) runs for comparison, in alternating pairs on one engine.
 //
-// Usage: npm run bench:create [-- PAIRS]        default 10 pairs; needs root (it brings up an engine of the tests' own)
+// Usage: npm run bench -- create [-- PAIRS]        default 10 pairs; needs root (it brings up an engine of the tests' own)
 import { execFileSync } from 'node:child_process';
 import { comparePairs, document, image, openPlace, root } from './place.mjs';
 

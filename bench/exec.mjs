@@ -1,7 +1,7 @@
 // exec: the time until the first byte that a command in a task prints, and what 100 MB take through its pipes. For comparison docker itself on
 // the same container, told by hand where that is.
 //
-// Usage: npm run bench:exec [-- PAIRS]          default 10 pairs; needs root (it brings up an engine of the tests' own)
+// Usage: npm run bench -- exec [-- PAIRS]          default 10 pairs; needs root (it brings up an engine of the tests' own)
 import { spawn } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { once } from 'node:events';

@@ -1,7 +1,7 @@
 // failover: the time from the end of a worker until all tasks of a service run elsewhere. For comparison the swarm alone, on the same
 // nodes, while the controller is suspended.
 //
-// Usage: npm run bench:failover [-- PAIRS [cloud]]   default 5 pairs; needs root (it brings up an engine of the tests' own)
+// Usage: npm run bench -- failover [-- PAIRS [cloud]]   default 5 pairs; needs root (it brings up an engine of the tests' own)
 //        `docker rm -f` ends a local node. With `cloud`, the power of a machine of a cloud fails, and no packet tells anybody.
 import { execFileSync } from 'node:child_process';
 import { openCloud } from './cloud-place.mjs';

@@ -1,7 +1,7 @@
 // fleet: the cost of 1,000 clusters with 10,000 nodes, then of 10,000 with 100,000, for one controller on simulated worlds. Prints CPU
 // and wall time of a full sweep that changes nothing, memory, and the time from a commit during a sweep to its first action.
 //
-// Usage: npm run bench:fleet [-- CLUSTERS…]     default 1000 10000; each in a process of its own
+// Usage: npm run bench -- fleet [-- CLUSTERS…]     default 1000 10000; each in a process of its own
 // BENCH_PROFILE=FOLDER keeps the profile of a sweep there, for a flame graph (any viewer of .cpuprofile files).
 import { spawnSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';

@@ -1,7 +1,7 @@
 // heal: the time from `docker rm -f` of a worker to a ready replacement. For comparison runs a script that knows of the loss at once and
 // does only what Docker requires (heal-baseline.sh), in alternating pairs on one engine. The swarm itself says when each is done.
 //
-// Usage: npm run bench:heal [-- PAIRS]          default 10 pairs; needs root (it brings up an engine of the tests' own)
+// Usage: npm run bench -- heal [-- PAIRS]          default 10 pairs; needs root (it brings up an engine of the tests' own)
 import { execFileSync } from 'node:child_process';
 import { comparePairs, document, image, openPlace, root } from './place.mjs';
 

@@ -1,6 +1,6 @@
 // hosts-adopt: the time of `skep adopt` for a swarm of 3+2 servers that this computer never saw. hosts-baseline.sh runs in alternating pairs.
 //
-// Usage: npm run bench:hosts -- adopt [PAIRS]     default 5; needs root (it brings up an engine of the tests' own)
+// Usage: npm run bench -- hosts adopt [PAIRS]     default 5; needs root (it brings up an engine of the tests' own)
 import { baseline, forget, openEngine } from './hosts-place.mjs';
 import { comparePairs, image } from './place.mjs';
 

@@ -1,7 +1,7 @@
 // hosts-found: the time from a file's rename into the directory of a running controller until its status says Ready, for 3+2 servers that
 // have engines and no swarm. hosts-baseline.sh runs in alternating pairs.
 //
-// Usage: npm run bench:hosts -- found [PAIRS]     default 5; needs root (it brings up an engine of the tests' own)
+// Usage: npm run bench -- hosts found [PAIRS]     default 5; needs root (it brings up an engine of the tests' own)
 import { baseline, forget, NAMES, openEngine } from './hosts-place.mjs';
 import { comparePairs, image } from './place.mjs';
 

@@ -1,6 +1,6 @@
 // hosts-look: what a quiet look at 100 servers costs: skep's provider, against the same requests by Node's own HTTP client on kept connections.
 //
-// Usage: npm run bench:hosts -- look [HOSTS [LOOKS]]     default 100 and 20; needs neither root nor Docker
+// Usage: npm run bench -- hosts look [HOSTS [LOOKS]]     default 100 and 20; needs neither root nor Docker
 // An `ssh` of the bench's own stands first on the PATH and leads each name to an engine that only answers what a look asks. So this
 // is skep's own part; OpenSSH's part is its own processes' CPU.
 import { spawn } from 'node:child_process';

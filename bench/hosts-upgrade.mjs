@@ -1,7 +1,7 @@
 // hosts-upgrade: the time to upgrade 3+2 servers in place from Docker 20.10 to 28.5.2, under two services that are asked ten times a second:
 // `one` has a single task, `two` has two. hosts-baseline.sh runs in alternating pairs. Also prints how long nobody answered.
 //
-// Usage: npm run bench:hosts -- upgrade [PAIRS [SETTLE]]     default 2 and 5 s; needs root (it brings up an engine of the tests' own)
+// Usage: npm run bench -- hosts upgrade [PAIRS [SETTLE]]     default 2 and 5 s; needs root (it brings up an engine of the tests' own)
 import { execFileSync } from 'node:child_process';
 import { readFile } from 'node:fs/promises';
 import { get } from 'node:http';

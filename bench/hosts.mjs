@@ -1,6 +1,6 @@
 // hosts: what skep costs on servers that people already have.
 //
-// Usage: npm run bench:hosts [-- PART [ARGUMENT…]]     look, adopt, found or upgrade; each file says what it measures. Default: look
+// Usage: npm run bench -- hosts [-- PART [ARGUMENT…]]     look, adopt, found or upgrade; each file says what it measures. Default: look
 const [part = 'look', ...args] = process.argv.slice(2);
 const parts = {
   look: () => import('./hosts-look.mjs'),

@@ -1,7 +1,7 @@
 // idle-stacks: what skep does while a hundred stacks stay as their files say. Nothing is right: no docker client started, no service
 // updated, no task replaced.
 //
-// Usage: npm run bench:idle-stacks [-- MINUTES [STACKS]]     default 60 minutes, 100 stacks; needs root (it brings up an engine of the tests' own)
+// Usage: npm run bench -- idle-stacks [-- MINUTES [STACKS]]     default 60 minutes, 100 stacks; needs root (it brings up an engine of the tests' own)
 // Each stack has one service with one task. The docker client is counted by a program of the same name before it on the PATH; any other
 // child shows in the CPU time of the controller's children.
 import { execFileSync } from 'node:child_process';

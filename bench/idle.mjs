@@ -1,6 +1,6 @@
 // idle: the cost of a controller that keeps five local clusters (1 manager, 1 worker each) and has nothing to do.
 //
-// Usage: npm run bench:idle [-- MINUTES]        default 5; needs root (it brings up an engine of the tests' own)
+// Usage: npm run bench -- idle [-- MINUTES]        default 5; needs root (it brings up an engine of the tests' own)
 // Prints CPU seconds per hour of the controller, and Docker calls per minute: HTTP requests to the engine and, through it,
 // to the nodes' engines, counted by a proxy on the way.
 import { readFileSync } from 'node:fs';

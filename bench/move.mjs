@@ -1,7 +1,7 @@
 // move: the gap that a writing PostgreSQL client sees during `skep move`, against rsync, stop, rsync, start by hand. Both sides move the same
 // service between the same two workers, to a node without the volume, and every confirmed row must arrive.
 //
-// Usage: npm run bench:move [-- PAIRS [MB]]     default 5 pairs and a 100 MB table; needs root and rsync
+// Usage: npm run bench -- move [-- PAIRS [MB]]     default 5 pairs and a 100 MB table; needs root and rsync
 import { execFile, execFileSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { loadavg } from 'node:os';

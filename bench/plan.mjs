@@ -1,7 +1,7 @@
 // plan: time of one plan, and of its forecast, for a cluster of 7 managers and 1,000 workers in the middle of a rollout: every
 // other machine is made from an older spec; 50 services, 5,000 tasks.
 //
-// Usage: npm run bench:plan [-- PLANS]          default 50 plans and 5 forecasts, after as many to warm up
+// Usage: npm run bench -- plan [-- PLANS]          default 50 plans and 5 forecasts, after as many to warm up
 // BENCH_PROFILE=FOLDER keeps a profile of the plans there.
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,7 +1,7 @@
 // queue: how many keys per second pass through skep's work queue and its workers when a pass does nothing. Runs Go's controller-runtime
 // and the bare client-go queue in the same session for comparison (queue-go/).
 //
-// Usage: npm run bench:queue [-- KEYS]          default 500,000 keys a round, 5 rounds; without a `go` only skep's queue runs
+// Usage: npm run bench -- queue [-- KEYS]          default 500,000 keys a round, 5 rounds; without a `go` only skep's queue runs
 import { execFileSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { systemClock } from '../dist/base/clock.js';

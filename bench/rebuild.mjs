@@ -1,7 +1,7 @@
 // rebuild: the time from one new server with Docker and the images until the shop writes to its restored database again.
 // skep follows docs/guides/disaster-recovery.md. rebuild-baseline.sh does the same by hand, in alternating pairs.
 //
-// Usage: npm run bench:rebuild -- [PAIRS] [ROWS]     default 3 and 1000000; needs root (it starts an engine of the tests' own)
+// Usage: npm run bench -- rebuild [PAIRS] [ROWS]     default 3 and 1000000; needs root (it starts an engine of the tests' own)
 import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';

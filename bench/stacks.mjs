@@ -1,7 +1,7 @@
 // stacks: the time from a changed compose file to ten services at strength. For comparison a script runs `docker stack deploy` on the
 // same swarm with a stack of its own, in alternating pairs. Both are timed by the same loop, which asks the swarm itself.
 //
-// Usage: npm run bench:stacks [-- PAIRS]          default 5 pairs; needs root (it brings up an engine of the tests' own)
+// Usage: npm run bench -- stacks [-- PAIRS]          default 5 pairs; needs root (it brings up an engine of the tests' own)
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -4,7 +4,7 @@
 // Also prints the time that the status estimated when the upgrade began, and how many tasks were replaced: all tasks ever made, less the
 // present ones.
 //
-// Usage: npm run bench:upgrade [-- PAIRS [SETTLE]]   default 5 pairs, 5 s; needs root (it brings up an engine of the tests' own)
+// Usage: npm run bench -- upgrade [-- PAIRS [SETTLE]]   default 5 pairs, 5 s; needs root (it brings up an engine of the tests' own)
 import { execFileSync } from 'node:child_process';
 import { loadavg } from 'node:os';
 import { comparePairs, document, openPlace, root } from './place.mjs';

@@ -1,6 +1,6 @@
 // web: what the web page costs with 1,000 clusters: one drawing of the fleet, and 200 open pages that ask every 2 s.
 //
-// Usage: npm run bench:web
+// Usage: npm run bench -- web
 import { fork } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -6,7 +6,7 @@ import { aStatus } from '../cli/support/status-builder.ts';
 import { where } from '../support/aws/stand-ins.ts';
 import { createWebBench, TOKENS } from '../web/support/web-bench.ts';
 
-/** `npm run test:api:long` sends 10,000. */
+/** `npm run test:long -- api` sends 10,000. */
 const REQUESTS = Number(process.env.SKEP_TEST_REQUESTS ?? 200);
 /** Operations in the document that take something, so that many cases can be drawn. */
 const OPERATIONS = 5;

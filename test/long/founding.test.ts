@@ -18,7 +18,7 @@ import { containersOf, eventually, membersOf } from '../support/engine/docker-or
 import { NODE_FLAGS, NODE_IMAGES, type RealEngine, startEngine } from '../support/engine/real-engine.ts';
 import { aRef } from '../support/planner/builders.ts';
 
-/** `npm run test:founding:long` runs 10 rounds of 20 nodes. */
+/** `npm run test:long -- founding` runs 10 rounds of 20 nodes. */
 const [ROUNDS, NODES] = process.env.SKEP_TEST_FOUNDING_LONG ? [10, 20] : [2, 5];
 /** Where the first founder of each controller is killed at its first try. */
 const PLACES = [

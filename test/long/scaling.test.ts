@@ -3,7 +3,7 @@ import { eventually, runningTasks } from '../support/engine/docker-oracle.ts';
 import { SERVICE_IMAGE } from '../support/engine/real-engine.ts';
 import { type KeptCluster, keptCluster } from '../support/kept-cluster/kept-cluster.ts';
 
-/** `npm run test:scaling:long` asks often enough for a p95. */
+/** `npm run test:long -- scaling` asks often enough for a p95. */
 const ROUNDS = Number(process.env.SKEP_TEST_SCALING_ROUNDS ?? 1);
 
 /** Reservations are not use: every local node reports all memory of the host, and these tasks sleep. */

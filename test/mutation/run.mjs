@@ -1,6 +1,6 @@
 // run: changes what decides, one expression at a time, and prints the changes that no test notices and nobody explained.
 //
-// Usage: npm run test:mutation:long [-- [--quick] [--at-once N] FILE…]    files or globs; default: the planner and what it counts with
+// Usage: npm run test:long -- mutation [-- [--quick] [--at-once N] FILE…]    files or globs; default: the planner and what it counts with
 // In two rounds: all mutants against tests by example, which take milliseconds; then those that lived against properties and
 // whole lives of clusters too. --quick: the first round alone. --at-once: how many mutants, default as there are cores.
 // Exit 1 when one is left. Those that no test has to notice stand in explained.json. Reports: .test-results/mutation-*.json.

@@ -14,7 +14,7 @@ const run = promisify(execFile);
 const root = fileURLToPath(new URL('../..', import.meta.url));
 /** Of the newest Node, on Linux. */
 const HEADERS = dirname(dirname(NEWEST_NODE));
-/** `npm run test:release:long` also compiles SQLite for that Node, which takes two minutes on a bare machine. */
+/** `npm run test:long -- release` also compiles SQLite for that Node, which takes two minutes on a bare machine. */
 const LONG = process.env.SKEP_TEST_LONG === '1';
 
 /** People get better-sqlite3 prebuilt from its releases; here it comes from what was compiled for the project. */

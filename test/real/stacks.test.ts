@@ -13,7 +13,7 @@ import { type KeptCluster, keptCluster } from '../support/kept-cluster/kept-clus
 
 type Stack = NonNullable<StatusFile['status']['stacks']>[number];
 
-/** `npm run test:stacks:long`. CI has what Docker does with a stack; what skep makes of that is also tested in virtual time. */
+/** `npm run test:long -- stacks`. CI has what Docker does with a stack; what skep makes of that is also tested in virtual time. */
 const LONG = process.env.SKEP_TEST_LONG === '1';
 
 /** Compose stacks on real engines, as the docker client deploys them. */

@@ -4,7 +4,7 @@ import { runStory } from './search/run-schedule.ts';
 
 const HOSTS = ['m1', 'w1', 'w2'];
 const HOUR = 3_600_000;
-/** `npm run test:network:long` lives a whole day. */
+/** `npm run test:long -- network` lives a whole day. */
 const HOURS = Number(process.env.SKEP_TEST_NETWORK_HOURS ?? 8);
 
 const DOCUMENT = JSON.stringify({

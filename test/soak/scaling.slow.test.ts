@@ -3,7 +3,7 @@ import { seededRandom } from '../../src/base/random.ts';
 import { diceOf } from '../../src/simulation/dice.ts';
 import { createKeeper } from '../support/planner/keeper.ts';
 
-/** CI keeps one pool for twelve days; `npm run test:scaling:long` keeps four for a month, in which far more happens. */
+/** CI keeps one pool for twelve days; `npm run test:long -- scaling` keeps four for a month, in which far more happens. */
 const DAYS = Number(process.env.SKEP_TEST_SCALING_DAYS ?? 12);
 const EVENTS_A_DAY = Number(process.env.SKEP_TEST_SCALING_EVENTS ?? 12);
 const SEEDS = (process.env.SKEP_TEST_SCALING_SEEDS ?? '1').split(',').map(Number);

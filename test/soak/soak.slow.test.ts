@@ -13,7 +13,7 @@ import { createLoopWorld } from '../controller/loop/support/loop-world.ts';
 import { type Aftermath, createMisfortune } from './misfortune.ts';
 import { watchWorlds } from './watch.ts';
 
-/** CI keeps a small fleet for a day; `npm run test:soak:long` keeps 200 clusters for a month of virtual time. */
+/** CI keeps a small fleet for a day; `npm run test:long -- soak` keeps 200 clusters for a month of virtual time. */
 const CLUSTERS = Number(process.env.SKEP_TEST_SOAK_CLUSTERS ?? 3);
 const DAYS = Number(process.env.SKEP_TEST_SOAK_DAYS ?? 1);
 const HOUR = 3_600_000;

@@ -37,7 +37,7 @@ const PLACES = [
   'leave-lost:before',
   'none',
 ];
-/** In CI an agent dies once at each place, every other time with its machine; `npm run test:founding:long` runs 200 on each store. */
+/** In CI an agent dies once at each place, every other time with its machine; `npm run test:long -- founding` runs 200 on each store. */
 const ROUNDS = Number(process.env.SKEP_TEST_FOUNDING_ROUNDS ?? PLACES.length);
 /** There the first founder is done only after another one has published, so that it has lost. */
 const HAS_LOSER = ['leave-lost:before', 'none'];

@@ -16,7 +16,7 @@ import type { StoreName } from './both-stores.ts';
 export const STORES: readonly StoreName[] = ['DynamoDB Local', 'skep’s own tables'];
 /**
  * For lives of whole programs. They ask nothing of a table that the suites of its parts do not ask of both stores, so CI lives them on the
- * quicker one; `npm run test:founding:long` on both.
+ * quicker one; `npm run test:long -- founding` on both.
  */
 export const STORES_OF_LIVES = process.env.SKEP_TEST_FOUNDING_ROUNDS === undefined ? STORES.slice(1) : STORES;
 

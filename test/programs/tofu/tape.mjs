@@ -2,7 +2,7 @@
 // Stands in for the command `tofu`: answers as the real one did on the tape that TOFU_TAPE names, in the same order and to the same
 // arguments and variables. With TOFU_REAL it runs that one, and writes the tape.
 //
-// `SKEP_TEST_RECORD=1 npm run test:tofu:long` records the tapes anew.
+// `SKEP_TEST_RECORD=1 npm run test:long -- tofu` records the tapes anew.
 import { spawnSync } from 'node:child_process';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 

@@ -1,0 +1,36 @@
+// Runs one benchmark. bench/README.md describes each one and its arguments.
+//
+// Usage: npm run bench -- NAME [ARGS]
+import { spawnSync } from 'node:child_process';
+import { fileURLToPath } from 'node:url';
+
+const NAMES = [
+  'cloudformation',
+  'create',
+  'exec',
+  'failover',
+  'fleet',
+  'heal',
+  'hosts',
+  'idle',
+  'idle-stacks',
+  'move',
+  'plan',
+  'queue',
+  'rebuild',
+  'stacks',
+  'upgrade',
+  'web',
+];
+/** The memory benchmark collects garbage before each reading. */
+const NODE_FLAGS = { fleet: ['--expose-gc'] };
+
+const [name, ...args] = process.argv.slice(2);
+if (!NAMES.includes(name)) {
+  console.error(`Usage: npm run bench -- NAME [ARGS], where NAME is one of: ${NAMES.join(', ')}`);
+  process.exit(2);
+}
+const script = fileURLToPath(new URL(`${name}.mjs`, import.meta.url));
+process.exit(
+  spawnSync(process.execPath, [...(NODE_FLAGS[name] ?? []), script, ...args], { stdio: 'inherit' }).status ?? 1,
+);
