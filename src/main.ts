@@ -15,7 +15,7 @@ import { lossyLines, resultOutput } from './main/outputs.ts';
 import { defaultOwner } from './main/owner.ts';
 import { buildProvider } from './main/providers.ts';
 
-/** Only tests set these: shorter leases, and places at which the process kills itself. */
+/** Test-only settings: shorter timings, and failpoints at which the process kills itself. */
 export interface Overrides {
   readonly lease?: Partial<LeaseTimes>;
   readonly agent?: Partial<AgentTimes>;
@@ -23,19 +23,22 @@ export interface Overrides {
   readonly failpoints?: string | undefined;
 }
 
-/** They have sockets to remove when their terminal goes. Other commands may go on without one, as `nohup` wants. */
+/**
+ * Commands that handle SIGHUP, to remove their sockets when the terminal closes. Others may outlive the terminal, as
+ * `nohup` expects.
+ */
 const OF_A_TERMINAL: readonly string[] = ['connect', 'docker', 'exec', 'forward', 'logs'];
 
 /**
- * The composition root: the one place that builds real clocks, clients and stores. Answers the exit code.
- * @param argv what follows the program's name
+ * The composition root: the only place that creates real clocks, clients and stores. Returns the exit code.
+ * @param argv the arguments after the program name
  */
 export async function main(argv: readonly string[], overrides: Overrides = {}): Promise<number> {
   const { version } = JSON.parse(readFileSync(new URL('../package.json', import.meta.url), 'utf8')) as {
     version: string;
   };
   const stop = new AbortController();
-  // Every sleeper and request under way listens to it.
+  // Every pending sleep and request listens to this signal.
   setMaxListeners(0, stop.signal);
   const ends: readonly NodeJS.Signals[] = [
     'SIGINT',
@@ -47,7 +50,7 @@ export async function main(argv: readonly string[], overrides: Overrides = {}): 
   const { env } = process;
   const stdout = resultOutput(process.stdout);
   const log = lossyLines(process.stderr);
-  /** False for a controller: what it draws is no result, so its exit code does not depend on it. */
+  /** False for the controller, whose output is not a result and does not affect its exit code. */
   let isResult = true;
   const needs = {
     version,
@@ -128,7 +131,7 @@ export async function main(argv: readonly string[], overrides: Overrides = {}): 
 }
 
 function dieAt(name: string): void {
-  // Written at once: the process ends on the next line.
+  // Written synchronously, because the next line kills the process.
   process.stderr.write(`failpoint ${name}\n`);
   process.kill(process.pid, 'SIGKILL');
 }

@@ -8,18 +8,21 @@ import type { Report } from '../providers/aws/table/report.ts';
 import type { Table } from '../providers/aws/table/table.ts';
 import type { OwnNode } from './own-node.ts';
 
-/** All in ms. Our choice: a pass begins with a look, which takes one turn of every agent. */
+/** All in ms. Every reconciliation starts with an observation, which takes one polling interval of every agent. */
 export interface AgentTimes {
-  /** Between two readings of the mail, while it changes. */
+  /** Inbox polling interval while the inbox is changing. */
   readonly turnMs: number;
-  /** Between two readings once nothing was new for `awakeMs`. Less than `graceMs`, so that the leader's agent still comes first. */
+  /**
+   * Polling interval after `awakeMs` without a change. Less than `graceMs`, so that the leader's agent still acts
+   * first.
+   */
   readonly restMs: number;
   readonly awakeMs: number;
-  /** Longest between two turns while the table does not answer. */
+  /** Maximum backoff while the table is unreachable. */
   readonly patienceMs: number;
-  /** For this long, agents of other managers leave a look or an order to the leader's agent. */
+  /** How long other managers' agents leave an observation or an order to the leader's agent. */
   readonly graceMs: number;
-  /** The leader's agent looks this often without being asked. */
+  /** How often the leader's agent observes the swarm without a request. */
   readonly watchMs: number;
 }
 
@@ -34,15 +37,15 @@ export const AGENT_TIMES: AgentTimes = {
 
 export interface AgentOptions {
   readonly cluster: ClusterName;
-  /** The instance. */
+  /** The instance ID. */
   readonly machine: MachineId;
   readonly arn: string;
   readonly address: string;
-  /** The machine hash in the instance's tag. Absent or null: it has no such tag. */
+  /** The machine hash from the instance's tag. Undefined or null if there is no such tag. */
   readonly hash?: string | null;
   readonly table: Table;
   readonly node: OwnNode;
-  /** Whether this node will be taken away, as far as the agent knows. */
+  /** The node's known termination notice, if any. */
   readonly leaving: () => Report['leaving'];
   readonly clock: Clock;
   readonly random: Random;
@@ -51,23 +54,23 @@ export interface AgentOptions {
   readonly times: AgentTimes;
 }
 
-/** What an agent knows while it runs. Losing it costs a repeated look or request, nothing else. */
+/** The agent's in-memory state. Losing it only causes a repeated observation or request. */
 export interface Memory {
   /** As last reported. */
   engine: EngineView | null;
   /** The id of the last request, or the nonce of the last appointment as founder, with its result. */
   request: Report['request'];
-  /** How often the agent told its engine to join. */
+  /** The number of join attempts. */
   joins: number;
-  /** Highest term seen in anything that the controller wrote. */
+  /** The highest term seen in any item written by the controller. */
   term: number;
-  /** When things were first seen, ms on the monotonic clock, by name. */
+  /** When each item was first seen, in ms on the monotonic clock. */
   readonly seen: Map<string, number>;
 }
 
 export const newMemory = (): Memory => ({ engine: null, request: null, joins: 0, term: 0, seen: new Map() });
 
-/** How long ago this was first seen, ms. Only the last thing of each kind is remembered. */
+/** The time in ms since the item was first seen. Only the latest item of each kind is tracked. */
 export function sinceSeen({ seen }: Memory, kind: string, id: string, clock: Clock): number {
   const name = `${kind} ${id}`;
   for (const other of seen.keys()) if (other.startsWith(`${kind} `) && other !== name) seen.delete(other);

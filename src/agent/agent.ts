@@ -10,8 +10,9 @@ import { createRereading } from './rereading.ts';
 import { createViews } from './views.ts';
 
 /**
- * Runs the agent of one node until `signal` aborts. The agent opens no port and decides nothing about the cluster. It reports what it
- * sees and does what the controller asks, both through the table. Rejects only on a bug in skep.
+ * Runs a node's agent until `signal` aborts. The agent opens no port and makes no decisions about the cluster. It
+ * reports its state and executes the controller's requests, both through the DynamoDB table. Rejects only on a bug in
+ * skep.
  */
 export async function runAgent(agent: AgentOptions, signal: AbortSignal): Promise<void> {
   const { cluster, machine, table, clock, random, sink, times } = agent;
@@ -44,7 +45,7 @@ export async function runAgent(agent: AgentOptions, signal: AbortSignal): Promis
     if (!read.ok) return read.problem;
     mail = read.value;
     noteTerms(mail.look, mail.request, mail.founding);
-    // The time of the request runs from here, not from when a desk takes it up.
+    // The request's timeout starts now, not when it is dequeued.
     if (mail.request) sinceSeen(memory, 'request', mail.request.id, clock);
     reporting.offer(mail);
     membership.offer(mail);

@@ -5,7 +5,9 @@ import type { SwarmView } from '../model/swarm/swarm-view.ts';
 import type { Act } from '../providers/aws/table/act.ts';
 import type { Swarm, SwarmRef } from '../providers/provider.ts';
 
-/** Carries out an order through this manager. Passes on the versions that the plan was made with, and never reads newer ones. */
+/**
+ * Executes an order through this manager, with the object versions that the plan was based on. Never reads newer ones.
+ */
 export function execute(
   swarm: Swarm,
   ref: SwarmRef,
@@ -39,7 +41,7 @@ export function execute(
   }
 }
 
-/** The present version of what the act changes; null: that is gone. */
+/** The current version of the object that the action changes, or null if it no longer exists. */
 export function versionOf(view: SwarmView, act: Act): number | null {
   if (act.verb === 'set-swarm') return view.version;
   const id = 'node' in act ? act.node : act.service;

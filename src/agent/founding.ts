@@ -7,8 +7,9 @@ import { readJoining, writeJoining } from '../providers/aws/table/join.ts';
 import type { AgentOptions } from './agent-options.ts';
 
 /**
- * Founds the swarm, as the appointment asks, or goes on where an earlier try ended. First writes how to join the swarm, then publishes
- * its id under the nonce of the appointment. When another swarm is published already, this one is lost: see `giveUpLost`.
+ * Initializes the swarm as the appointed founder, or resumes an earlier attempt. Writes the join information first,
+ * then publishes the swarm ID under the appointment's nonce. If another swarm is already published, this one has lost
+ * the race: see `leaveUnpublishedSwarm`.
  */
 export async function found(agent: AgentOptions, founding: Founding, signal: AbortSignal): Answer<SwarmId> {
   const { cluster, table, node, failpoint } = agent;
@@ -26,13 +27,13 @@ export async function found(agent: AgentOptions, founding: Founding, signal: Abo
   const published = await publish(table, cluster, founding, swarm, signal);
   failpoint('publish-swarm:after');
   if (published.ok) return ok(swarm);
-  // The write may have succeeded although its answer was lost, so read the item.
+  // The write may have succeeded although its response was lost, so read the item.
   const now = await readFounding(table, cluster, signal);
   if (!now.ok) return now;
   return now.value?.swarm === swarm ? ok(swarm) : fail(published.problem);
 }
 
-/** Starts a swarm, or keeps that of an earlier try when nothing is in it yet. */
+/** Initializes a swarm, or reuses the one from an earlier attempt if it is still empty. */
 async function ownSwarm(agent: AgentOptions, { options }: Founding, signal: AbortSignal): Answer {
   const { node, failpoint } = agent;
   const engine = await node.engine(signal);
@@ -49,8 +50,8 @@ async function ownSwarm(agent: AgentOptions, { options }: Founding, signal: Abor
 }
 
 /**
- * Leaves this node's own swarm when it was never published, and another swarm was, or another founder is appointed. A swarm that has
- * another member or a service is kept and reported instead.
+ * Leaves this node's unpublished swarm once another swarm is published or another founder is appointed. A swarm with
+ * another member or a service is retained and reported instead.
  */
 export async function giveUpLost(
   { node, failpoint }: AgentOptions,

@@ -3,21 +3,21 @@ import { fail, ok, type Result } from '../base/result.ts';
 import type { Problem } from '../model/problem.ts';
 import type { Metadata } from './metadata.ts';
 
-/** What EC2 says about this instance. */
+/** This instance's identity, from EC2's instance metadata. */
 export interface Identity {
   readonly instanceId: string;
-  /** IAM sees this ARN in every request that is made with the instance's own credentials (`ec2:SourceInstanceARN`). */
+  /** IAM sees this ARN in every request signed with the instance's own credentials (`ec2:SourceInstanceARN`). */
   readonly arn: string;
   readonly region: string;
   readonly zone: string;
   /** Private IPv4 address. */
   readonly address: string;
   readonly lifecycle: 'on-demand' | 'spot';
-  /** The machine hash in its tag; null: it has no such tag. */
+  /** The machine hash from the instance's tag, or null if there is no such tag. */
   readonly hash: string | null;
 }
 
-/** The fields that skep uses of the instance identity document (EC2 User Guide). */
+/** The fields of the instance identity document that skep uses (EC2 User Guide). */
 const documentSchema = z.object({
   accountId: z.string(),
   instanceId: z.string(),
@@ -48,15 +48,16 @@ export async function readIdentity(metadata: Metadata, signal: AbortSignal): Pro
   if (!bought.ok) return bought;
   const hash = await readTag(metadata, HASH_TAG, signal);
   if (!hash.ok) return hash;
-  // There are further ways to buy an instance, e.g. capacity blocks; only spot instances are interrupted.
+  // There are other purchasing options, such as capacity blocks, but only spot instances are interrupted.
   const lifecycle = bought.value === 'spot' ? 'spot' : 'on-demand';
   const arn = `arn:${partition.value}:ec2:${region}:${accountId}:instance/${instanceId}`;
   return ok({ instanceId, arn, region, zone, address, lifecycle, hash: hash.value });
 }
 
 /**
- * A tag of this instance; null: there is none, or the launch template does not allow tags in instance metadata. The key is
- * not URL-encoded: nothing says that the service decodes paths, and keys that need encoding are not allowed there (EC2 User Guide).
+ * Reads an instance tag. Null if it is missing, or the launch template disables tags in instance metadata. The key is
+ * not URL-encoded: the service is not documented to decode paths, and keys that need encoding are not allowed (EC2 User
+ * Guide).
  */
 export const readTag = (metadata: Metadata, key: string, signal: AbortSignal) =>
   metadata.read(`meta-data/tags/instance/${key}`, signal);

@@ -13,14 +13,14 @@ import type { Table } from '../providers/aws/table/table.ts';
 import { HEAD, type ViewHead } from '../providers/aws/table/view.ts';
 import { WAKEUP, type Wakeup } from '../providers/aws/table/wakeup.ts';
 
-/** What the controller asks of a node. Null: nothing, or something that this agent cannot read. */
+/** The controller's requests to a node. A field is null if its item is missing or unreadable. */
 export interface NodeInbox {
   readonly look: Look | null;
   readonly request: NodeRequest | null;
   readonly founding: Founding | null;
 }
 
-/** What only managers may read. */
+/** The items that only managers may read. */
 export interface SwarmInbox {
   readonly order: Order | null;
   readonly head: ViewHead | null;
@@ -52,7 +52,10 @@ export async function readSwarmInbox(
   return ok({ order: known(ORDER, order), head: known(HEAD, head), wakeup: known(WAKEUP, wakeup) });
 }
 
-/** Null: no item, or one in the format of a later release. The agent ignores that one, and the controller sees no answer. */
+/**
+ * Null if the item is missing or has a newer format. The agent ignores such an item, and the controller gets no
+ * response.
+ */
 function known<T>(format: ItemFormat<T>, row: Row | null | undefined): T | null {
   if (!row) return null;
   const read = decode(format, row);

@@ -1,10 +1,10 @@
 /**
- * Works on one item at a time. A new item replaces the one that waits, because only the newest counts. Each kind of work has its own
- * desk, so that a slow one (an engine without a leader answers after 20 s) does not delay the others.
+ * Processes one item at a time. A new item replaces the waiting one, because only the latest matters. Each kind of work
+ * has its own queue, so that slow work (an engine without a leader responds after 20 s) does not delay the rest.
  */
 export interface LatestOnlyQueue<T> {
   offer(item: T): void;
-  /** Resolves when nothing is being worked on. */
+  /** Resolves when no item is being processed. */
   idle(): Promise<void>;
 }
 

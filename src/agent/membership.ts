@@ -7,8 +7,8 @@ import type { NodeInbox } from './inbox.ts';
 import { runRequest } from './run-request.ts';
 
 /**
- * Brings this node into its swarm or out of it, one request at a time.
- * @param onDone called when there is something new to report
+ * Joins this node to its swarm or removes it, one request at a time.
+ * @param onDone called when there is a new result to report
  */
 export function createMembership(
   agent: AgentOptions,
@@ -18,11 +18,14 @@ export function createMembership(
   const { machine, clock, sink, failpoint, times } = agent;
   let before: string | null | undefined;
   let handled: string | null = null;
-  /** The last appointment that failed, and when to try again, ms on the monotonic clock. */
+  /** The last failed appointment and its retry time, in ms on the monotonic clock. */
   let failed = { nonce: '', times: 0, until: 0 };
-  /** The last appointment that this agent carried out. Mail that was read before it was done may still ask for it. */
+  /** The last completed appointment. An inbox that was read earlier may still contain it. */
   let founded = '';
-  /** The member, swarm and appointment for which `giveUpLost` kept the swarm, so that it does not look at each turn. */
+  /**
+   * The member, swarm and appointment for which `leaveUnpublishedSwarm` retained the swarm, to avoid rechecking on
+   * every poll.
+   */
   let settled = '';
 
   async function foundIt(founding: Founding, signal: AbortSignal): Promise<void> {
@@ -43,7 +46,7 @@ export function createMembership(
     onDone();
   }
 
-  /** Only a swarm with a single manager can be one that was never published. */
+  /** An unpublished swarm can only have a single manager. */
   async function leaveLost(founding: Founding, signal: AbortSignal): Promise<void> {
     const { isManager, peers, nodeId } = memory.engine ?? {};
     const pair = `${nodeId} ${founding.swarm} ${founding.nonce}`;

@@ -3,31 +3,31 @@ import { NoAnswerInTime, withLimit } from '../base/limit.ts';
 import { fail, ok, type Result } from '../base/result.ts';
 import type { Problem } from '../model/problem.ts';
 
-/** The instance metadata service of the instance that this runs on. Uses only version 2: every request has a token. */
+/** A client for this instance's metadata service. Uses only IMDSv2, so every request has a token. */
 export interface Metadata {
   /**
-   * The text at `path`, e.g. `meta-data/instance-id`. Null: there is nothing; where a notice would be, it means that there is no notice.
-   * Rejects only when `signal` is aborted.
+   * The text at `path`, e.g. `meta-data/instance-id`. Null if the path does not exist, which for a notice means that
+   * there is none. Rejects only when `signal` is aborted.
    */
   read(path: string, signal: AbortSignal): Promise<Result<string | null, Problem>>;
 }
 
 export interface MetadataOptions {
   readonly clock: Clock;
-  /** `AWS_EC2_METADATA_SERVICE_ENDPOINT`, which the AWS SDK uses too; absent: the address that the service has on every instance. */
+  /** `AWS_EC2_METADATA_SERVICE_ENDPOINT`, as in the AWS SDK. Defaults to the standard address. */
   readonly endpoint?: string | undefined;
 }
 
 const ENDPOINT = 'http://169.254.169.254';
-/** The longest that a token may live, 6 h (EC2 User Guide, "Use the Instance Metadata Service"). */
+/** The maximum token lifetime, 6 h (EC2 User Guide, "Use the Instance Metadata Service"). */
 const TOKEN_S = 21_600;
-/** The longest that one try may take, as the AWS SDK has it. The service is on the same host. */
+/** Timeout per attempt, as in the AWS SDK. The service is on the same host. */
 const LIMIT_MS = 1_000;
-/** Waits before each further try: the service answers 503 when it is asked too often. */
+/** Delays before each retry. The service returns 503 when it throttles. */
 const AGAIN_MS = [100, 400, 1_600] as const;
 const WHAT = 'the instance metadata service';
 
-/** What one try came to: an answer, or trouble that another try may end. */
+/** The result of one attempt: a final response, or a retryable error. */
 type Tried = Result<string | null, Problem> | { readonly again: string };
 
 export function createMetadata({ clock, endpoint = ENDPOINT }: MetadataOptions): Metadata {
@@ -59,7 +59,7 @@ export function createMetadata({ clock, endpoint = ENDPOINT }: MetadataOptions):
     const { status, text } = await request(path, { headers }, signal);
     if (status === 200) return ok(text);
     if (status === 404) return ok(null);
-    // Expired, or the instance was stopped in between: the next try gets a new one.
+    // The token expired or the instance was stopped meanwhile. The next attempt gets a new one.
     if (status === 401) token = null;
     return status === 401 || isPassing(status) ? { again: `status ${status}` } : refused(path, status);
   }
@@ -81,7 +81,7 @@ export function createMetadata({ clock, endpoint = ENDPOINT }: MetadataOptions):
   };
 }
 
-/** Too many requests, or trouble of the service itself. */
+/** Throttling or a server error. */
 const isPassing = (status: number): boolean => status === 429 || status >= 500;
 
 function refused(wanted: string, status: number): Result<never, Problem> {

@@ -4,10 +4,13 @@ import type { Problem } from '../model/problem.ts';
 import type { Report } from '../providers/aws/table/report.ts';
 import type { Metadata } from './metadata.ts';
 
-/** The news that this instance will be taken away, as a report has it. */
+/** A termination notice for this instance, in the format of a report. */
 export type Notice = NonNullable<Report['leaving']> & { readonly cause: 'spot' | 'terminating' | 'rebalance' };
 
-/** The most urgent first: a spot interruption leaves two minutes, a lifecycle hook its own time, and a recommendation sets no time. */
+/**
+ * Most urgent first: a spot interruption gives two minutes, a lifecycle hook its own timeout, and a rebalance
+ * recommendation has no deadline.
+ */
 const SOURCES: readonly { readonly path: string; readonly read: (text: string) => Notice | null }[] = [
   { path: 'meta-data/spot/instance-action', read: (text) => ({ cause: 'spot', at: timeIn(text, 'time') }) },
   { path: 'meta-data/autoscaling/target-lifecycle-state', read: readTarget },
@@ -18,8 +21,8 @@ const SOURCES: readonly { readonly path: string; readonly read: (text: string) =
 ];
 
 /**
- * The most urgent notice; null: there is none. A notice counts even when another source cannot be read. Null is certain: all sources
- * were read.
+ * Returns the most urgent notice, even if another source is unreadable. Returns null only if all sources were read and
+ * none has a notice.
  */
 export async function readNotice(metadata: Metadata, signal: AbortSignal): Promise<Result<Notice | null, Problem>> {
   let problem: Problem | null = null;
@@ -32,12 +35,15 @@ export async function readNotice(metadata: Metadata, signal: AbortSignal): Promi
   return problem ? fail(problem) : ok(null);
 }
 
-/** The state into which Auto Scaling brings this instance: `InService`, or `Terminated` (Auto Scaling User Guide, "target lifecycle state"). */
+/**
+ * Parses the instance's target state in Auto Scaling: `InService` or `Terminated` (Auto Scaling User Guide, "target
+ * lifecycle state").
+ */
 function readTarget(text: string): Notice | null {
   return text.trim() === 'Terminated' ? { cause: 'terminating', at: null } : null;
 }
 
-/** Null: EC2 announced it without a time that can be read. The announcement counts all the same. */
+/** Null if the notice has no readable time. The notice still applies. */
 function timeIn(text: string, field: string): number | null {
   try {
     const read = z.record(z.string(), z.unknown()).safeParse(JSON.parse(text));

@@ -8,9 +8,8 @@ import { claim, type Order, readOrder, settle } from '../providers/aws/table/ord
 import { type AgentOptions, type Memory, sinceSeen } from './agent-options.ts';
 
 /**
- * Carries out the open order as it was planned, and writes the result. The leader's agent claims the order; the agent of another
- * manager does so only when the order stays open for a while. A claimed order is left alone, even when this agent claimed it before
- * it was restarted.
+ * Executes the open order and writes the result. The leader's agent claims the order, and other managers' agents do so
+ * only after a grace period. A claimed order is never executed again, even if this agent claimed it before a restart.
  */
 export function createOrders(
   agent: AgentOptions,
@@ -39,10 +38,10 @@ export function createOrders(
     sink.emit('SKP606', { what: `${order.id}: ${problem ? describeProblem(problem) : 'done'}` });
     const version = done.ok ? done.value : null;
     const answer = { problem, through: machine, swarm: isOurs ? founded : null, version };
-    await settle(table, cluster, claimed, answer, signal); // when the table refuses this, the controller no longer waits for it
+    await settle(table, cluster, claimed, answer, signal); // if the table rejects this, the controller is no longer waiting
   }
 
-  /** The answer to a claim may have been lost. */
+  /** The response to a claim may have been lost. */
   async function isClaimedAs({ id, claim: by }: Order, signal: AbortSignal): Promise<boolean> {
     const now = await readOrder(table, cluster, signal);
     return now.ok && now.value?.id === id && now.value.state === 'claimed' && now.value.claim === by;
@@ -54,7 +53,7 @@ export function createOrders(
     return node.act(act.value, signal);
   }
 
-  /** A manager that is demoted answers late or not at all, so another agent carries that out. */
+  /** A manager that is being demoted responds late or not at all, so another agent executes the demotion. */
   const isAboutMe = (act: Act): boolean => act.verb === 'demote' && act.node === memory.engine?.nodeId;
 
   return async ({ order, founding }, signal) => {

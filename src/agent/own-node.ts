@@ -16,29 +16,29 @@ import { type Invitation, joinAsWorker, readInvitation } from '../providers/swar
 import { createSwarm, lookThrough } from '../providers/swarm/swarm.ts';
 import { execute, versionOf } from './execute.ts';
 
-/** This node: its own engine, and the swarm as far as that engine reaches. Rejects only when `signal` aborts. */
+/** This node's engine, and the swarm as seen through it. Methods reject only when `signal` aborts. */
 export interface OwnNode {
-  /** What the engine says of itself. */
+  /** The engine's own state. */
   engine(signal: AbortSignal): Answer<EngineView>;
   /** The data that only this node has. */
   things(signal: AbortSignal): Answer<readonly LocalThing[]>;
-  /** What this manager sees. */
+  /** The swarm as this manager sees it. */
   look(signal: AbortSignal): Answer<SwarmView>;
-  /** How workers join the swarm of this manager. */
+  /** The join token and manager addresses for workers. */
   invitation(signal: AbortSignal): Answer<Invitation>;
-  /** Starts a swarm. `refused`: it is in one. */
+  /** Initializes a swarm. Fails with `refused` if the node is already in one. */
   found(options: SwarmInitOptions & LiveSwarmOptions, signal: AbortSignal): Answer;
-  /** Joins as a paused worker, accepted or pending. Succeeds also when the node is in a swarm already. */
+  /** Joins as a paused worker, accepted or pending. Also succeeds if the node is already in a swarm. */
   join(invitation: Invitation, signal: AbortSignal): Answer;
-  /** Leaves the swarm. Succeeds also when the node is in none. */
+  /** Leaves the swarm. Also succeeds if the node is not in one. */
   leave(signal: AbortSignal): Answer;
-  /** Goes on as the only manager of its swarm. */
+  /** Forces a new cluster with this node as the only manager. */
   forceNew(security: KnownSecurity, signal: AbortSignal): Answer;
-  /** Changes the swarm at the version that the plan was made with. Answers the new version; null: it is not known. */
+  /** Changes the swarm at the version that the plan was based on. Returns the new version, or null if it is unknown. */
   act(act: Act, signal: AbortSignal): Answer<number | null>;
 }
 
-/** ms. An engine that has just started, or has no leader, answers late. A report does not wait longer than this. Our choice. */
+/** How long a report waits for the engine, which responds slowly just after starting or without a leader. */
 const ENGINE_LIMIT_MS = 8_000;
 
 export interface OwnNodeOptions {

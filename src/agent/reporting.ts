@@ -6,9 +6,10 @@ import type { AgentOptions, Memory } from './agent-options.ts';
 import type { NodeInbox } from './inbox.ts';
 
 /**
- * Reports what the engine says: for every look, and whenever something has changed. A change also wakes the controller, because nothing else
- * tells the controller of a node that the swarm does not list. The engine is asked after the look was read, never before.
- * When a cluster was removed from the table, a node that has not ended yet does not write any of it again.
+ * Reports the engine's state for every observation request and on every change. A change also wakes the controller,
+ * which has no other way to learn of a node that the swarm does not list. The engine is always queried after the
+ * request was read. Once a cluster has been deleted from the table, a node that is still running does not recreate its
+ * items.
  */
 export function createReporting(
   { cluster, machine, arn, address, hash, table, node, leaving, random, clock }: AgentOptions,
@@ -31,13 +32,13 @@ export function createReporting(
     };
     const text = canonicalJson({ ...news, look: 0 });
     if (last?.look === news.look && last.text === text) return;
-    // When the engine does not answer, the node still has the data that it had last.
+    // If the engine is unreachable, report the last known data.
     const told = engine.ok ? await node.things(signal) : engine;
     if (told.ok) things = told.value;
     const report: Report = { ...news, things };
     const from = { arn, now: clock.now(), isNew: last === null || (look !== null && look.look !== last.look) };
     const written = await writeReport(table, cluster, from, report, signal);
-    if (!written.ok) return; // the next turn tries again
+    if (!written.ok) return; // retried on the next poll
     const isNews = last !== null && last.text !== text;
     last = { look: report.look, text };
     if (isNews) await ring(table, cluster, random.id(8), signal);

@@ -2,15 +2,15 @@ import type { Clock } from '../base/clock.ts';
 import type { Row } from '../providers/aws/table/row.ts';
 import type { Table } from '../providers/aws/table/table.ts';
 
-/** Reads the same items again and again, which rarely change. */
+/** Polls a set of items that rarely change. */
 export interface Rereading extends Pick<Table, 'read'> {
-  /** When a reading last found a change, ms on the monotonic clock; -Infinity before the first one. */
+  /** When a read last found a change, in ms on the monotonic clock. -Infinity before the first read. */
   changedAt(): number;
 }
 
 /**
- * A glance costs half as much as a consistent read, but it may return older items. So a glance only tells whether something differs.
- * If so, the items are read consistently: the agent never acts on a glance.
+ * An eventually consistent read (`glance`) costs half as much but may be stale, so it is used only to detect changes.
+ * The agent acts only on the strongly consistent read that follows.
  */
 export function createRereading(table: Pick<Table, 'read' | 'glance'>, clock: Clock): Rereading {
   let last: { readonly rows: readonly (Row | null)[]; readonly text: string } | null = null;

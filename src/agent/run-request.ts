@@ -9,8 +9,8 @@ import { type AgentOptions, type Memory, sinceSeen } from './agent-options.ts';
 import type { NodeInbox } from './inbox.ts';
 
 /**
- * Does what the controller asks of this node: join, leave, or go on as the only manager. The next report has the result, under the id
- * of the request. `before`: the request that this agent may have carried out before it was restarted.
+ * Executes the controller's request: join, leave, or force a new cluster. The next report has the result under the
+ * request's ID. `before` is the request that this agent may have executed before a restart.
  */
 export async function runRequest(
   agent: AgentOptions,
@@ -23,7 +23,8 @@ export async function runRequest(
   if (request.term < memory.term) return refused(`term ${request.term} is over, ${memory.term} is known`);
   if (sinceSeen(memory, 'request', request.id, clock) > request.limitMs) return refused('its time is over');
   const verb = REQUEST_VERBS.find((known) => known === request.verb);
-  // Only joining may be repeated. A second leave would also leave the next swarm, and a second force-new would drop managers that joined since.
+  // Only a join is idempotent. A second leave would also leave the next swarm, and a second force-new would drop
+  // managers that joined since.
   if (verb !== 'join' && request.id === before) return refused('it was asked before this agent started');
   switch (verb) {
     case 'join':

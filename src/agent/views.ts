@@ -9,9 +9,9 @@ import type { NodeInbox, SwarmInbox } from './inbox.ts';
 import { isLeader } from './orders.ts';
 
 /**
- * Writes what the swarm looks like. The leader's agent does that for every look, when a node asked for it, and when something is new;
- * it also keeps up to date how to join the swarm. Agents of other managers write only when a look has waited in vain: what they see,
- * or why they see nothing.
+ * Publishes the swarm view. The leader's agent does so for every observation request, on a node's wakeup and on any
+ * change, and also keeps the join information current. Other managers' agents write their view or their error only if a
+ * request is still unanswered after the grace period.
  */
 export function createViews(
   agent: AgentOptions,
@@ -35,12 +35,12 @@ export function createViews(
     const isWanted = leads ? isWaitedFor || isRung || isNew : isWaitedFor && waited >= times.graceMs;
     if (isWanted) {
       const by = { look: now, through: machine, ring: wakeup?.ring ?? null, parts: random.id(12), now: clock.now() };
-      await writeView(table, cluster, head, by, view, signal); // refused when another agent was faster, and then its view is enough
+      await writeView(table, cluster, head, by, view, signal); // rejected if another agent wrote first, whose view is sufficient
     }
     if (leads) await renewJoining(founding.swarm, signal);
   };
 
-  /** Needed after rotations of the token and changes of managers. */
+  /** Needed after a token rotation or a manager change. */
   async function renewJoining(swarm: SwarmId, signal: AbortSignal): Promise<Result<void, Problem> | undefined> {
     const invitation = await node.invitation(signal);
     if (!invitation.ok || invitation.value.swarm !== swarm) return;

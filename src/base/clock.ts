@@ -1,19 +1,22 @@
 import { setTimeout as delay } from 'node:timers/promises';
 
-/** All time comes in here. */
+/** The only source of time. */
 export interface Clock {
-  /** Wall time, ms since the Unix epoch. For stamping; it may jump. */
+  /** Wall time in ms since the Unix epoch, for timestamps. May jump. */
   now(): number;
-  /** Ms since an arbitrary start; never goes back. For measuring waits and leases. */
+  /** Monotonic time in ms since an arbitrary start, for timeouts and leases. */
   monotonic(): number;
   /** Resolves after `ms`; rejects at once if `signal` is or becomes aborted. */
   sleep(ms: number, signal?: AbortSignal): Promise<void>;
 }
 
-/** The reason with which a sleep is ended that is no longer needed. All share it: an abort without a reason makes a new error with a stack each time. */
+/**
+ * The abort reason for a sleep that is no longer needed. Shared, because an abort without a reason allocates a new
+ * error with a stack trace.
+ */
 export const NO_LONGER = new Error('no longer waited for');
 
-/** 24.8 days. Node runs a longer timer after 1 ms. */
+/** 24.8 days. Node fires a longer timer after 1 ms. */
 const LONGEST_TIMER_MS = 2 ** 31 - 1;
 
 export const systemClock: Clock = {

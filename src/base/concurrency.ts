@@ -19,8 +19,8 @@ export async function mapLimit<T, R>(items: readonly T[], limit: number, fn: (it
 }
 
 /**
- * Runs parts that each go on until their signal aborts. When one part rejects or ends by itself, the others are stopped. Rejects with
- * the part's error after all have ended.
+ * Runs tasks that each continue until their signal aborts. When one rejects or returns, the others are stopped. Rejects
+ * with the task's error after all have finished.
  */
 export async function together(
   signal: AbortSignal,

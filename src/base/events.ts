@@ -4,8 +4,8 @@ export type Level = (typeof LEVELS)[number];
 export const levelsFrom = (level: Level): readonly Level[] => LEVELS.slice(LEVELS.indexOf(level));
 
 /**
- * Everything the program says of itself while it runs. Codes are stable: a retired number is not used again.
- * 1xx spec and source · 2xx plan · 3xx effects · 4xx loop, lease and stores · 5xx commands and the web page · 6xx agent.
+ * All events that skep emits. Codes are stable, and a retired number is never reused.
+ * 1xx spec and source · 2xx plan · 3xx effects · 4xx loop, lease and stores · 5xx commands and the web UI · 6xx agent.
  */
 export const EVENTS = {
   SKP101: { level: 'error', text: 'spec file has errors' },
@@ -86,7 +86,9 @@ export const EVENTS = {
 
 export type EventCode = keyof typeof EVENTS;
 
-/** JSON-shaped facts. Never a secret. `what` is one sentence for people, said after the code's own text. */
+/**
+ * JSON-serializable fields, never secrets. `what` is a human-readable sentence that is appended to the event's text.
+ */
 export interface EventData {
   readonly cluster?: string;
   readonly pass?: string;
@@ -96,17 +98,17 @@ export interface EventData {
 }
 
 export interface EventSink {
-  /** Never throws and never waits. */
+  /** Never throws or blocks. */
   emit(code: EventCode, data?: EventData): void;
 }
 
-/** `text: what`, for people. */
+/** Formats an event as `text: what`. */
 export function describeEvent(code: EventCode, data: EventData = {}): string {
   const { text } = EVENTS[code];
   return data.what ? `${text}: ${data.what}` : text;
 }
 
-/** Gives every event to every sink, also when one of them throws. */
+/** Sends every event to every sink, even if one of them throws. */
 export function fanOut(sinks: readonly EventSink[]): EventSink {
   return {
     emit(code, data) {
@@ -114,19 +116,19 @@ export function fanOut(sinks: readonly EventSink[]): EventSink {
         try {
           sink.emit(code, data);
         } catch {
-          // A sink's own trouble is no reason to stop keeping clusters.
+          // A failing sink must not stop reconciliation.
         }
       }
     },
   };
 }
 
-/** The same sink, with `facts` (cluster, pass, term …) on every event. */
+/** Wraps a sink to add `facts` (cluster, pass, term …) to every event. */
 export function withFacts(sink: EventSink, facts: EventData): EventSink {
   return { emit: (code, data) => sink.emit(code, { ...facts, ...data }) };
 }
 
-/** What an unknown thrown value says, in one line. */
+/** The message of any thrown value, on one line. */
 export function describeError(error: unknown): string {
   return (error instanceof Error ? error.message : String(error)).replaceAll(/\s+/g, ' ');
 }

@@ -1,14 +1,14 @@
 /**
- * Places where a test may end the process, to prove that nothing is lost there.
- * `name` is `<effect>:<before|during|after>`. In production nothing is armed and a hit does nothing.
+ * A point at which a test can kill the process, to verify crash safety. `name` is `<effect>:<before|during|after>`. In
+ * production, failpoints are not armed and do nothing.
  */
 export type Failpoint = (name: string) => void;
 
 export const noFailpoint: Failpoint = () => {};
 
 /**
- * Arms `spec`: `name@n[,name@n…]` kills the process (SIGKILL, so nothing is tidied up) at the n-th hit of that name.
- * `*@n` counts every hit. The test that set it learns from the exit that it was hit.
+ * Arms the failpoints in `spec`. `name@n[,name@n…]` kills the process at the nth hit of that name, with SIGKILL so that
+ * no cleanup runs. `*@n` counts all hits. The test detects the hit from the process's exit.
  */
 export function armFailpoints(spec: string, kill: (name: string) => void): Failpoint {
   const armed = spec.split(',').map((entry) => {

@@ -1,4 +1,4 @@
-/** Runs at most `limit` of its calls at once. The others wait in the order in which they came. */
+/** A semaphore: runs at most `limit` calls at once, and queues the rest in FIFO order. */
 export type Gate = <T>(fn: () => Promise<T>, signal: AbortSignal) => Promise<T>;
 
 export function createGate(limit: number): Gate {

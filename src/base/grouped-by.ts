@@ -1,4 +1,4 @@
-/** `Map.groupBy`, which Node has from 21 on. */
+/** A replacement for `Map.groupBy`, which requires Node 21. */
 export function groupedBy<T, K>(all: readonly T[], keyOf: (one: T) => K): Map<K, T[]> {
   const groups = new Map<K, T[]>();
   for (const one of all) {

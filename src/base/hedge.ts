@@ -2,9 +2,9 @@ import type { Clock } from './clock.ts';
 import { fail, type Result } from './result.ts';
 
 /**
- * Returns the first good answer of `candidates`. They are asked in their order: the next one as soon as one has failed,
- * or has not answered for `patienceMs`. When one answers, the others are aborted. If none gives a good answer, all
- * problems are returned, in the order in which they came.
+ * Hedged requests: returns the first successful result. Candidates are tried in order, and the next starts when those
+ * before it have failed or not responded for `patienceMs`. The first success aborts the others. If all fail, returns
+ * the errors in order of arrival.
  */
 export async function hedge<C, T, P>(
   clock: Clock,
@@ -23,7 +23,7 @@ export async function hedge<C, T, P>(
     for (const candidate of candidates) {
       asked.push(ask(candidate, rest.signal));
       const patience = clock.sleep(patienceMs, rest.signal).then(() => null);
-      patience.catch(() => {}); // a candidate answered
+      patience.catch(() => {}); // rejects when a candidate succeeds
       const first = await firstGood(asked, problems, patience);
       if (first) return first;
     }
@@ -35,7 +35,10 @@ export async function hedge<C, T, P>(
   }
 }
 
-/** Removes bad answers from `asked`. Null: no candidate is left to wait for, or `patience` has ended. */
+/**
+ * Waits for the first success, and removes failures from `asked`. Returns null if no request is pending or `patience`
+ * expires.
+ */
 async function firstGood<T, P>(
   asked: Promise<Result<T, P> | null>[],
   problems: P[],

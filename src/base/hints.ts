@@ -1,9 +1,9 @@
-/** Tells subscribers that something may have changed, so that they look now and not only when their time comes. */
+/** Notifies subscribers that something may have changed, so that they need not wait for their next poll. */
 export interface Hints<T> {
-  /** Calls back until aborted. */
+  /** Calls `onHint` until the signal aborts. */
   subscribe(onHint: (about: T) => void, signal: AbortSignal): void;
   give(about: T): void;
-  /** Whether anything subscribed. A command that looks only once does not, and then nothing needs to be followed for it. */
+  /** Whether there are subscribers. A one-shot command has none, so nothing needs to be watched. */
   areHeard(): boolean;
 }
 

@@ -1,7 +1,7 @@
 import { setMaxListeners } from 'node:events';
 import { type Clock, NO_LONGER } from './clock.ts';
 
-/** No answer came in time. The request may have taken effect all the same. */
+/** A request timed out. It may still have taken effect. */
 export class NoAnswerInTime extends Error {
   constructor(ms: number) {
     super(`no answer within ${ms >= 1_000 ? `${ms / 1_000} s` : `${ms} ms`}`);
@@ -9,8 +9,8 @@ export class NoAnswerInTime extends Error {
 }
 
 /**
- * Runs `fn` with a signal that aborts after `ms`, or when `outer` does. Rejects at that moment with `NoAnswerInTime`
- * or with `outer`'s reason, whether or not `fn` heeds its signal.
+ * Runs `fn` with a signal that aborts after `ms`, or when `outer` does. Rejects at that moment with `NoAnswerInTime` or
+ * `outer`'s reason, even if `fn` ignores its signal.
  */
 export async function withLimit<T>(
   clock: Clock,
@@ -19,14 +19,14 @@ export async function withLimit<T>(
   fn: (signal: AbortSignal) => Promise<T>,
 ): Promise<T> {
   outer.throwIfAborted();
-  setMaxListeners(0, outer); // forty machines are looked at under one signal
+  setMaxListeners(0, outer); // forty machines may be probed under one signal
   const inner = new AbortController();
   const settled = new AbortController();
   const onOuter = (): void => inner.abort(outer.reason);
   outer.addEventListener('abort', onOuter, { once: true });
   clock.sleep(ms, settled.signal).then(
     () => inner.abort(new NoAnswerInTime(ms)),
-    () => {}, // it was settled in time
+    () => {}, // `fn` settled in time
   );
   try {
     return await Promise.race([fn(inner.signal), aborted(inner.signal)]);

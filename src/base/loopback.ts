@@ -10,10 +10,10 @@ export interface Server {
 }
 
 /**
- * Serves AWS's API to those who know the address, by its secret path. A region does whatever Docker can, and other users of this machine and
- * web pages reach the port too.
+ * Serves the AWS API on loopback under a secret path. A region can do anything that Docker can, and other local users
+ * and web pages can also reach the port.
  *
- * @param port 0: any that is free
+ * @param port 0 for any free port
  */
 export async function serveOnLoopback(app: Hono, secret: string, port: number): Promise<Server> {
   const { fetch } = new Hono({ strict: false })

@@ -1,6 +1,6 @@
 import { randomFillSync } from 'node:crypto';
 
-/** All randomness and identifiers come in here. */
+/** The only source of randomness and generated IDs. */
 export interface Random {
   /** In [0, 1). */
   next(): number;
@@ -14,7 +14,7 @@ function idFrom(next: () => number, length: number): string {
   return Array.from({ length }, () => ALPHABET[Math.floor(next() * ALPHABET.length)]).join('');
 }
 
-/** A thousand numbers at a time: each call of the system costs more than the number. */
+/** Random numbers are fetched in batches, because the overhead of each call exceeds the cost of a number. */
 const drawn = new Uint32Array(1_024);
 let left = 0;
 

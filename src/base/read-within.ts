@@ -4,8 +4,8 @@ import { fail, ok, type Result } from './result.ts';
 import { decodeText } from './text-file.ts';
 
 /**
- * Reads a text file below `directory`, an absolute path. The problem says why it cannot, for people. Follows links.
- * @param from the file that names `file`: its path from `directory`, or its absolute path
+ * Reads a text file under the absolute path `directory`. Follows symlinks. A failure is a user-facing message.
+ * @param from the file that references `file`, as an absolute path or relative to `directory`
  */
 export function readWithin(directory: string, from: string, file: string): Result<string, string> {
   const path = resolve(directory, dirname(from), file);

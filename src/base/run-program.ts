@@ -5,21 +5,21 @@ import { started } from './started.ts';
 import { tailOf } from './tail.ts';
 
 interface Ran {
-  /** Null: it did not end by itself. */
+  /** The exit code. Null if the process was killed. */
   readonly code: number | null;
   readonly stdout: Buffer;
-  /** The last lines of stderr, in one. */
+  /** The last lines of stderr, joined into one. */
   readonly said: string;
-  /** The end of stderr. Left out: nothing. */
+  /** The tail of stderr. Undefined means empty. */
   readonly stderr?: string;
 }
 
-/** Runs a program to its end. A test replaces it. */
+/** Runs a process to completion. Tests replace it. */
 export type RunProgram = (
   program: string,
   args: readonly string[],
   options: {
-    /** The whole environment of the program. */
+    /** The complete environment of the process. */
     readonly env: Readonly<Record<string, string>>;
     readonly input?: string;
     readonly limitMs: number;
@@ -32,7 +32,7 @@ const MAX_SAID = 600;
 /** In characters. */
 export const MAX_STDERR = 64 * 1024;
 
-/** Rejects only when the program cannot be started, with node's error. When `signal` aborts, the program is killed. */
+/** Rejects, with Node's error, only if the process cannot be started. Kills the process when `signal` aborts. */
 export const runProgram: RunProgram = (program, args, { env, input = '', limitMs }, signal) =>
   new Promise((resolve, reject) => {
     const child = started(
@@ -54,7 +54,7 @@ export const runProgram: RunProgram = (program, args, { env, input = '', limitMs
       if (size > MAX_OUTPUT) child.kill('SIGKILL');
       else stdout.push(chunk);
     });
-    child.stdin.on('error', () => {}); // it ended before it read everything; its exit code tells
+    child.stdin.on('error', () => {}); // the process exited before reading all input; its exit code reports any failure
     child.stdin.end(input);
     child.on('close', (code) => {
       const lines = stderr()
@@ -64,7 +64,7 @@ export const runProgram: RunProgram = (program, args, { env, input = '', limitMs
     });
   });
 
-/** The PATH in the program's own environment may be a variable of a compose file. */
+/** Resolves the binary on skep's PATH, because the child's PATH may be a Compose file's variable. */
 function onPath(program: string): string {
   for (const folder of (process.env.PATH ?? '').split(delimiter)) {
     const path = join(folder, program);
@@ -72,15 +72,15 @@ function onPath(program: string): string {
       accessSync(path, constants.X_OK);
       return path;
     } catch {
-      // it is in a later folder, or nowhere
+      // try the next directory
     }
   }
-  return program; // node says that there is none
+  return program; // spawn will report that it is missing
 }
 
 export const NO_CLIENT = 'there is no docker program on the PATH where skep runs: install docker-cli';
 
-/** Whether the docker client could not be started because there is none. */
+/** Whether the error means that the Docker CLI is not installed. */
 export const isNoClient = (error: unknown): boolean => {
   const { code, path } = error as NodeJS.ErrnoException;
   return code === 'ENOENT' && path === 'docker';

@@ -1,8 +1,8 @@
 import type { ChildProcess } from 'node:child_process';
 
 /**
- * Takes a process that node just started. With too many files open there is none: node gives no streams, and would end
- * skep with the reason if nobody listened. This throws it.
+ * Throws if a spawn failed because too many files are open. In that case Node provides no streams, and its unhandled
+ * error event would crash skep.
  */
 export function started<T extends ChildProcess>(child: T): T {
   if ([child.stdin, child.stdout, child.stderr].some((stream) => stream !== undefined)) return child;

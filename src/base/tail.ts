@@ -1,6 +1,6 @@
 import type { Readable } from 'node:stream';
 
-/** Keeps the end of what a stream says. By default enough for the longest message of ssh, about a changed host key. */
+/** Retains the tail of a stream. The default size fits ssh's longest message, about a changed host key. */
 export function tailOf(stream: Readable | null, characters = 4_000): () => string {
   let text = '';
   stream?.setEncoding('utf8').on('data', (more: string) => {

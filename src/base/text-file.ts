@@ -1,18 +1,17 @@
 import { isUtf8 } from 'node:buffer';
 
 /**
- * The text of a file as people, Windows and old programs save it: in UTF-8, or in the UTF-16 that its mark tells of, and with any ends of
- * lines. Bytes that are no text become U+FFFD.
+ * Decodes a text file as UTF-8, or as UTF-16 if it has that BOM, with any line endings. Invalid bytes become U+FFFD.
  */
 export const decodeText = (bytes: Uint8Array): string => withLines(new TextDecoder(encodingOf(bytes)).decode(bytes));
 
-/** Whether the bytes are what their mark, or its absence, says. */
+/** Whether the bytes are valid in the encoding that their BOM indicates, or UTF-8 without one. */
 export function isText(bytes: Uint8Array): boolean {
   const encoding = encodingOf(bytes);
   return encoding === 'utf-8' ? isUtf8(bytes) : !decodeText(bytes).includes('\uFFFD');
 }
 
-/** The bytes of `text`, written as the file that it replaces was. */
+/** Encodes `text` with the encoding, BOM and CR line endings of the file that it replaces. */
 export function encodeLike(before: Uint8Array, text: string): Uint8Array {
   const encoding = encodingOf(before);
   const old = new TextDecoder(encoding, { ignoreBOM: true }).decode(before);
@@ -28,5 +27,5 @@ function encodingOf([first, second]: Uint8Array): 'utf-8' | 'utf-16le' | 'utf-16
   return first === 0xfe && second === 0xff ? 'utf-16be' : 'utf-8';
 }
 
-/** YAML and editors take a single carriage return for the end of a line; the libraries do not. */
+/** YAML and editors treat a lone carriage return as a line break, but the libraries do not. */
 const withLines = (text: string): string => text.replace(/\r(?!\n)/g, '\n');

@@ -1,14 +1,14 @@
 import type { Clock } from './clock.ts';
 
-/** Time that stands still until it is moved. The same moves give the same order of events. */
+/** A deterministic clock that moves only when it is advanced. */
 export interface VirtualClock extends Clock {
-  /** Moves time on by `ms`, waking sleepers in order, each one's continuations before the next wakes. */
+  /** Advances by `ms` and wakes sleepers in order. Each one's continuations run before the next wakes. */
   step(ms: number): Promise<void>;
-  /** Moves time to the next sleeper and wakes it. False when nothing sleeps: then nothing will happen by itself. */
+  /** Advances to the next sleeper and wakes it. Returns false if there is none, so nothing more will happen. */
   next(): Promise<boolean>;
-  /** Goes from sleeper to sleeper until `check` is true. Throws when nothing sleeps or `limitMs` of virtual time are over. */
+  /** Wakes sleepers until `check` is true. Throws if none is left or `limitMs` of virtual time has passed. */
   until(check: () => boolean | Promise<boolean>, limitMs: number): Promise<void>;
-  /** Lets continuations that are under way finish, at the present time. */
+  /** Lets pending continuations run without advancing the time. */
   settle(): Promise<void>;
   /** The number of sleepers. */
   sleepers(): number;
@@ -21,9 +21,9 @@ interface Sleeper {
 }
 
 /**
- * @param startMs wall time at which it begins, ms since the epoch
- * @param settle resolves when all that is under way has come to wait for time: one turn of the event loop drains all
- *   microtasks; a user with real files or programs has to wait for those too
+ * @param startMs the initial wall time, in ms since the epoch
+ * @param settle resolves when all pending work is waiting on the clock. One event loop turn drains all microtasks, but
+ *   a caller that uses real files or processes must also wait for those.
  */
 export function createVirtualClock(startMs: number, settle: () => Promise<void> = nextTurn): VirtualClock {
   let elapsed = 0;

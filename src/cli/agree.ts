@@ -5,13 +5,16 @@ import { EXIT, Refusal } from './exit.ts';
 
 export interface Agreement {
   readonly name: string;
-  /** What skep will do, in order, one line each. */
+  /** The steps that skep will run, in order, one line each. */
   readonly steps: readonly string[];
-  /** The value of `--yes-i-know`, which must be the name. */
+  /** The value of `--yes-i-know`, which must equal `name`. */
   readonly said: string | undefined;
 }
 
-/** Prints every step. Rejects unless the operator agrees, at the terminal or in advance with the cluster's name. */
+/**
+ * Prints the steps and asks for confirmation. Rejects unless the operator confirms at the terminal or with
+ * `--yes-i-know`.
+ */
 export async function agree({ name, steps, said }: Agreement, context: CliContext): Promise<void> {
   print(
     context,

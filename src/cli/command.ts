@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import type { CliContext } from './context.ts';
 
-/** What the file of a command gets, to add its command to the program. */
+/** The dependencies that a command module needs to register its command. */
 export interface CommandSetup {
   readonly program: Command;
   readonly context: CliContext;
@@ -11,10 +11,10 @@ export interface CommandSetup {
 
 export type AddCommand = (setup: CommandSetup) => void;
 
-/** Progress, warnings and errors: one line to stderr. */
+/** Writes one line to stderr. Use for progress, warnings and errors. */
 export const say = ({ stderr }: CliContext, line: string): void => stderr.write(`${line}\n`);
 
-/** Results: lines to stdout. */
+/** Writes lines to stdout. Use for results. */
 export function print({ stdout }: CliContext, lines: readonly string[] | string): void {
   const text = typeof lines === 'string' ? lines : lines.join('\n');
   if (text !== '') stdout.write(text.endsWith('\n') ? text : `${text}\n`);

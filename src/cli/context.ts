@@ -13,45 +13,53 @@ import type { Provider } from '../providers/provider.ts';
 import type { Output } from '../report/output.ts';
 import type { Region, RegionPlace } from './cloudformation/region.ts';
 
-/** Everything that commands take from outside; the composition root provides it. */
+/** The external dependencies of commands, provided by the composition root. */
 export interface CliContext {
   readonly stdout: Output;
   readonly stderr: Pick<Output, 'write' | 'isTTY' | 'columns'>;
-  /** Whether a person types into stdin. */
+  /** Whether stdin is a terminal. */
   readonly isTyped: boolean;
   readonly env: Readonly<Record<string, string | undefined>>;
-  /** Absolute. Relative paths in flags begin here. */
+  /** Absolute. Relative paths in flags are resolved against this directory. */
   readonly cwd: string;
   readonly clock: Clock;
   readonly random: Random;
-  /** skep's own, e.g. `0.1.0`. */
+  /** The version of skep, e.g. `0.1.0`. */
   readonly version: string;
   readonly pid: number;
-  /** Aborted by the first SIGINT or SIGTERM. Commands then tidy up and return; none calls `process.exit`. */
+  /** Aborted by the first SIGINT or SIGTERM. Commands then clean up and return; none calls `process.exit`. */
   readonly signal: AbortSignal;
   readonly spawn: typeof spawn;
-  /** Puts a question on stderr and answers the line that the operator types. Empty: the question was interrupted. Null: stdin is no terminal. */
+  /**
+   * Prompts on stderr and returns the line that the operator types. Empty if the prompt was interrupted; null if stdin
+   * is not a terminal.
+   */
   ask(question: string): Promise<string | null>;
   /** The owner when `--owner` is not given: a hash of the absolute specs and status paths. */
   defaultOwner(paths: Pick<Paths, 'specs' | 'status'>): string;
-  /** Builds the provider when it is first needed. The caller closes it. */
+  /** Creates the provider on demand. The caller closes it. */
   provider(kind: ProviderKind, owner: string, paths: Paths): Promise<Provider>;
   /**
-   * Runs until `signal` aborts, or with `once` until all is converged; answers the exit code. `onPage` gets the link to the web page, with
-   * a token, before any cluster is touched. Null: there is no page.
+   * Runs until `signal` aborts or, with `once`, until all clusters have converged. Returns the exit code. Before any
+   * cluster is reconciled, `onPage` receives the web UI's link with a token, or null if there is no web UI.
    */
   runController(options: RunOptions, signal: AbortSignal, onPage?: (link: string | null) => void): Promise<number>;
-  /** Runs one node's agent until `signal` aborts; answers the exit code. */
+  /** Runs one node's agent until `signal` aborts. Returns the exit code. */
   runAgent(options: AgentRunOptions, signal: AbortSignal): Promise<number>;
-  /** Opens the state that a table holds for this owner. The caller closes it. */
+  /** Opens this owner's state in a DynamoDB table. The caller closes it. */
   sharedState(table: string, owner: string): Promise<SharedState>;
-  /** Examines this host, and the engine that the clusters of `paths` use or would use. For `skep doctor` and `npm start`. The caller closes it. */
+  /**
+   * Probes this host and the engine that the clusters of `paths` use or would use, for `skep doctor` and `npm start`.
+   * The caller closes it.
+   */
   hostExam(paths: Paths): Promise<HostExam>;
-  /** Prepares the trial of a program that makes machines. Null: there is no such program. */
+  /** Prepares the conformance test of a cloud provider plugin. Null if the plugin does not exist. */
   programTrial(request: TrialRequest): Promise<ProgramTrial | null>;
-  /** Finds the region that another command serves from this place, or opens it. The caller closes it. */
+  /**
+   * Connects to the emulated region if another command already serves it, and opens it otherwise. The caller closes it.
+   */
   openRegion(place: RegionPlace): Promise<Region>;
-  /** Takes one cluster through schedules of faults, in virtual time. Rejects when `signal` aborts. */
+  /** Simulates one cluster under fault schedules, in virtual time. Rejects when `signal` aborts. */
   rehearse(
     rehearsal: Rehearsal,
     onDone: (done: number) => void,
@@ -59,9 +67,9 @@ export interface CliContext {
   ): Promise<Omit<SimulatedCluster, 'places'>>;
 }
 
-/** State in a table, for commands. */
+/** The state in a DynamoDB table, as commands access it. */
 export interface SharedState {
-  /** Its intents lie under `/`. */
+  /** Holds the intents, under `/`. */
   readonly disk: Disk;
   /** The latest events, oldest first. */
   latest(query: {
@@ -84,15 +92,15 @@ export interface RunOptions {
   readonly deletionGraceMs: number;
   readonly maxDeletions: number;
   readonly workers: number;
-  /** The receivers of notifications. Missing: none. */
+  /** The file that lists the notification receivers. Undefined if there are none. */
   readonly notifyFile?: string;
   readonly logLevel: LogLevel;
   readonly logFormat: 'json' | 'pretty';
-  /** Missing: neither name nor address was given. */
+  /** Undefined if neither a name nor a URL was given. */
   readonly fleet?: FleetName;
   /** Logs go to `<state>/skep.log` instead of stderr, because the terminal shows the clusters. */
   readonly logToFile: boolean;
-  /** Where the web page is served. Null: nowhere. */
+  /** The listen address of the web UI. Null disables the web UI. */
   readonly web: WebAddress | null;
 }
 

@@ -9,35 +9,38 @@ import type { Living } from './live/living.ts';
 export type World =
   | {
       readonly provider: 'local';
-      /** Where the engine listens and how skep found it, for people. */
+      /** For display: the engine's address and how skep found it. */
       readonly engine: string;
-      /** The node image that works here. */
+      /** A node image that works on this host. */
       readonly image: string;
-      /** The image and where it comes from, for people. */
+      /** For display: the image and its source. */
       readonly imageOrigin: string;
-      /** What a node costs in time, disk and memory, for people. */
+      /** For display: the time, disk space and memory that a node needs. */
       readonly cost: string;
-      /** Further fields of `spec.local` that nodes need here, e.g. `capAdd`. */
+      /** Additional fields of `spec.local` that nodes need on this host, e.g. `capAdd`. */
       readonly local: Readonly<Record<string, unknown>>;
     }
   | { readonly provider: 'simulated'; readonly reason: string };
 
 export interface DemoOptions {
   readonly specsDir: string;
-  /** The same directory, short, for people. */
+  /** A short form of `specsDir`, for display. */
   readonly shown: string;
   probe(): Promise<World>;
   living(): Promise<Living>;
 }
 
-/** Writes `demo.yaml` when the directory has no spec file and it is certain that no cluster exists. Answers the first lines to print: which world, and why. */
+/**
+ * Writes `demo.yaml` if the directory has no spec file and it is certain that no cluster exists. Returns the
+ * introductory lines to print: which provider was chosen, and why.
+ */
 export async function writeDemo({ specsDir, shown, probe, living }: DemoOptions): Promise<readonly string[]> {
   const files = await readSpecDirectory(specsDir);
   if (files.length > 0) {
     const names = files.flatMap(({ documents }) => documents.map((document) => describe(document)));
     return [`Declared in ${printable(shown)}: ${printable(nameList(names) || 'nothing yet')}.`];
   }
-  // The directory may have lost its files. With a new document in it, that would look like a removal on purpose.
+  // The spec files may have been lost by accident. Adding a new spec would make their removal look deliberate.
   const { clusters: lost, silent } = await living();
   if (lost.length > 0) {
     return [

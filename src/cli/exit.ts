@@ -1,15 +1,15 @@
 import { constants } from 'node:os';
 
-/** What the shell gets. `plan --detailed-exitcode` uses 3 for changes pending, where terraform uses 2. */
+/** Process exit codes. `plan --detailed-exitcode` uses 3 for pending changes, where Terraform uses 2. */
 export const EXIT = { asWanted: 0, trouble: 1, badInput: 2, pending: 3 } as const;
 
-/** What the help of a command says about them. Only `plan` has the fourth. */
+/** The exit code section of a command's help. Only `plan` uses code 3. */
 export const exitCodesOf = (command: string): string =>
   command === 'plan'
     ? 'Exit codes: 0 as wanted, 1 trouble, 2 bad input; with --detailed-exitcode also 3 changes pending\n(terraform uses 2 there).'
     : 'Exit codes: 0 as wanted, 1 trouble, 2 bad input.';
 
-/** Ends a command with a message on stderr. Thrown by commands, caught once in `runCli`. */
+/** Fails a command with a message on stderr. Thrown by commands and caught in `runCli`. */
 export class Refusal extends Error {
   readonly exitCode: number;
 
@@ -22,7 +22,7 @@ export class Refusal extends Error {
 
 export const badInput = (message: string): Refusal => new Refusal(message, EXIT.badInput);
 
-/** The reason of `CliContext.signal`: the signal that skep received. */
+/** The abort reason of `CliContext.signal`: the signal that skep received. */
 export class Interrupted extends Error {
   /** 128 plus the signal's number, as shells report it. */
   readonly exitCode: number;

@@ -4,8 +4,8 @@ import { PROVIDER_KINDS, type ProviderKind } from '../model/ids.ts';
 import type { WebAddress } from '../model/web-address.ts';
 
 /**
- * Parsers of flags and arguments. Each says what is allowed; commander turns that into exit code 2. None may answer null
- * or undefined: commander hands an empty text on instead.
+ * Parsers for flags and arguments. Each error lists the allowed values, and commander turns it into exit code 2. A
+ * parser must not return null or undefined, because commander replaces those with an empty string.
  */
 
 export function parseDuration(text: string): number {
@@ -13,7 +13,7 @@ export function parseDuration(text: string): number {
   return durationMs(text);
 }
 
-/** For what would mean nothing at 0s: the time between two looks, or how long a cluster is paused. */
+/** For durations where 0s is meaningless, such as a polling interval or the length of a pause. */
 export function parsePause(text: string): number {
   const ms = parseDuration(text);
   if (ms === 0) throw new InvalidArgumentError('Allowed: a duration longer than 0s, such as 30s, 15m, 1h30m.');
@@ -40,14 +40,14 @@ export function parseAddress(text: string): WebAddress | 'off' {
   return { host: host.replace(/^\[(.*)\]$/, '$1'), port: Number(port) };
 }
 
-/** Whoever has two fleets tells them apart by this. It stands in titles, labels and an icon. */
+/** The name distinguishes one fleet from another. It appears in titles, labels and an icon. */
 export function parseFleetName(text: string): string {
   if (!/^[\p{L}\p{N}][\p{L}\p{N} ._-]{0,39}$/u.test(text))
     throw new InvalidArgumentError('Allowed: up to 40 letters, digits, spaces, dots and dashes, e.g. production.');
   return text.trim();
 }
 
-/** Where the web page is reached. Answers it with a slash at its end, so that links can be added. */
+/** Parses the public URL of the web UI. Adds a trailing slash, so that paths can be appended. */
 export function parsePageUrl(text: string): string {
   const url = URL.canParse(text) ? new URL(text) : null;
   if (!url || !/^https?:$/.test(url.protocol) || url.username || url.password || url.search || url.hash)
@@ -73,7 +73,7 @@ export function parseSet(text: string, before: readonly Assignment[]): readonly 
   return [...before, { path: text.slice(0, at), value: text.slice(at + 1) }];
 }
 
-/** `--set path=value`; the value is still text. */
+/** `--set path=value`, with the value not yet parsed. */
 export interface Assignment {
   readonly path: string;
   readonly value: string;

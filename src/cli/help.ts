@@ -1,7 +1,10 @@
 import type { Command } from 'commander';
 import { wrap } from '../report/wrap.ts';
 
-/** What people use, by when they need it. The other commands are for pipelines and programs, or stand where skep offers them. */
+/**
+ * The common commands, grouped by task. The others are meant for automation, or skep suggests them when they are
+ * needed.
+ */
 export const GROUPS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   Keep: {
     run: 'keep all declared clusters as their files say',
@@ -40,7 +43,7 @@ export const GROUPS: Readonly<Record<string, Readonly<Record<string, string>>>> 
   },
 };
 
-/** What `skep help` prints: a line for each command that people use. `skep --help` describes them all. */
+/** The output of `skep help`: one line per common command. `skep --help` describes all commands. */
 export function groupedHelp(program: Command): readonly string[] {
   const named = Object.values(GROUPS).flatMap((group) => Object.keys(group));
   const others = program.commands.map((command) => command.name()).filter((name) => !named.includes(name));

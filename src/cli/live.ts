@@ -16,17 +16,17 @@ export interface LiveOptions {
   readonly env: CliContext['env'];
   readonly clock: Clock;
   readonly signal: AbortSignal;
-  /** Only this cluster; null or left out: all. */
+  /** Show only this cluster. If null or undefined, show all. */
   readonly name?: string | null;
-  /** Show all clusters in full, also those without trouble. */
+  /** Expand all clusters, including healthy ones. */
   readonly all?: boolean;
-  /** Without a terminal: print a line for each step of a node, too. */
+  /** Without a terminal, also print a line for each step of a node. */
   readonly nodes?: boolean;
   /** The controller runs in this process. */
   readonly own?: boolean;
 }
 
-/** Shows the fleet until aborted: on a terminal a tree drawn in place, elsewhere one line per change. */
+/** Shows the fleet until aborted: as a tree redrawn in place on a terminal, otherwise as one line per change. */
 export async function drawLive(options: LiveOptions): Promise<void> {
   const looks = fleetLooks(options);
   return options.stdout.isTTY && options.env.TERM !== 'dumb' ? redraw(looks, options) : report(looks, options);

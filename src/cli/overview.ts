@@ -14,10 +14,10 @@ import type { CliContext } from './context.ts';
 import { pathsOf } from './files/paths.ts';
 import { allPlaces, readSpecDirectory } from './files/spec-files.ts';
 
-/** So many clusters get a line each. */
+/** Maximum number of clusters that are listed individually. */
 const SHOWN = 5;
 
-/** What `skep` alone says at a terminal: how the clusters here are, and what comes next. */
+/** The output of `skep` without arguments on a terminal: a summary of the clusters and a suggested next command. */
 export async function overview(context: CliContext): Promise<readonly string[]> {
   const { specs, status } = pathsOf({}, context);
   const [files, read] = await Promise.all([readSpecDirectory(specs), readFleet(status)]);
@@ -37,14 +37,14 @@ export async function overview(context: CliContext): Promise<readonly string[]> 
   );
 }
 
-/** What each command does stands in one column. */
+/** Aligns the descriptions of the suggested commands in one column. */
 function aligned(branches: readonly Branch[]): readonly Branch[] {
   const isCommand = ({ sign, head, tail }: Branch): boolean => sign === '' && tail !== '' && head.startsWith('skep ');
   const widest = Math.max(...branches.filter(isCommand).map(({ head }) => head.length));
   return branches.map((one) => (isCommand(one) ? { ...one, head: one.head.padEnd(widest) } : one));
 }
 
-/** Somebody may only stand in another folder. */
+/** Names the directory, because the user may simply be in the wrong one. */
 const nothingIn = (specs: string): readonly Branch[] => [
   branch('', `No clusters in ${printable(specs)} yet.`),
   branch('', SKEP.doctor('root@SERVER'), 'says how a swarm is that you have, and changes nothing'),
@@ -53,7 +53,7 @@ const nothingIn = (specs: string): readonly Branch[] => [
 
 interface Names {
   readonly declared: readonly string[];
-  /** Of these, what no controller has looked at. */
+  /** The declared clusters that no controller has reconciled yet. */
   readonly unseen: readonly string[];
 }
 
@@ -76,12 +76,15 @@ function howTheyAre(fleet: Fleet, { declared, unseen }: Names, { clock }: CliCon
   ];
 }
 
-/** Whether a status says nothing of a file that is gone: skep gave the cluster back, or no controller has looked since. */
+/**
+ * For a cluster without a spec: whether the status does not reflect the removal, because the cluster was released or
+ * has not been reconciled since.
+ */
 const isOfBefore = (file: StatusFile): boolean =>
   comingDeletion(file) === null &&
   (file.status.phase === 'Ready' || file.status.holds.some(({ why }) => why.startsWith(`paused by ${SKEP.release()}`)));
 
-/** What its people have to know first. */
+/** The most important problem of a cluster. */
 const whyOf = (file: StatusFile): string | undefined =>
   comingDeletion(file) ??
   describeLostQuorum(file.status) ??

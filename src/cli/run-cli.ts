@@ -79,8 +79,8 @@ const COMMANDS: readonly AddCommand[] = [
 ];
 
 /**
- * Runs one command line and answers its exit code; never ends the process. Rejects only on a bug in skep.
- * @param argv what follows the program's name
+ * Runs one command line and returns its exit code without exiting the process. Rejects only on a bug in skep.
+ * @param argv the arguments after the program name
  */
 export async function runCli(argv: readonly string[], context: CliContext): Promise<number> {
   let exitCode: number = EXIT.asWanted;
@@ -109,7 +109,7 @@ export async function runCli(argv: readonly string[], context: CliContext): Prom
   }
 }
 
-/** The command line with all its commands. */
+/** Builds the commander program with all commands registered. */
 export function programOf(context: CliContext, action: CommandSetup['action']): Command {
   const program = createProgram(context);
   for (const add of COMMANDS) add({ program, context, action });

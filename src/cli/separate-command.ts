@@ -34,7 +34,7 @@ export function separateCommand(argv: readonly string[], program: Command): stri
   );
 }
 
-/** The index of the first argument after the command's own. Null: there is none, or `--` comes first. */
+/** The index of the first argument after the command's own. Null if there is none, or if `--` comes first. */
 function startOfCommand(argv: readonly string[], own: number, command: Command): number | null {
   let seen = 0;
   for (let index = 1; index < argv.length; index++) {

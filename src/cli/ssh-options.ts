@@ -3,7 +3,7 @@ import { type Command, InvalidArgumentError } from 'commander';
 import { DESTINATION, JUMP } from '../model/cluster-spec/ssh-destination.ts';
 import type { SshSettings } from '../model/cluster-spec/ssh-schema.ts';
 
-/** Options with the names and meanings that they have for ssh. */
+/** Options that mirror those of ssh. */
 export interface SshFlags {
   readonly identity?: string;
   readonly sshConfig?: string;

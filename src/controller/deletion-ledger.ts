@@ -4,27 +4,27 @@ import { DELETIONS_WITHIN_MS } from '../model/policy/deletion-limit.ts';
 import type { ClusterRecord } from '../model/record.ts';
 import type { StatusFile } from '../model/status/status.ts';
 
-/** Counts the deletions of this owner in the last hour, so that no mistake empties a fleet at once. */
+/** Counts this owner's deletions in the last hour, so that one mistake cannot delete a whole fleet. */
 export interface DeletionLedger {
-  /** How many deletions of other clusters began within the hour before `now`. */
+  /** The number of other clusters whose deletion started in the hour before `now`. */
   countOthers(cluster: ClusterName, now: number): number;
   /**
-   * Enters this deletion and answers true. Answers false when `max` others are entered already. The check and the entry
-   * are one step.
+   * Records this deletion and returns true, or returns false if `max` other deletions are already recorded. The check
+   * and the write are atomic.
    */
   claim(cluster: ClusterName, now: number, max: number): boolean;
 }
 
 /**
- * The cluster of a status file and when its deletion began, in ms since the epoch, if the file names that. A tombstone keeps the
- * time for a day.
+ * Returns the cluster's name and the start of its deletion (ms since the epoch), if the status file has one. A
+ * tombstone retains the time for a day.
  */
 export function deletionTold({ metadata }: StatusFile): readonly (readonly [string, number])[] {
   const at = metadata.deletionTimestamp ?? metadata.lastDeletionTimestamp;
   return at ? [[metadata.name, fromIsoTime(at)]] : [];
 }
 
-/** `records` adds the deletions that a crash cut off before a status named them. */
+/** `records` adds the deletions that a crash interrupted before they reached a status file. */
 export function createDeletionLedger(
   told: ReadonlyMap<string, number>,
   records: Iterable<ClusterRecord>,

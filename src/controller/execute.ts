@@ -13,10 +13,7 @@ import type { BackupListings } from './backup-listings.ts';
 import type { BackupStores } from './backup-stores.ts';
 import type { Stacks } from './stacks/stacks.ts';
 
-/**
- * How many steps run at the same time at most. Our choice: a local engine gains nothing from more (two cores: five
- * starts in 1.1 s).
- */
+/** Maximum number of concurrent steps. A local engine gains nothing from more (two cores: five starts in 1.1 s). */
 const PARALLEL_STEPS = 16;
 
 export interface StepResult {
@@ -26,37 +23,38 @@ export interface StepResult {
 }
 
 /**
- * How long the swarm has to see that a node is drained, before skep removes the node. Otherwise its tasks start elsewhere only after their
- * restart delay. Our choice.
+ * Time for the swarm to process a drain before skep removes the node. Without it, the node's tasks are rescheduled only
+ * after their restart delay.
  */
 const DRAIN_SEEN_MS = 200;
 
 export interface Effects {
   readonly ref: ClusterRef;
   readonly provider: Provider;
-  /** The manager through which the swarm is changed; null when there is no swarm yet. */
+  /** The manager that receives swarm requests. Null if there is no swarm yet. */
   readonly via: MachineId | null;
   readonly stacks: Stacks | undefined;
   readonly stores: BackupStores | undefined;
   readonly listings?: BackupListings | undefined;
   readonly clock: Clock;
   readonly failpoint: Failpoint;
-  /** Asked right before each effect: whether this controller still holds the lease. */
+  /** Whether this controller still holds the lease. Checked immediately before each side effect. */
   readonly mayBegin: () => boolean;
-  /** Called when a step begins, for the log. */
+  /** Called when a step starts, for logging. */
   readonly onBegin: (step: Step) => void;
 }
 
 /**
- * Runs all steps of a batch together and returns the results of those that it began. It decides nothing, and it begins
- * nothing without the lease.
+ * Runs the steps of a batch concurrently and returns the results of those that started. Makes no decisions, and starts
+ * no step without the lease.
  */
 export async function execute(
   batch: readonly Step[],
   effects: Effects,
   signal: AbortSignal,
 ): Promise<readonly StepResult[]> {
-  // A simulated world takes all that comes together in one change, whose cost grows with the world.
+  // The simulated provider applies concurrent calls as one state change, whose cost grows with the size of the
+  // simulation.
   const atOnce = isSimulated(effects.provider.kind) ? Math.max(1, batch.length) : PARALLEL_STEPS;
   const results = await mapLimit(batch, atOnce, async (step): Promise<StepResult | null> => {
     if (!effects.mayBegin()) return null;

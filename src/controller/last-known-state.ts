@@ -3,16 +3,14 @@ import { diskWordsIn } from '../model/status/disk-words.ts';
 import { lastSecurity } from '../model/status/last-security.ts';
 import type { StatusFile } from '../model/status/status.ts';
 
-/**
- * When an engine or a swarm is silent, or gone with its machines, its last answer still counts. The last status has it.
- */
+/** Fills in state from the previous status when an engine or swarm is unreachable, or was lost with its machines. */
 export function withLastKnownState(observed: Observed, before: StatusFile | null): Observed {
   return withDiskWords(withSecurity(observed, before), before);
 }
 
 /**
- * The record has the swarm's security settings too, unless an older skep wrote the record. Without them a recovery
- * would not know what to keep.
+ * The record also stores the swarm's security settings, unless an older skep wrote it. Recovery needs them to preserve
+ * the settings.
  */
 function withSecurity(observed: Observed, before: StatusFile | null): Observed {
   const { record, swarm } = observed;

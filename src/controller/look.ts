@@ -15,14 +15,14 @@ import type { Pass } from './pass.ts';
 import { specInForce } from './plan/lifecycle/spec-in-force.ts';
 import { takeUpIntents } from './take-up-intents.ts';
 
-/** Everything that a pass decides from: the record, the declared spec, and what was seen. */
+/** The inputs of a reconciliation: the record, the declared spec and the observed state. */
 export interface Look {
-  /** The provider that keeps the cluster. Null: none does, and no document or status names one. */
+  /** The provider that manages the cluster. Null if there is none, and neither the spec nor the status names one. */
   readonly provider: Provider | null;
-  /** The record, with the intents that operators left since the last pass. */
+  /** The record, including the intents that operators queued since the last reconciliation. */
   readonly record: Result<ClusterRecord | null, Problem>;
   readonly declared: Declared;
-  /** The spec in force; null: there is none. */
+  /** The effective spec, or null if there is none. */
   readonly desired: Desired | null;
   readonly observed: Observed;
 }
@@ -54,7 +54,8 @@ export async function look(cluster: ClusterName, before: StatusFile | null, pass
   const noted = known?.deployments ?? {};
   const retriedAt = known?.intents.findLast(({ kind }) => kind === 'retry')?.at;
   const hasStacks = Object.keys(noted).length > 0 || (ref?.spec.spec.stacks?.length ?? 0) > 0;
-  // Asked before the swarm: so a deployment that is over here was over when its services were seen.
+  // Observe stacks before the swarm, so that a deployment reported as finished had finished before its services were
+  // read.
   const stacks = ref && hasStacks && (await pass.stacks?.look({ ...ref, retriedAt }, noted, signal));
   const observed =
     provider && ref
@@ -65,7 +66,7 @@ export async function look(cluster: ClusterName, before: StatusFile | null, pass
   return { provider, record, declared, desired, observed: withLastKnownState(whole, before) };
 }
 
-/** Costs one question, and only while such work is noted. */
+/** Costs one request, and only while the record has data work in progress. */
 async function lookAtData(
   ref: ClusterRef,
   record: ClusterRecord | null,
@@ -93,7 +94,7 @@ function desiredNow(declared: Declared, record: ClusterRecord | null): Desired |
   return declared.kind === 'document' ? declared.desired : null;
 }
 
-/** What a look gives when there is nothing to look at: no good document, and no record that can be read. */
+/** The observed state when there is nothing to observe: no valid spec and no readable record. */
 function unseen(cluster: ClusterName, record: Observed['record'], now: number): Observed {
   if (!record.ok) return { cluster, now, record, infrastructure: record, swarm: record };
   const shared = { state: 'absent', differences: [], forwardTo: null, leftovers: 0, images: {} } as const;

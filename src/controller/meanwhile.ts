@@ -1,6 +1,9 @@
 import { type Clock, NO_LONGER } from '../base/clock.ts';
 
-/** Does `work`. When it takes longer than `afterMs`, `tell` runs once beside it, and is over when this returns. */
+/**
+ * Runs `work`. If that takes longer than `afterMs`, also runs `tell` once, concurrently, and awaits it before
+ * returning.
+ */
 export async function tellMeanwhile<T>(
   work: () => Promise<T>,
   tell: () => Promise<void>,
@@ -10,10 +13,10 @@ export async function tellMeanwhile<T>(
   const over = new AbortController();
   const isLong = clock.sleep(afterMs, over.signal).then(
     () => true,
-    () => false, // the work was done before
+    () => false, // the work finished first
   );
   const telling = isLong.then((long) => (long ? tell() : undefined));
-  telling.catch(() => {}); // thrown below, when the work is done
+  telling.catch(() => {}); // rethrown below, after the work finishes
   try {
     return await work();
   } finally {

@@ -7,27 +7,27 @@ import type { StatusFile } from '../model/status/status.ts';
 import { describeDoing, describeStep, type Step } from '../model/step.ts';
 import type { Outcome } from './loop/workers.ts';
 
-/** After a lost race the cluster has changed: look again soon, but not in a tight loop. Our choice. */
+/** Requeue delay after a write conflict: soon, because the cluster has changed, but without a busy loop. */
 const CONFLICT_MS = 50;
 /**
- * When the plan repeats the batch that just succeeded, or no step might begin: look again soon, but not in a tight
- * loop. Our choice.
+ * Requeue delay when the plan repeats the batch that just succeeded, or no step was allowed to start. Avoids a busy
+ * loop.
  */
 const AGAIN_MS = 250;
 /**
- * A hold may end without a hint (a task stops, a person labels a node). So skep looks again after a tenth of the hold's
- * age: first after `atFirst`, and from `atLast` on only at the resync. Our choice: a hold that ended is noticed late by
- * at most a tenth of its age.
+ * A hold can clear without a watch event (a task stops, an operator labels a node), so skep polls at a tenth of the
+ * hold's age. The interval starts at `atFirst`; once it reaches `atLast`, only the resync remains. A cleared hold is
+ * therefore noticed at most a tenth of its age late.
  */
 const HOLD_MS = { atFirst: 5_000, atLast: 60_000 } as const;
-/** Whoever asks for a shorter pause again and again gets the back-off: no tight loop. Our choice. */
+/** A requested retry delay below this uses the normal backoff, so that repeated requests cannot cause a busy loop. */
 const LEAST_EXACT_MS = 1_000;
 
 type Failed = readonly { readonly step: Step; readonly problem: Problem }[];
 
 /**
- * Says when to look again, from the plan, the answers to its steps and the status before this pass. Pure.
- * `begun`: how many steps of the batch began. It is 0 while a renewal of the lease is in doubt.
+ * Schedules the next reconciliation from the plan, the step results and the previous status. Pure.
+ * `begun` is the number of steps that started. It is 0 while a lease renewal is in doubt.
  */
 export function nextVisit(
   plan: Plan,
@@ -36,7 +36,7 @@ export function nextVisit(
   return withStacks(visitOfNodes(plan, ...rest), plan.stacks ?? []);
 }
 
-/** The nodes may be at rest while a compose stack is still deployed. */
+/** The nodes may be settled while a Compose stack is still deploying. */
 function withStacks(visit: Outcome, stacks: readonly StackState[]): Outcome {
   const soonest = Math.min(...stacks.flatMap(({ recheckMs }) => recheckMs ?? []));
   if (visit.failed || stacks.length === 0) return visit;
@@ -72,7 +72,7 @@ function visitAfter(plan: Plan, observed: Observed, failed: Failed, before: Stat
       : { nextMs: waitMs, failed: false, rest: null };
   }
   if (plan.asDeclared) {
-    // A cluster is as declared also while its ports are opened, but not at rest.
+    // A cluster whose ports are being opened matches its spec, but is not settled yet.
     const openingMs = plan.batch.some(({ kind }) => kind === 'follow-ports') ? AGAIN_MS : waitMs;
     const [lost] = plan.unreached ?? [];
     const rest = lost ? { ok: false, because: lost.what } : { ok: true, because: 'as declared' };
@@ -102,17 +102,20 @@ function nextOfHolds({ holds }: Plan, { now }: Observed, before: StatusFile | nu
   return nextMs < HOLD_MS.atLast ? Math.round(nextMs) : null;
 }
 
-/** A failure that repeats the one of the last pass is not a lost race any more (docs/contributing/safety.md, S12). */
+/**
+ * A failure that repeats from the previous reconciliation is no longer treated as a write conflict
+ * (docs/contributing/safety.md, S12).
+ */
 const isSecond = (failure: Failed[number], before: StatusFile | null): boolean =>
   before?.status.lastProblem === said(failure);
 
-/** A deletion that failed is held, and skep still tries it again (docs/contributing/safety.md, S12). */
+/** A failed deletion is reported as a hold, but is still retried (docs/contributing/safety.md, S12). */
 const isTriedAgain = ({ batch, holds }: Plan): boolean =>
   holds.length > 0 && batch.some((s) => s.kind === 'destroy-carriers');
 
 /**
- * Whether the last pass planned the same batch. Writes of the record never count as a repetition: each has other
- * content.
+ * Whether the previous reconciliation planned the same batch. Record writes never count as repeats, because their
+ * content differs.
  */
 function isRepeated({ batch }: Plan, before: StatusFile | null): boolean {
   if (batch.some((s) => s.kind === 'write-record')) return false;

@@ -7,7 +7,7 @@ import type { ClusterRecord } from '../model/record.ts';
 import type { SwarmView } from '../model/swarm/swarm-view.ts';
 import type { ClusterDocument, ClusterRef, Provider } from '../providers/provider.ts';
 
-/** Looks at one cluster: first at its machines, then at its swarm through those machines that say they are managers. */
+/** Observes one cluster: first its machines, then its swarm through the machines that report being managers. */
 export async function observe(
   ref: ClusterRef,
   record: Result<ClusterRecord | null, Problem>,
@@ -27,9 +27,9 @@ export async function observe(
 }
 
 /**
- * Reads the record of a cluster. It asks the providers that the document and the last status name (`named`), then all
- * others, since the document may name another provider now. It reports that there is no record only when all of `named`
- * say so. Otherwise skep could make the cluster a second time somewhere else.
+ * Reads a cluster's record. Queries the providers named by the spec and the previous status (`named`) first, then all
+ * others, because the spec's provider may have changed. Reports a missing record only if every provider in `named`
+ * confirms it. Otherwise skep could create a duplicate cluster elsewhere.
  */
 export async function findRecord(
   cluster: ClusterName,
@@ -44,7 +44,7 @@ export async function findRecord(
     const record = await provider.records.read(cluster, signal);
     const isThere = record.ok ? record.value !== null : record.problem.kind === 'unreadable';
     if (isThere) return { provider, record };
-    // A provider that is not named may be out of reach, e.g. there is no Docker engine here. Its silence says nothing.
+    // Ignore errors from other providers, which may be unavailable (e.g. this host has no Docker engine).
     if (!record.ok && named.includes(provider)) silent ??= { provider, record };
   }
   return silent ?? { provider: named[0] ?? null, record: { ok: true, value: null } };

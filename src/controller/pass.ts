@@ -14,22 +14,22 @@ import type { Priority } from './loop/work-queue.ts';
 import type { Stacks } from './stacks/stacks.ts';
 import type { PendingIntent } from './store/inbox.ts';
 
-/** What all passes of one controller have in common. */
+/** Dependencies shared by all reconciliations of one controller. */
 export interface PassNeeds {
   readonly providers: Readonly<Record<ProviderKind, Provider>>;
   readonly statuses: {
     read(cluster: ClusterName): Promise<StatusFile | null>;
-    /** `before`: the status as this pass read it. */
+    /** `before` is the status as this reconciliation read it. */
     write(cluster: ClusterName, file: StatusFile, before: StatusFile | null): Promise<unknown>;
   };
-  /** Left out: compose stacks are neither looked at nor deployed. */
+  /** If omitted, Compose stacks are neither observed nor deployed. */
   readonly stacks?: Stacks;
-  /** Left out: no service is backed up. */
+  /** If omitted, no service is backed up. */
   readonly stores?: BackupStores;
   readonly listings?: BackupListings;
   readonly maxDeletions: number;
   readonly owner: string;
-  /** This controller's own id. */
+  /** This controller's ID. */
   readonly id: string;
   /** Minor version of this skep. */
   readonly writer: string;
@@ -37,52 +37,49 @@ export interface PassNeeds {
   readonly failpoint: Failpoint;
 }
 
-/** Everything outside the planner that one pass over one cluster uses. */
+/** Everything that one reconciliation of one cluster uses, apart from the planner. */
 export interface Pass extends PassNeeds {
-  /** An id, new for each pass. */
+  /** Unique ID of this reconciliation. */
   readonly pass: string;
-  /** The term under which this controller leads. */
+  /** This controller's lease term. */
   readonly term: number;
-  /** Since when it leads, ms since the epoch. Left out: it is not known. */
+  /** When this controller became leader, in ms since the epoch. Undefined if unknown. */
   readonly leadsSince?: number;
-  /** This controller, as it stands on records. Left out: it does not say so there. */
+  /** The controller identity to write on records. If omitted, none is written. */
   readonly keeper?: Keeper;
   /** See `PlanFacts`. */
   readonly takesOver?: boolean;
   /** The most urgent reason for which the cluster was queued. */
   readonly priority: Priority;
-  /** How many ms after a failed pass the next one begins. */
+  /** Backoff in ms before the next reconciliation, if this one fails. */
   readonly retryMs: number;
-  /** When it aborts, the pass begins no further effect, ends every wait, writes the status and returns. */
+  /** On abort, the reconciliation starts no more side effects, cancels its waits, writes the status and returns. */
   readonly stopping: AbortSignal;
-  /** It aborts some seconds after `stopping`. Then the pass also gives up calls in flight. */
+  /** Aborts a few seconds after `stopping`, and also cancels in-flight calls. */
   readonly signal: AbortSignal;
-  /** Asked right before each effect: whether this controller still holds the lease. */
+  /** Whether this controller still holds the lease. Checked immediately before each side effect. */
   readonly mayBegin: () => boolean;
-  /** What the specs directory says about this cluster, given its record as it is now. Null: there is no record. */
+  /** Returns what the specs directory declares for this cluster, given its current record (null if it has none). */
   readonly declared: (record: ClusterRecord | null) => Promise<Declared>;
   /** Wall time of the listing behind `declared`, ms since the epoch. */
   readonly listedAt: number;
-  /** How long a deletion without a confirmation is announced before it begins. */
+  /** Grace period between announcing an unconfirmed deletion and starting it. */
   readonly deletionGraceMs: number;
-  /**
-   * The deletions as this term knows them. It is made anew for each term, since another holder may have deleted
-   * clusters in between.
-   */
+  /** Recent deletions. Rebuilt for each term, because another leader may have deleted clusters in between. */
   readonly ledger: DeletionLedger;
   /** Intents that are not on the record yet, oldest first. */
   readonly intents: readonly PendingIntent[];
   /** Called when the intent is on the record, or when its cluster does not exist. */
   readonly intentDone: (id: string) => Promise<void>;
-  /** Tells the loop the record as this pass found it, before it writes anything. Left out: the loop does not need it. */
+  /** Passes the record to the loop as it was read, before any write. Omitted if the loop does not need it. */
   readonly noteFound?: (record: ClusterRecord | null) => void;
-  /** Tells the loop the record as it is after this pass, so that the loop need not read it. Null: there is none. */
+  /** Passes the resulting record (null if there is none) to the loop, which saves the loop a read. */
   readonly noteRecord: (record: ClusterRecord | null) => void;
-  /** Who wrote the document at this path. Null: git does not say. Left out: nobody asks. */
+  /** Returns the author of the spec at this path, or null if git cannot tell. Omitted if authorship is not needed. */
   readonly authorOf?: (path: string) => Promise<Authorship | null>;
-  /** Adds the cluster, the pass and the term to every event. */
+  /** Adds the cluster, the reconciliation ID and the term to every event. */
   readonly sink: EventSink;
 }
 
-/** What the loop gives to a pass. */
+/** The part of a reconciliation's context that the loop supplies. */
 export type PassContext = Omit<Pass, keyof PassNeeds>;

@@ -24,30 +24,30 @@ import { makeStatus } from './status/status.ts';
 import { stillLooking } from './status/still-looking.ts';
 import { tellPass } from './tell-pass.ts';
 
-/** The two functions that decide. Tests replace them. */
+/** The two decision functions. Tests replace them. */
 export interface Planner {
   readonly plan: typeof planCluster;
-  /** Null: no status needs a forecast. */
+  /** Returns null if the status needs no forecast. */
   readonly forecast: (...ask: Parameters<typeof makeForecast>) => Forecast | null;
 }
 const PLANNER: Planner = { plan: planCluster, forecast: makeForecast };
 
 /**
- * When looking or the steps take longer than this, people are told meanwhile. A look that takes some seconds is usual on
- * a busy machine, and no news. Our choice.
+ * An interim status is written when observation or the batch takes longer than this. An observation of a few seconds is
+ * normal on a busy machine.
  */
 const TOLD_AFTER_MS = { look: 10_000, batch: 2_000 } as const;
 
 /**
- * One pass over one cluster: look, plan, take the first safe batch, write the status. It throws only when skep has a
- * bug or is being stopped.
- * `planner`: a simulation watches the plans, plants mistakes in them, and mostly leaves out the forecast.
+ * Reconciles one cluster: observes, plans, executes the first safe batch and writes the status. Throws only on a bug or
+ * during shutdown.
+ * @param planner lets a simulation inspect the plans, inject faults into them and usually skip the forecast
  */
 export async function reconcile(cluster: ClusterName, pass: Pass, planner: Planner = PLANNER): Promise<Outcome> {
   const { clock, sink, signal } = pass;
   const began = clock.now();
   const before = await pass.statuses.read(cluster);
-  /** The status as people read it now. */
+  /** The currently published status. */
   let told = before;
   async function tellNow(status: StatusFile): Promise<void> {
     if (signal.aborted || !pass.mayBegin()) return;
@@ -63,20 +63,20 @@ export async function reconcile(cluster: ClusterName, pass: Pass, planner: Plann
   const plan = claimDeletion(planner.plan, declared, observed, facts, pass);
   const controller = { owner: pass.owner, id: pass.id, term: pass.term };
   const known = { declared, observed, plan, desired, controller };
-  // A rollout that settles or drains has a forecast but no batch. Its forecast is planned once after each batch, since a
-  // forecast costs many plans.
+  // A rollout that is settling or draining has a forecast but no batch. A forecast costs many plans, so compute it once
+  // after each batch.
   function foresee(): Forecast | 'told' | null {
     const rolls = observed.record.ok && observed.record.value?.rollout;
     if (plan.batch.length === 0 && !rolls) return null;
     if (plan.batch.length === 0 && before?.status.plan?.nextBatch.length === 0) return 'told';
     return planner.forecast(declared, observed, facts, FORECAST_WORK.glance);
   }
-  /** The forecast is only for people, so the batch does not wait for it. */
+  /** The forecast is informational, so the batch does not wait for it. */
   let forecast: ReturnType<typeof foresee> = null;
   const begin = async (): Promise<readonly StepResult[]> =>
     provider && desired ? execute(plan.batch, effectsOf(observed, desired, provider, pass), signal) : [];
   async function tellBatch(): Promise<void> {
-    // While a step is tried again, people go on reading why it failed.
+    // While a step is retried, keep showing its last error.
     const trouble = before?.status.lastProblem;
     if (trouble && plan.batch.some((step) => trouble.startsWith(`${describeStep(step)}: `))) return;
     forecast = foresee();
@@ -103,7 +103,7 @@ export async function reconcile(cluster: ClusterName, pass: Pass, planner: Plann
   return unwritten === null ? visit : untold(visit, unwritten);
 }
 
-/** Returns why the status could not be written. Null: it was written. */
+/** Returns the error message, or null if the status was written. */
 async function writeStatus(
   cluster: ClusterName,
   after: StatusFile,
@@ -124,14 +124,14 @@ async function writeStatus(
 }
 
 /**
- * `nextVisit` compares with the last status to slow a repeated pass down. Without a new status it cannot, so this keeps
- * the loop from running tight. Our choice.
+ * Minimum requeue delay after a failed status write. `nextVisit` detects repeats by comparing with the previous status,
+ * so the loop would otherwise spin.
  */
 const UNTOLD_MS = 1_000;
 
 /**
- * When the status cannot be written, a cluster that is changing goes on. A cluster at rest is tried again with growing
- * pauses.
+ * Adjusts the outcome after a failed status write. A changing cluster continues, and a settled cluster is retried with
+ * backoff.
  */
 function untold(visit: Outcome, why: string): Outcome {
   const rest = visit.rest && { ok: false, because: `its status could not be written: ${why}` };
@@ -155,14 +155,17 @@ function factsFor(cluster: ClusterName, pass: Pass, now: number, before: StatusF
 }
 
 /**
- * Since when this controller has seen each look fail. What lies before its term counts no more: after a power cut the
- * managers need their time to elect a leader.
+ * Returns the time since which every observation has failed. Time before this term does not count, because after a
+ * power outage the managers need time to elect a leader.
  */
 function silentFor(before: StatusFile | null, { leadsSince = 0 }: Pass): number | null {
   return before?.status.staleSince ? Math.max(fromIsoTime(before.status.staleSince), leadsSince) : null;
 }
 
-/** A time that ran out while no controller looked counts no more: people may have stopped it to save the cluster. */
+/**
+ * Ignores a deadline that passed while no controller was running: an operator may have stopped the controller to save
+ * the cluster.
+ */
 function announcedFor(before: StatusFile | null, term: number, now: number): number | null {
   if (!before?.status.deletesAt) return null;
   const at = fromIsoTime(before.status.deletesAt);
@@ -170,8 +173,8 @@ function announcedFor(before: StatusFile | null, term: number, now: number): num
 }
 
 /**
- * Two passes may both find room for one more deletion. The first to enter the ledger gets it, and the other plans
- * again.
+ * Two reconciliations may both see room for one more deletion. The first to claim it in the ledger wins, and the other
+ * plans again.
  */
 function claimDeletion(
   planned: Planner['plan'],
@@ -220,7 +223,7 @@ function effectsOf(
   };
 }
 
-/** The record after this pass: what was written, otherwise what was read. */
+/** The record after this reconciliation: the one written, or else the one read. */
 function recordAfter(observed: Observed, results: readonly StepResult[]): ClusterRecord | null {
   for (const { step, result } of results) {
     if (step.kind === 'write-record' && result.ok) return step.next;

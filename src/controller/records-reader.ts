@@ -5,9 +5,9 @@ import type { Provider } from '../providers/provider.ts';
 import type { RecordsView } from './loop/knowledge.ts';
 
 /**
- * Reads the records of every provider. A provider that no cluster needs may be out of reach (e.g. there is no Docker
- * engine here): that is no trouble.
- * @param needed kinds of providers that clusters need. The reader adds each kind that turns out to keep clusters.
+ * Reads the records of every provider. Errors from a provider that no cluster needs are ignored (e.g. this host has no
+ * Docker engine).
+ * @param needed the provider kinds that clusters need. The reader adds each kind that turns out to manage clusters.
  */
 export function createRecordsReader(providers: readonly Provider[], needed: Set<string>) {
   return async (signal: AbortSignal): Promise<RecordsView> => {

@@ -8,11 +8,10 @@ import { isElsewhere, otherWriter } from './plan/lifecycle/other-writer.ts';
 import { stamp } from './plan/record.ts';
 
 /**
- * Moves intents from the inbox onto the cluster's record, which outlives every database, and only then removes them
- * from the inbox. After a crash in between, the next pass finds them in both places and recognises them by id. Intents
- * for a cluster that is still to be made stay in the inbox. Intents for a cluster that does not exist are dropped, with
- * an event.
- * @param mayBeBorn false: no document names the cluster. Without a record it does not exist then.
+ * Copies intents from the inbox to the cluster's record, which outlives any database, and then removes them from the
+ * inbox. After a crash in between, the next reconciliation deduplicates them by ID. Intents for a cluster that has yet
+ * to be created stay in the inbox. Intents for a nonexistent cluster are dropped with an event.
+ * @param mayBeBorn false if no spec names the cluster, which then exists only if it has a record
  */
 export async function takeUpIntents(
   cluster: ClusterName,
@@ -34,7 +33,8 @@ export async function takeUpIntents(
   if (otherWriter(record, { ...pass, takesOver: pass.takesOver || takeovers.length > 0 })) return read;
   const known = new Set(record.intents.map((i) => i.id));
   const fresh = waiting.filter((i) => !known.has(i.id));
-  // Whoever takes a cluster over sees none of its pauses yet, so that word ends no pause: those that follow it on the record count.
+  // An operator who takes over a cluster cannot see its pauses yet, so that `resume` must not clear them. Put it first:
+  // later pauses on the record still apply.
   const intents = [...takeovers, ...record.intents, ...fresh.filter((i) => !takeovers.includes(i))];
   const next = stamp({ ...record, intents }, pass);
   if (fresh.length > 0) {

@@ -9,17 +9,17 @@ import type { StatusFile } from '../model/status/status.ts';
 import { describeStep } from '../model/step.ts';
 import type { StepResult } from './execute.ts';
 
-/** After this many times the same drift is no accident. Our choice. */
+/** Drift that recurs this many times is unlikely to be accidental. */
 const MANY_TIMES = 3;
 
 interface Told {
   readonly plan: Plan;
   readonly results: readonly StepResult[];
-  /** Who wrote the document that was accepted in this pass. */
+  /** The author of the spec that this reconciliation accepted. */
   readonly author?: Authorship | null | undefined;
 }
 
-/** Emits the events of a pass: its steps and their results, what changed, and which holds began and ended. */
+/** Emits the events of a reconciliation: step results, state changes, and new or cleared holds. */
 export function tellPass(
   sink: EventSink,
   before: StatusFile | null,
@@ -72,7 +72,7 @@ export function tellPass(
   const finished = after.status.history.at(-1);
   if (finished && finished.at !== before?.status.history.at(-1)?.at) {
     const { change, durationMs, result } = finished;
-    // It was there before this controller.
+    // A duration of 0 means that the cluster existed before this controller.
     const what = durationMs === 0 ? 'kept from now on' : `${ended(change)} ${describeDuration(durationMs)}`;
     sink.emit('SKP207', { what, durationMs, result });
   }
@@ -92,16 +92,18 @@ export function tellPass(
   }
 }
 
-/** States of a stack before and after a deployment. One that lacks tasks for a moment was not deployed. */
+/** Stack states before and after a deployment. A stack that briefly lacks tasks does not count as deployed. */
 const BEGINS: readonly StackState['state'][] = ['Waiting', 'Deploying'];
 const ENDS: readonly StackState['state'][] = ['Healthy', 'Failed', 'RolledBack'];
 
 const commitOf = (commit: string | null): string => (commit ? ` (commit ${commit.slice(0, 8)})` : '');
 
-/** `created in`, `deleted in`; after `generation 4 (Updating)` or another reason the cluster is as declared again. */
+/**
+ * Returns `created in` or `deleted in`. After an update such as `generation 4 (Updating)`, returns `as declared after`.
+ */
 const ended = (change: string): string => (change.startsWith('generation ') ? 'as declared after' : `${change} in`);
 
-/** What this version of the document changed, and who wrote it. */
+/** Describes what this version of the spec changed, and its author. */
 function acceptedIn(
   before: StatusFile | null,
   after: StatusFile,

@@ -1,8 +1,8 @@
 import { networkText, parseAddress, parseNetwork } from '../model/cluster-spec/network.ts';
 
 /**
- * In a network of 32 addresses or more, machines begin here. Below are the gateway (1), the forwarder (2) and some
- * spare addresses.
+ * The offset of the first machine address in a network of 32 or more addresses. Below it are the gateway (1), the
+ * forwarder (2) and some spares.
  */
 const FIRST_MACHINE = 10;
 
@@ -17,7 +17,7 @@ function range(subnet: string): { readonly first: number; readonly last: number 
 /** The forwarder's own address: the one after the gateway. */
 export const forwarderAddress = (subnet: string): string => text(range(subnet).first + 2);
 
-/** The lowest address that no machine has; null: the network is full. */
+/** The lowest free machine address, or null if the network is full. */
 export function nextAddress(subnet: string, taken: ReadonlySet<string>): string | null {
   const { first, last } = range(subnet);
   const begin = first + (last - first >= 31 ? FIRST_MACHINE : 3);
@@ -26,7 +26,7 @@ export function nextAddress(subnet: string, taken: ReadonlySet<string>): string 
   return null;
 }
 
-/** The highest address that is free, for the forwarder of a port that comes and goes: machines get the lowest. */
+/** The highest free address, for the forwarder of a dynamic port. Machines are allocated from the bottom. */
 export function highestAddress(subnet: string, taken: ReadonlySet<string>): string {
   const { last } = range(subnet);
   const used = new Set([...taken].map(parseAddress));
@@ -37,18 +37,18 @@ export function highestAddress(subnet: string, taken: ReadonlySet<string>): stri
 
 export interface Reservations {
   /**
-   * Begins to find out which addresses are taken. Call the returned function with the addresses that were then listed:
-   * it adds the reserved ones.
+   * Call before listing the used addresses. The returned function takes the listed addresses and adds the reserved
+   * ones.
    */
   begin(): (listed: ReadonlySet<string>) => Set<string>;
   reserve(address: string): void;
-  /** The machine was made, or could not be made. From the next listing on, only the listing counts. */
+  /** Call when creating the machine has succeeded or failed. The reservation expires with the next listing. */
   settle(address: string): void;
 }
 
 /**
- * Addresses of one cluster that this process has given out, but that an earlier listing could not show yet. They keep
- * two pools that grow at the same time from getting the same address.
+ * Tracks the addresses that this process has allocated in one cluster but that a listing may not show yet, so that two
+ * pools that grow concurrently do not get the same address.
  */
 export function createReservations(): Reservations {
   const open = new Map<string, 'pending' | 'settled'>();

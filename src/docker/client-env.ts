@@ -1,9 +1,9 @@
 type Env = Readonly<Record<string, string | undefined>>;
 
-/** Variables that could lead the docker client to another engine than ours. */
+/** Variables that could point the Docker CLI at a different engine. */
 const ELSEWHERE = ['DOCKER_CONTEXT', 'DOCKER_HOST', 'DOCKER_TLS', 'DOCKER_TLS_VERIFY', 'DOCKER_CERT_PATH'];
 
-/** The whole environment, for a docker client that an operator starts and that talks to the engine behind `socket`. */
+/** The complete environment for an operator's Docker CLI that should use the engine behind `socket`. */
 export const towards = (socket: string, env: Env): Record<string, string> => ({
   ...only(env, (name) => !ELSEWHERE.includes(name)),
   DOCKER_HOST: `unix://${socket}`,
@@ -16,8 +16,8 @@ export function only(env: Env, isWanted: (name: string) => boolean): Record<stri
 }
 
 /**
- * The options with which skep runs the docker client itself. Compose files fill gaps from the client's environment: so
- * it gets nothing of skep's, and these say where its engine is and in which folder its logins are.
+ * Arguments that tell the Docker CLI its engine and config directory. Compose files are interpolated from the CLI's
+ * environment, so skep passes none of its own variables.
  */
 export const clientArgs = (socket: string, logins: string): readonly string[] => [
   '--host',
@@ -26,7 +26,7 @@ export const clientArgs = (socket: string, logins: string): readonly string[] =>
   logins,
 ];
 
-/** The variables with which the system's loader changes every program. They can be no variables of compose files. */
+/** Variables that affect the dynamic loader of every process. They are not allowed as Compose variables. */
 const OF_THE_LOADER =
   /^(LD_(AUDIT|ASSUME_KERNEL|BIND_NO[TW]|DEBUG|DEBUG_OUTPUT|DYNAMIC_WEAK|HWCAP_MASK|LIBRARY_PATH|ORIGIN_PATH|PRELOAD|PROFILE|PROFILE_OUTPUT|SHOW_AUXV|TRACE_LOADED_OBJECTS|VERBOSE|WARN)|GLIBC_TUNABLES|GCONV_PATH)$/;
 

@@ -3,13 +3,13 @@ import { isStatus } from './problems.ts';
 import { tarOf } from './tar.ts';
 
 type Body = Readonly<Record<string, unknown>>;
-/** Their texts by absolute path. */
+/** File contents by absolute path. */
 type Files = Readonly<Record<string, string>>;
 
-/** Starting a container takes 0.3–1 s; the rest is patience with a busy machine. */
+/** Starting a container takes 0.3–1 s. The rest is headroom for a busy machine. */
 const LIMIT_MS = 60_000;
 
-/** Makes a container, or takes the one that is there, and starts it. */
+/** Creates a container unless it exists, and starts it. */
 export async function runContainer(
   engine: Engine,
   name: string,
@@ -21,7 +21,7 @@ export async function runContainer(
   await startContainer(engine, name, signal);
 }
 
-/** Makes a container, or takes the one that is there. */
+/** Creates a container unless it exists. */
 export async function makeContainer(
   engine: Engine,
   name: string,
@@ -33,7 +33,7 @@ export async function makeContainer(
   if (Object.keys(files).length > 0) await putFiles(engine, name, files, signal);
 }
 
-/** Makes a container. Rejects when its name is taken. */
+/** Creates a container. Rejects if the name is taken. */
 export const createContainer = (
   engine: Engine,
   name: string,
@@ -45,7 +45,7 @@ export const createContainer = (
 export const startContainer = (engine: Engine, name: string, signal: AbortSignal): Promise<void> =>
   engine.call({ method: 'POST', path: `/containers/${name}/start`, limitMs: LIMIT_MS }, signal);
 
-/** Puts files into a container, which may run already. All may read and run them. */
+/** Copies files into a container, which may be running. They get mode 0755. */
 export async function putFiles(engine: Engine, name: string, files: Files, signal: AbortSignal): Promise<void> {
   const entries = Object.entries(files).map(([path, text]) => [path.slice(1), text]);
   const body = tarOf(Object.fromEntries(entries), 0o755);
@@ -53,7 +53,7 @@ export async function putFiles(engine: Engine, name: string, files: Files, signa
   await engine.call({ ...call, body, limitMs: LIMIT_MS }, signal);
 }
 
-/** Removes a container with its volumes, if it is there. */
+/** Removes a container and its volumes, if it exists. */
 export async function removeContainer(engine: Engine, name: string, signal: AbortSignal): Promise<void> {
   const query = { force: true, v: true };
   await engine
@@ -61,7 +61,7 @@ export async function removeContainer(engine: Engine, name: string, signal: Abor
     .catch(unless(404));
 }
 
-/** Takes an answer for a yes: it was so already. */
+/** Returns an error handler that treats this HTTP status as success, because the desired state already holds. */
 export const unless =
   (status: number) =>
   (error: unknown): undefined => {

@@ -2,8 +2,8 @@ import { dialImagined } from './imagined-swarm.ts';
 import { type ManagerSocket, openManagerSocket } from './manager-socket.ts';
 
 /**
- * A socket that answers a docker client as the manager of an empty swarm, in which all that is external to a stack is there. It agrees to
- * everything and makes nothing.
+ * Opens a socket that acts as the manager of an empty swarm, in which all of a stack's external resources exist. It
+ * accepts every request and creates nothing.
  * @param onService gets the spec of each service that the client would create
  */
 export const openEmptySwarm = (signal: AbortSignal, onService?: (spec: unknown) => void): Promise<ManagerSocket> =>
@@ -11,7 +11,7 @@ export const openEmptySwarm = (signal: AbortSignal, onService?: (spec: unknown) 
     dialImagined(({ method, kind, name, filter, body }) => {
       if (method === 'POST' && kind === 'services') onService?.(body);
       if (method === 'POST') return [201, { ID: 'new', Id: 'new' }];
-      // The client asks by name for external networks, and for those secrets and configs that it would make.
+      // The client looks up external networks by name, as well as the secrets and configs that it would create.
       if (kind === 'networks' && name) return [200, { Id: name, Name: name, Scope: 'swarm' }];
       if (name) return [404, { message: `there is no ${name}` }];
       return [200, (filter('name') ?? []).map((one) => ({ ID: one, Spec: { Name: one } }))];

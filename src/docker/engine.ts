@@ -7,16 +7,16 @@ import type { Clock } from '../base/clock.ts';
 import { withLimit } from '../base/limit.ts';
 
 /**
- * The API versions that skep speaks. The highest is that of Docker 29.0: with a lower one, Docker 29 erases `SwapBytes`
- * and `MemorySwappiness` of a service in every update. The lowest is that of Docker 20.10, since skep needs
+ * The supported API versions. The highest is that of Docker 29.0: with a lower one, Docker 29 erases a service's
+ * `SwapBytes` and `MemorySwappiness` on every update. The lowest is that of Docker 20.10, because skep needs
  * `CgroupnsMode` and swarm jobs.
  */
 export const OUR_API = { lowest: '1.41', highest: '1.52' } as const;
-/** Looks and small writes answer in 2–50 ms; the rest is for a busy machine. Our choice. */
+/** Reads and small writes take 2–50 ms. The rest is headroom for a busy machine. */
 const DEFAULT_LIMIT_MS = 5_000;
 export interface EngineCall {
   readonly method: 'GET' | 'POST' | 'PUT' | 'DELETE' | 'HEAD';
-  /** Begins with `/`, without a version. The caller percent-encodes names that come from outside. */
+  /** Starts with `/` and has no version prefix. The caller must percent-encode external names. */
   readonly path: string;
   /** Objects are sent as JSON, the form that the API expects for filters. */
   readonly query?: Readonly<Record<string, unknown>>;
@@ -30,10 +30,10 @@ export interface EngineCall {
  * socket's error.
  */
 export interface Engine {
-  /** Returns the parsed answer. It uses the kept connections, so at most `keep` calls run at once. */
+  /** Returns the parsed response. Uses the connection pool, so at most `keep` calls run at once. */
   call<T>(call: EngineCall, signal: AbortSignal): Promise<T>;
   /**
-   * Returns the answer as a stream on a connection of its own. The time limit ends with the headers; abort `signal` to
+   * Returns the response as a stream on a dedicated connection. The timeout covers only the headers; abort `signal` to
    * end the stream.
    */
   stream(call: EngineCall, signal: AbortSignal): Promise<IncomingMessage>;
@@ -42,7 +42,7 @@ export interface Engine {
   close(): void;
 }
 
-/** An error that the engine answered. */
+/** An error response from the engine. */
 export class EngineError extends Error {
   readonly status: number;
   constructor(status: number, message: string) {
@@ -53,11 +53,11 @@ export class EngineError extends Error {
 
 export interface EngineOptions {
   readonly clock: Clock;
-  /** Opens a new connection. It is called whenever a request finds none free. */
+  /** Opens a new connection. Called whenever no idle one is available. */
   readonly connect: (signal: AbortSignal) => Promise<Duplex>;
-  /** Connections kept open between calls. */
+  /** The size of the keep-alive connection pool. */
   readonly keep: number;
-  /** How long a call may take that says nothing else. */
+  /** The default timeout of a call. */
   readonly limitMs?: number;
 }
 
@@ -71,7 +71,7 @@ export function createEngine({ clock, connect, keep, limitMs = DEFAULT_LIMIT_MS 
   const [kept, own] = [createDocker(agents[0]), createDocker(agents[1])];
   let version: Promise<string> | null = null;
 
-  /** Kept connections close when another engine takes this one's place. The next engine may speak another version. */
+  /** Pooled connections close when the engine is replaced, and the new engine may support a different API version. */
   function forgetVersion(): void {
     version = null;
   }
@@ -83,12 +83,12 @@ export function createEngine({ clock, connect, keep, limitMs = DEFAULT_LIMIT_MS 
         (error) => done(error instanceof Error ? error : new Error(String(error))),
       );
     };
-    // docker-modem writes out each request for its log, also when nothing reads that log, with all connections of the
-    // agent. That costs ten times as much as the request itself.
+    // docker-modem inspects each request for its debug log, even if that is disabled, including all of the agent's
+    // connections. That costs ten times as much as the request.
     return Object.assign(new http.Agent(options), { createConnection, [inspect.custom]: () => 'agent' });
   }
 
-  /** All callers share one question, so it does not end with the call that came first. */
+  /** All callers share one negotiation, so it must not be cancelled with the first caller. */
   function negotiated(): Promise<string> {
     if (version === null) {
       const asked = withLimit(clock, limitMs, closed.signal, (signal) => ping(kept, signal));
@@ -109,7 +109,7 @@ export function createEngine({ clock, connect, keep, limitMs = DEFAULT_LIMIT_MS 
       return await limited();
     } catch (error) {
       if (!isVersionRefused(error) && !(call.method === 'GET' && isConnectionLost(error))) throw error;
-      forgetVersion(); // another engine may have come while the kept connection was idle
+      forgetVersion(); // the engine may have been replaced while the connection was idle
       return limited();
     }
   }
@@ -188,5 +188,5 @@ export const isVersionRefused = (error: unknown): boolean =>
 const isConnectionLost = (error: unknown): boolean =>
   ['ECONNRESET', 'EPIPE'].includes(String((error as { code?: unknown } | null)?.code));
 
-/** Escapes a name that skep did not choose, for a path of the Engine API. */
+/** Escapes an external name for use in an Engine API path. */
 export const segment = (text: string): string => text.split('/').map(encodeURIComponent).join('/');

@@ -1,7 +1,7 @@
 import type { Duplex } from 'node:stream';
 import type { Engine } from './engine.ts';
 
-/** Starts a command in a running container. The stream carries its input and output, framed as Docker does it. */
+/** Starts a command in a running container. Returns its input and output as a stream in Docker's multiplexed format. */
 export async function execIn(
   engine: Engine,
   container: string,

@@ -1,13 +1,13 @@
 import { Duplex } from 'node:stream';
 
-/** How many characters of a command's stderr are kept: one line for people. */
+/** Maximum characters of stderr to retain, enough for a one-line message. */
 const STDERR_LIMIT = 300;
 
 /**
- * The byte stream of a command that was started through an engine's exec API without a terminal. Writing goes to the
- * command's stdin, reading comes from its stdout. The frames are those of the Engine API, "Attach to a container,
- * stream format": one byte for the kind (1 stdout, 2 stderr), three empty ones, four for the length (big endian), then
- * the payload. If the command ends without a byte on stdout, the stream ends with an error that has the text of stderr.
+ * Wraps the stream of an exec without a TTY: writes go to the command's stdin, and reads come from its stdout. Frames
+ * follow the Engine API ("Attach to a container, stream format"): one byte for the stream type (1 stdout, 2 stderr),
+ * three of padding, four for the length (big endian), then the payload. If the command exits without writing to stdout,
+ * the stream fails with the text of stderr.
  */
 export function createExecStream(raw: Duplex): Duplex {
   let stderr = '';

@@ -1,16 +1,13 @@
 /**
- * The names that an image has on the node that it was copied to. Docker copies no digest with an image, and no name
- * when the image was asked for by digest or id. Such an image gets a tag made from its digest or id.
+ * The names of an image after it is copied to a node. Docker copies no digest, and no name if the image was referenced
+ * by digest or ID. Such an image gets a tag derived from its digest or ID.
  */
 export interface ImageNames {
-  /** The node has the image when one of its tags is this. */
+  /** The tag that indicates that the node has the image. */
   readonly tag: string;
-  /** Other tags by which people will look for the image. */
+  /** Additional tags that users expect the image to have. */
   readonly others: readonly string[];
-  /**
-   * The name under which Docker lists the image when the node pulled it itself; null: the image is not asked for by
-   * digest.
-   */
+  /** The name that Docker lists if the node pulled the image itself. Null if the image is not referenced by digest. */
   readonly pulled: string | null;
 }
 

@@ -4,27 +4,26 @@ import { json } from 'node:stream/consumers';
 import { ok, type Result } from '../base/result.ts';
 import { asSocket } from './exec-stream.ts';
 
-/** What a client asks of a manager: `GET /services?filters=…` has the kind `services`. */
+/** A client's request. `GET /services?filters=…` has the kind `services`. */
 interface ManagerRequest {
   readonly method: string;
   readonly kind: string;
-  /** Of one thing: its name or id. */
+  /** The name or ID, if the request is for a single object. */
   readonly name: string | undefined;
-  /** The names, or the labels, that a list is asked for. Null: all. */
+  /** The name or label filter of a list request. Null if there is none. */
   readonly filter: (of: 'name' | 'label') => readonly string[] | null;
   readonly body: unknown;
 }
 
-/** Status and body of an answer. */
 type ManagerAnswer = readonly [status: number, body: unknown];
 
-/** Above that of every client: each speaks its own newest version then. */
+/** Higher than any client's API version, so that each client uses its newest. */
 const NEWEST = '1.999';
 
 /**
- * Connections to a manager of a swarm that is not there. So a client can be asked what it thinks of a stack, and what it would do.
- * @param answers all but what each manager says of itself
- * @param version of the API that the manager speaks at most
+ * Dials a fake swarm manager, to find out whether a client accepts a stack and what it would do.
+ * @param answers handles all requests except `/_ping` and `/info`
+ * @param version the highest API version that the manager supports
  */
 export function dialImagined(
   answers: (request: ManagerRequest) => ManagerAnswer,

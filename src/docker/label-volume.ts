@@ -8,7 +8,7 @@ export interface LabelledVolume {
 
 type Labels = Readonly<Record<string, string>>;
 
-/** @param filters as the Engine API has them, e.g. `{label: [LABEL.record]}` */
+/** @param filters Engine API filters, e.g. `{label: [LABEL.record]}` */
 export async function listVolumes(
   engine: Engine,
   filters: Readonly<Record<string, readonly string[]>>,
@@ -21,8 +21,9 @@ export async function listVolumes(
 const NONCE = 'skep.nonce';
 
 /**
- * Makes an empty volume that only carries labels. False: another writer was first, since Docker gives each name only once.
- * @param nonce tells the writers apart
+ * Creates an empty volume that only carries labels. Volume names are unique, so this returns false if another writer
+ * was first.
+ * @param nonce identifies this writer
  */
 export async function claimVolume(
   engine: Engine,
@@ -36,9 +37,10 @@ export async function claimVolume(
 }
 
 /**
- * Makes an empty volume that only carries labels, or answers the one that has the name already. An engine that was killed while it made one
- * has it without labels from then on: it says nothing, and keeps the name for ever. Then the number at the end of the name gets a zero in
- * front. The volume is removed only when another one has its place: otherwise a writer that was suspended could remove a good one.
+ * Creates an empty volume that only carries labels, or returns the existing one with that name. An engine that is
+ * killed during creation leaves an unlabelled volume that occupies the name permanently. In that case, retries with a
+ * zero prepended to the name's trailing number. The unlabelled volume is removed only after its replacement exists,
+ * because a suspended writer could otherwise remove a valid one.
  */
 async function labelVolume(engine: Engine, Name: string, Labels: Labels, signal: AbortSignal): Promise<LabelledVolume> {
   const body = { Name, Labels };

@@ -11,12 +11,12 @@ export type Dial = (signal: AbortSignal) => Promise<Result<NodeJS.ReadWriteStrea
 export interface ManagerSocket {
   /** Absolute path of the socket. */
   readonly path: string;
-  /** Ends every connection and removes the socket. May be repeated. */
+  /** Closes all connections and removes the socket. Idempotent. */
   close(): Promise<void>;
 }
 
 export interface SocketOptions {
-  /** What a client hears before the reason when nobody can be dialled. */
+  /** The prefix of the error that a client gets when dialling fails. */
   readonly trouble?: string;
   /** Receives the first bytes that the client sends on each connection. */
   readonly onRequest?: (head: Buffer) => void;
@@ -25,8 +25,8 @@ export interface SocketOptions {
 }
 
 /**
- * A unix socket that only its owner can reach (0600 in a directory of 0700). Each connection is dialled when it comes, so
- * that it leads to a manager that answers at that moment. Without a client nothing is open.
+ * Opens a Unix socket that only its owner can access (0600 in a 0700 directory). Each connection is dialled on demand,
+ * so it goes to a manager that is reachable at that moment. No upstream connection is open without a client.
  */
 export async function openManagerSocket(
   dial: Dial,
@@ -75,7 +75,7 @@ async function carry(socket: Socket, dial: Dial, options: SocketOptions, signal:
     socket.destroy();
   });
   if (onRequest) socket.once('data', onRequest);
-  stream.on('close', () => socket.destroySoon()); // what has arrived is still written
+  stream.on('close', () => socket.destroySoon()); // flush any data already received
   socket.on('close', () => end(stream));
   socket.pipe(stream);
   stream.pipe(socket);
@@ -86,7 +86,10 @@ function end(stream: NodeJS.ReadWriteStream): void {
   else stream.end();
 }
 
-/** The docker client shows the message of an HTTP answer; a closed connection would only say "is the daemon running?". */
+/**
+ * Responds with an HTTP error, which the Docker CLI displays. For a closed connection it would only ask "is the daemon
+ * running?".
+ */
 function refuse(socket: Socket, why: string): void {
   const body = JSON.stringify({ message: `skep: ${why}` });
   const head = [

@@ -1,6 +1,6 @@
 import type { Silence } from '../model/hosts/silence.ts';
 
-/** skep did not reach a server's engine. The message is a sentence for people. */
+/** A server's engine is unreachable. The message is user-facing. */
 export class NotReached extends Error {
   readonly silence: Silence;
   constructor(message: string, silence: Silence) {

@@ -5,14 +5,14 @@ import type { Problem } from '../model/problem.ts';
 import { EngineError } from './engine.ts';
 import { NotReached } from './not-reached.ts';
 
-/** How many characters of Docker's own message are kept: one line for people. */
+/** Maximum characters of Docker's message to retain, enough for one line. */
 const DETAIL_LIMIT = 300;
-/** How many of them are from its beginning, when it is longer. The cause comes last. */
+/** How many of those come from the start of a longer message. The rest come from the end, which has the cause. */
 const HEAD = 100;
 
 /**
- * Runs `fn` and returns the engine's errors as values. Rejects only when `signal` is aborted or skep has a bug.
- * @param what names for people what was asked for, and of which machine
+ * Runs `fn` and returns engine errors as values. Rejects only if `signal` aborts, or on a bug.
+ * @param what describes the request and its machine, for messages
  */
 export async function answer<T>(
   what: string,
@@ -29,8 +29,8 @@ export async function answer<T>(
 }
 
 /**
- * Turns Docker's answer into a problem: by status code, and by the message only where Docker uses one code for several
- * things.
+ * Converts a Docker error to a `Problem` by status code, and by message only where Docker uses one code for several
+ * errors.
  */
 export function toProblem(error: unknown, what: string): Problem {
   if (error instanceof NoAnswerInTime) return { kind: 'unreachable', what, detail: error.message };
@@ -56,13 +56,13 @@ function fromAnswer(error: EngineError, what: string): Problem {
     case 501:
       return { kind: 'refused', field: null, detail };
     case 429:
-      // Docker never answers this, but a proxy before it may. A minute is our choice.
+      // Docker never returns this, but a proxy in front of it may.
       return { kind: 'throttled', retryAfterMs: 60_000 };
   }
-  // The following errors all come as 500 or 503, so only the message tells them apart.
+  // The following errors all have status 500 or 503, so only the message distinguishes them.
   if (says(error, 'update out of sequence')) return { kind: 'conflict', what };
-  // moby, daemon/cluster/errors.go: errNoQuorum-like sentence of `convertRaftError`; while an election runs, requests
-  // end after 20 s with gRPC's own words, seen on 20.10 and 28.5.
+  // moby, daemon/cluster/errors.go: the errNoQuorum-like message of `convertRaftError`. During an election, requests
+  // fail after 20 s with gRPC's own message (seen on 20.10 and 28.5).
   if (says(error, 'does not have a leader') || says(error, 'context deadline exceeded'))
     return { kind: 'no-leader', detail };
   // Go's syscall.ENOSPC.
@@ -87,33 +87,38 @@ export const isAlreadyInSwarm = (error: unknown): boolean => says(error, 'alread
 export const isNotInSwarm = (error: unknown): boolean => says(error, 'not part of a swarm');
 
 /**
- * The error errNoManager (moby, daemon/cluster/cluster.go) from an engine that is in no swarm, a 503: "This node is not
- * a swarm manager. Use "docker swarm init" …". For a worker, or a manager in trouble, the sentence continues
- * differently.
+ * moby, daemon/cluster/cluster.go: errNoManager from an engine that is not in a swarm, a 503: "This node is not a swarm
+ * manager. Use "docker swarm init" …". For a worker or an unhealthy manager, the message continues differently.
  */
 export const isInNoSwarm = (error: unknown): boolean =>
   isNotInSwarm(error) || says(error, 'not a swarm manager. Use "docker swarm init"');
 
-/** libnetwork, ipams: ErrIPAlreadyAllocated, a 403 at start: "Address already in use". Capital A: an address, no port. */
+/**
+ * libnetwork, ipams: ErrIPAlreadyAllocated, a 403 at start: "Address already in use". The capital A distinguishes it
+ * from a port conflict.
+ */
 export const isAddressTaken = (error: unknown): boolean => says(error, 'Address already in use');
 
 /** libnetwork, portallocator and the kernel: "port is already allocated", "bind: address already in use". A 500. */
 export const isPortTaken = (error: unknown): boolean => error instanceof EngineError && PORT_TAKEN.test(error.message);
 export const PORT_TAKEN = /port is already allocated|address already in use/;
 
-/** libnetwork, ipam: "Pool overlaps with other one on this address space". A 403, in older ones a 500. */
+/** libnetwork, ipam: "Pool overlaps with other one on this address space". A 403, or a 500 in older versions. */
 export const isSubnetTaken = (error: unknown): boolean => says(error, 'overlaps with other one');
 
 /** libnetwork, network.go: ActiveEndpointsError, a 403: "network X id Y has active endpoints". */
 export const hasActiveEndpoints = (error: unknown): boolean => says(error, 'has active endpoints');
 
-/** Linux's EPERM, as runc says it when a container is to have more rights than its engine: "operation not permitted". A 400 or 500. */
+/**
+ * Linux's EPERM, which runc reports when a container requests more privileges than its engine has: "operation not
+ * permitted". A 400 or 500.
+ */
 export const isForbidden = (error: unknown): boolean => says(error, 'operation not permitted');
 
 export const isStatus = (error: unknown, ...statuses: readonly number[]): boolean =>
   error instanceof EngineError && statuses.includes(error.status);
 
-/** Makes the text one short line, without gRPC's own words, or any join token or unlock key that Docker may have repeated. */
+/** Shortens a message to one line, strips the gRPC prefix, and redacts join tokens and unlock keys. */
 export function oneLine(text: string): string {
   const safe = text.replace(/SWM(TKN|KEY)-[\w+/=-]+/g, '(token)');
   const line = safe
@@ -124,8 +129,7 @@ export function oneLine(text: string): string {
 }
 
 /**
- * Node gives errors of sockets a code (ECONNREFUSED, HPE_INVALID_…). The error of an exec stream has the command's own
- * message.
+ * Socket errors have a code (ECONNREFUSED, HPE_INVALID_…), but an exec stream's error has only the command's message.
  */
 function isOfTheConnection(error: unknown): error is Error {
   return (

@@ -2,8 +2,8 @@ import type { IncomingMessage } from 'node:http';
 import type { Engine } from './engine.ts';
 
 /**
- * Reads the progress stream of a pull or a load to its end. Returns the names of the loaded images, or the ids of those
- * without a name. An error comes in the stream, after a status of 200; this throws it with Docker's own words.
+ * Consumes the progress stream of a pull or load. Returns the names of the loaded images, or the IDs of unnamed ones.
+ * Docker reports errors in the stream after a 200 status, and this throws them.
  */
 export async function readProgress(stream: IncomingMessage): Promise<readonly string[]> {
   const loaded: string[] = [];
@@ -29,13 +29,13 @@ function throwIfError(line: string): void {
   if (why !== undefined) throw new Error(why);
 }
 
-/** Rejects with Docker's own words. */
+/** Rejects with Docker's error message. */
 export async function pullImage(host: Engine, image: string, signal: AbortSignal): Promise<void> {
   const query = { fromImage: withTag(image) };
   await readProgress(await host.stream({ method: 'POST', path: '/images/create', query, limitMs: 120_000 }, signal));
 }
 
-/** Adds `latest`, since Docker would pull all tags of an image without one. */
+/** Adds `latest` if there is no tag, because Docker would otherwise pull all tags. */
 function withTag(image: string): string {
   return /[:@][^/]*$/.test(image) ? image : `${image}:latest`;
 }

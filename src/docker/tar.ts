@@ -1,9 +1,9 @@
-/** Size of a tar's blocks, bytes (POSIX ustar). */
+/** The tar block size in bytes (POSIX ustar). */
 const BLOCK = 512;
 
 /**
- * Makes a tar of small text files for the engine's archive API. Paths must be under 100 characters; by default all may
- * read the files.
+ * Creates a tar archive of small text files for the engine's archive API. Paths must be under 100 characters. The files
+ * are world-readable by default.
  */
 export function tarOf(files: Readonly<Record<string, string>>, mode = 0o644): Buffer {
   const parts = Object.entries(files).flatMap(([path, text]) => {
@@ -40,7 +40,7 @@ export async function* firstFileOf(tar: AsyncIterable<Buffer>, maxBytes: number)
   let pending: Buffer = Buffer.alloc(0);
   /** Bytes of an extended header that remain to be skipped. */
   let skip = 0;
-  /** Null: the file's header has not been read yet. */
+  /** Null until the file's header has been read. */
   let remaining: number | null = null;
   for await (const chunk of tar) {
     pending = pending.length === 0 ? chunk : Buffer.concat([pending, chunk]);

@@ -1,7 +1,10 @@
-/** Short values are no secrets, and would be found in words that have nothing to do with them. */
+/** Shorter values are not secrets, and would match unrelated words. */
 const SECRET_LENGTH = 4;
 
-/** No complaint repeats a value of a variable: it may be a password. Docker also writes it with escapes. */
+/**
+ * Replaces variable values in an error message with their names, because they may be passwords. Also matches the
+ * escaped form that Docker prints.
+ */
 export const withoutValues = (text: string, values: Readonly<Record<string, string>>): string =>
   Object.entries(values)
     .filter(([, value]) => value.length >= SECRET_LENGTH)

@@ -7,7 +7,7 @@ import { type OutputMap, type Service, ServiceError } from './protocol/service.t
 import { toXml } from './protocol/xml.ts';
 import type { JsonMap } from './template/json.ts';
 
-/** How a service is spoken to. `ec2` speaks the query protocol with other names around its answers. */
+/** A service's wire protocol. `ec2` is the query protocol with a different response envelope. */
 type Protocol = 'query' | 'ec2' | 'json';
 
 export interface Served {
@@ -15,7 +15,7 @@ export interface Served {
   readonly service: Service;
 }
 
-/** One request as its protocol has it. */
+/** A request, decoded from its wire protocol. */
 interface ParsedRequest {
   readonly action: string;
   readonly input: JsonMap;
@@ -24,9 +24,9 @@ interface ParsedRequest {
 const JSON_TYPE = 'application/x-amz-json-1.1';
 
 /**
- * AWS's API for one machine.
+ * Serves the AWS API on the local host.
  *
- * @param services by the names that AWS's signatures have for them, such as `autoscaling`
+ * @param services keyed by signing name, such as `autoscaling`
  * @param report reports unexpected errors
  */
 export function createRegionApp(
@@ -44,7 +44,7 @@ export function createRegionApp(
     const scope = readScope(req.header('authorization') ?? '');
     const served = scope && Object.hasOwn(services, scope.service) ? services[scope.service] : undefined;
     const target = req.header('x-amz-target');
-    // skep's own commands speak JSON to every service.
+    // skep's own commands use the JSON protocol for every service.
     const protocol = target === undefined && served ? served.protocol : 'json';
     const body = await req.text();
     try {

@@ -38,29 +38,29 @@ import { taggedImage } from './template/image-tags.ts';
 import type { StackResource } from './template/stack.ts';
 
 export interface RegionOptions {
-  /** The caller closes it, after the region. */
+  /** The caller closes the store after closing the region. */
   readonly store: Store;
   readonly engine: Engine;
   readonly clock: Clock;
   readonly random: Random;
-  /** Docker's name for an image of EC2. */
+  /** Maps an EC2 image ID to a Docker image name. */
   imageOf(image: string): string;
-  /** What a container needs so that an engine runs in it: part of the Engine API's `HostConfig`. */
+  /** The Engine API `HostConfig` settings that a container needs to run a nested Docker engine. */
   readonly hostConfig: Readonly<Record<string, unknown>>;
-  /** The same for a Docker engine that refuses the first, as some refuse privileged containers. */
+  /** Fallback for a Docker engine that rejects `hostConfig`, for example because it forbids privileged containers. */
   readonly lesserConfig?: Readonly<Record<string, unknown>>;
-  /** A directory for the logs of instances that failed. */
+  /** Directory for the logs of failed instances. */
   readonly logs: string;
-  /** Prints a line for the user, when something takes long or failed in the background. */
+  /** Prints a line for the user about a slow operation or a background failure. */
   say(text: string): void;
   /** Reports unexpected errors. */
   report(error: unknown): void;
 }
 
-/** AWS on one machine, as far as templates for swarms need it. */
+/** An emulated AWS region on one host, with the services that swarm templates need. */
 export interface Region {
   readonly app: Hono;
-  /** Ends all work. What was under way goes on when the region is opened again. */
+  /** Stops all work. Operations in progress resume when the region is reopened. */
   close(): Promise<void>;
 }
 
@@ -68,7 +68,7 @@ export function openRegion(options: RegionOptions): Region {
   const { store, engine, clock, random } = options;
   const recordsOf = openRecords(store, clock);
   const closing = new AbortController();
-  setMaxListeners(0, closing.signal); // some for each instance
+  setMaxListeners(0, closing.signal); // each instance adds several listeners
   const instances = createInstances({
     ...options,
     owner: idOf('name', store, random),
@@ -76,7 +76,7 @@ export function openRegion(options: RegionOptions): Region {
     imageOf: (image, resource) => taggedImage(image, tagsOf(resource)) ?? options.imageOf(image),
     answer: (request) => guestApp.fetch(request),
   });
-  /** The tags of the stack that has a resource with this key or `Ref`. */
+  /** The tags of the stack that contains the resource with this key or `Ref`. */
   const tagsOf = (resource: string): Readonly<Record<string, string>> =>
     ownersOf(store)
       .flatMap((owner) => recordsOf(owner).list())
@@ -153,12 +153,12 @@ export function openRegion(options: RegionOptions): Region {
     return createRegionApp({ ...services, cloudformation }, random, options.report).route('/', objects.app);
   }
   const app = appWith(async (url) => (await readFromFile(url)) ?? objects.read(url));
-  /** For programs on instances: the files of this machine are not theirs. */
+  /** The API for processes on instances, which must not read this host's files. */
   const guestApp = appWith(async (url) => objects.read(url));
   return {
     app,
     async close() {
-      // The shortest command starts again what stopped with the host.
+      // Even the shortest command waits for the restart of instances that stopped with the host.
       const found = withLimit(clock, FOUND_MS, closing.signal, () => instances.found).catch(() => {});
       await stacks.close();
       await functions.close();
@@ -170,7 +170,7 @@ export function openRegion(options: RegionOptions): Region {
   };
 }
 
-/** The text of a `file:` URL. Null: it is another one, or there is no such file. */
+/** Reads a `file:` URL. Returns null for any other scheme, or if the file cannot be read. */
 async function readFromFile(url: string): Promise<string | null> {
   try {
     return url.startsWith('file:') ? decodeText(await readFile(fileURLToPath(url))) : null;

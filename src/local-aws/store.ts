@@ -4,24 +4,24 @@ import Database from 'better-sqlite3';
 import type { Random } from '../base/random.ts';
 import type { Caller } from './protocol/service.ts';
 
-/** Documents of one kind that belong to one account and region, by id. They are JSON. */
+/** JSON documents of one kind in one account and region, keyed by ID. */
 export interface Collection<T> {
   get(id: string): T | null;
   put(id: string, document: T): void;
   remove(id: string): void;
-  /** In the order of their ids. */
+  /** Sorted by ID. */
   list(): readonly T[];
   clear(): void;
 }
 
-/** What a region knows. Written is written: a process that is killed right after `put` loses nothing. */
+/** The region's persistent state. A write survives even if the process is killed right after `put`. */
 export interface Store {
   collection<T>(kind: string, caller: Caller): Collection<T>;
-  /** The accounts and regions that have documents of this kind. By them a new process finds the work that the last one left. */
+  /** The accounts and regions that have documents of this kind. A new process uses them to find unfinished work. */
   owners(kind: string): readonly Caller[];
-  /** Of all that `work` writes, either everything is there afterwards or nothing. */
+  /** Commits all writes of `work` atomically. */
   transaction(work: () => void): void;
-  /** The file itself, for what is no document. */
+  /** The underlying database, for data that is not stored as documents. */
   readonly db: Database.Database;
   close(): void;
 }
@@ -30,18 +30,21 @@ const TABLE = `CREATE TABLE IF NOT EXISTS documents (
   kind TEXT, account TEXT, region TEXT, id TEXT, document TEXT NOT NULL, PRIMARY KEY (kind, account, region, id)) WITHOUT ROWID`;
 const OF = 'kind = ? AND account = ? AND region = ?';
 
-/** Opens the file, or makes one that only this user can read: parameters may be secret. Null: another process has it. */
+/**
+ * Opens the database, or creates it readable only by this user, because parameters may be secret. Returns null if
+ * another process holds the lock.
+ */
 export function openStore(path: string): Store | null {
   mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
   closeSync(openSync(path, 'a', 0o600));
   const db = new Database(path, { timeout: 0 });
   try {
     db.pragma('locking_mode = EXCLUSIVE');
-    // Nothing waits for the disk: only when the power fails, the last moments may be lost.
+    // Commits do not wait for fsync, so a power failure may lose the latest writes.
     db.pragma('journal_mode = WAL');
     db.pragma('synchronous = NORMAL');
     db.exec(TABLE);
-    // The first change of an open file takes the lock that it then keeps.
+    // The first write acquires the exclusive lock, which is held until the database is closed.
     db.pragma('user_version = 1');
   } catch (error) {
     db.close();
@@ -75,7 +78,7 @@ export function openStore(path: string): Store | null {
   };
 }
 
-/** An id that a store makes up when it is first asked for, and keeps. */
+/** Returns a random ID that is generated on first use and then persisted. */
 export function idOf(what: string, store: Store, random: Random): string {
   const collection = store.collection<string>(what, { account: '', region: '' });
   const id = collection.get('') ?? random.id(12);

@@ -1,7 +1,7 @@
 import process from 'node:process';
 import type { ReadStream } from 'node:tty';
 
-/** As `CliContext.ask` says. */
+/** Implements `CliContext.ask`. */
 export async function askPerson(
   question: string,
   signal: AbortSignal,
@@ -11,7 +11,7 @@ export async function askPerson(
   if (!input.isTTY) return null;
   const { createInterface } = await import('node:readline/promises');
   const terminal = createInterface({ input, output });
-  // While a question is open, Ctrl-C closes `terminal` and does not reach the process.
+  // During a prompt, Ctrl-C closes `terminal` and does not reach the process.
   const ended = new Promise<string>((resolve) => terminal.once('close', () => resolve('')));
   try {
     return await Promise.race([terminal.question(question, { signal }).catch(() => ''), ended]);

@@ -1,10 +1,10 @@
 import type { Region } from '../cli/cloudformation/region.ts';
 import { Refusal } from '../cli/exit.ts';
 
-/** Commands ask with it. It is none of AWS's, and opens nothing there. */
+/** The access key that commands send to the emulator. It is not valid on AWS. */
 export const ACCESS_KEY = 'skep';
 
-/** Speaks to CloudFormation in a region. */
+/** Creates a client for a region's CloudFormation API. */
 export const askBy =
   (send: (request: RequestInit) => Promise<Response>, region: string): Region['ask'] =>
   async (action, input) => {

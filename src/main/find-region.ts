@@ -4,11 +4,11 @@ import { Refusal } from '../cli/exit.ts';
 import { ACCESS_KEY, askBy } from './ask-region.ts';
 import { addressFile, holdRegion, type RegionNeeds } from './run-region.ts';
 
-/** A process that has just taken a place answers within this time. Our choice. */
+/** A process that has just locked the region's directory responds within this time. */
 const LIMIT_MS = 10_000;
 const RETRY_MS = 100;
 
-/** Finds the region that another process has opened at a place, or opens it. When that process ends, this one takes over from it. */
+/** Connects to the region that another process is serving, or opens it. Takes over if that process exits. */
 export async function findRegion(place: RegionPlace, needs: RegionNeeds, signal: AbortSignal): Promise<Region> {
   const { clock } = needs;
   let held = await holdRegion(place, needs, signal);
@@ -37,5 +37,5 @@ export async function findRegion(place: RegionPlace, needs: RegionNeeds, signal:
   };
 }
 
-/** Empty: it is not written yet. */
+/** Returns an empty string if the address file is not written yet. */
 const readAddress = (place: RegionPlace): Promise<string> => readFile(addressFile(place), 'utf8').catch(() => '');

@@ -3,10 +3,10 @@ import type { TableFiles } from '../providers/aws/table/files.ts';
 import { type TextStore, textsIn } from '../providers/remote/host-store.ts';
 import type { ProviderNeeds } from './provider-needs.ts';
 
-/** `hosts` and `cloud`: how machines are reached, by provider. `orders`: the machines that clouds were asked for. */
+/** `hosts` and `cloud` store each provider's connection details. `orders` stores the machines requested from clouds. */
 type Folder = 'hosts' | 'cloud' | 'orders';
 
-/** What a provider notes of machines: in the state directory, or in the table that holds the state. */
+/** Opens a provider's persisted machine state, in the state directory or the state table. */
 export async function openHostTexts(
   { state, stateTable, owner, ...needs }: ProviderNeeds,
   folder: Folder = 'hosts',
@@ -17,7 +17,7 @@ export async function openHostTexts(
   return textsInTable(files, close, folder);
 }
 
-/** A controller that takes over on another host needs these notes where a document is broken or gone. */
+/** A controller that takes over on another host needs this state if a spec is invalid or missing. */
 export const textsInTable = (files: TableFiles, close: TextStore['close'], folder: Folder = 'hosts'): TextStore => ({
   clusters: async () => [...(await files.all(folder)).keys()],
   read: (cluster) => files.read(folder, cluster),

@@ -26,9 +26,12 @@ import type { OpenState } from './open-state.ts';
 import { controllerId } from './owner.ts';
 import type { ProviderNeeds } from './provider-needs.ts';
 
-/** When parsing one file takes longer, skep ends the thread that parses it. */
+/** The parser thread is terminated if one file takes longer than this. */
 const PARSE_LIMIT_MS = 1_000;
-/** skep lists the specs directory this often, because hints may be lost. Our choice: twice within the default deletion grace. */
+/**
+ * Interval for listing the specs directory, because hints may be lost. It fits twice into the default deletion grace
+ * period.
+ */
 const RELIST_MS = 10_000;
 
 interface KeepNeeds extends Pick<ProviderNeeds, 'clock' | 'random' | 'failpoint'> {
@@ -38,11 +41,11 @@ interface KeepNeeds extends Pick<ProviderNeeds, 'clock' | 'random' | 'failpoint'
   readonly providers: Readonly<Record<ProviderKind, Provider>>;
   readonly kept: OpenState;
   readonly log: EventSink;
-  /** Null: metrics are not served. */
+  /** Null if metrics are not served. */
   readonly metrics: Pick<Metrics, 'leads' | 'passed'> | null;
 }
 
-/** Runs the controller with these providers and this state until it ends. */
+/** Runs the controller with these providers and this state until it exits. */
 export async function keepClusters(
   options: RunOptions,
   { providers, kept, log, metrics, ...needs }: KeepNeeds,
@@ -55,8 +58,8 @@ export async function keepClusters(
   const { statuses, lease } = kept;
   const known = await statuses.list(({ status }) => status.provider ?? '');
   const records = createRecordsReader(all, new Set(known));
-  // skep makes the specs directory only when no cluster exists. After a lost mount an empty one would look as if all documents were
-  // deleted. A provider that does not answer may still have clusters.
+  // Create the specs directory only if no cluster exists. After a lost mount, an empty directory would look as if all
+  // specs were deleted. An unreachable provider may still have clusters.
   const isFirst = known.length === 0 && (await keepsNothing(records, signal));
   const isDirectoryNew = isFirst && (await mkdir(paths.specs, { recursive: true })) !== undefined;
   const parser = createParser({ timeoutMs: PARSE_LIMIT_MS, clock });

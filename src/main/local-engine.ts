@@ -9,16 +9,17 @@ import type { Provider } from '../providers/provider.ts';
 import type { ProviderNeeds } from './provider-needs.ts';
 
 export interface PlaceNeeds extends Omit<ProviderNeeds, 'specs' | 'stateTable' | 'table' | 'version'> {
-  /** Docker's default socket. Tests name another one. */
+  /** Docker's default socket. Tests override it. */
   readonly ownHost?: string;
 }
 
-/** The file in the state directory that names the engine of the clusters. */
+/** The file in the state directory that records which engine hosts the clusters. */
 const noteIn = (state: string): string => join(state, 'docker-engine');
 
 /**
- * The engine of local clusters: what DOCKER_HOST says, else the one that they are on already, else the one that `docker ps` asks.
- * Without the second rule, `docker context use` would make skep build all clusters again on another engine.
+ * Selects the engine for local clusters: DOCKER_HOST, else the engine that already hosts them, else the Docker CLI's
+ * current engine. Without the second rule, `docker context use` would make skep recreate all clusters on another
+ * engine.
  */
 export async function findEngine(needs: PlaceNeeds, signal: AbortSignal): Promise<EnginePlace> {
   const { variable, ownHost = DEFAULT_HOST } = needs;
@@ -43,7 +44,10 @@ async function keepsClusters(needs: PlaceNeeds, dockerHost: string, signal: Abor
   }
 }
 
-/** The controller gives its `log`: then the provider logs once which engine answered and why, and keeps the file that names it while clusters are there. */
+/**
+ * With `log`, which only the controller passes, the provider logs once which engine it uses and why, and maintains the
+ * engine file while clusters exist.
+ */
 export function createLocal(needs: PlaceNeeds, log?: EventSink): Provider {
   let place: EnginePlace | null = null;
   let isTold = false;
@@ -74,7 +78,7 @@ export function createLocal(needs: PlaceNeeds, log?: EventSink): Provider {
         if (!list.ok || place === null) return list;
         if (!isTold) log.emit('SKP418', { what: describePlace(place) });
         isTold = true;
-        await note(list.value.length > 0 ? place.host : '').catch(() => {}); // tried again at the next list
+        await note(list.value.length > 0 ? place.host : '').catch(() => {}); // retried at the next listing
         return list;
       },
     },

@@ -11,14 +11,14 @@ import { createStatusFiles, type StatusStore } from '../controller/store/status-
 import type { WebNeeds } from '../web/needs.ts';
 import type { TableStateNeeds } from './table-state.ts';
 
-/** What the controller keeps for itself: on this host beside its statuses, or in a table that several hosts share. */
+/** The controller's own state: on this host next to the statuses, or in a table that several hosts share. */
 export interface OpenState {
   readonly lease: ControllerOptions['lease'];
   readonly statuses: StatusStore;
   readonly history: EventSink;
   readonly inbox: Inbox;
   readonly onStandby: () => void;
-  /** What the web page does with all that. */
+  /** The web UI's access to this state. */
   readonly forWeb: Pick<WebNeeds, 'leave' | 'isWaiting' | 'events'>;
   close(): Promise<void>;
 }
@@ -33,7 +33,7 @@ export async function openState(
   const { createSharedStatuses } = await import('./shared-statuses.ts');
   const shared = openTableState(paths.table, owner, needs);
   const statuses = createSharedStatuses(paths.status, shared.files, needs.clock, sink);
-  // Get the statuses of other hosts first: without them an empty directory would look like a first start.
+  // Fetch the statuses of other hosts first. Otherwise an empty directory would look like a first start.
   await statuses.follow();
   return {
     lease: shared.lease,

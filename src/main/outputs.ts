@@ -2,11 +2,12 @@ import { appendFileSync, writeFileSync } from 'node:fs';
 import { Socket } from 'node:net';
 import type { Output } from '../report/output.ts';
 
-/** This much may wait for a slow reader; further lines are dropped. Our choice: some thousand lines. */
+/** Maximum bytes buffered for a slow reader, a few thousand lines. Further lines are dropped. */
 const WAITING_BYTES = 1 << 20;
 
 /**
- * Writes lines and never fails. A line that a full disk or a closed pipe refuses is dropped, and the next line is tried again.
+ * Returns a line writer that never fails. A line is dropped if the disk is full or the pipe is closed, and the next
+ * line is attempted as usual.
  */
 export function lossyLines(stream: NodeJS.WriteStream): (line: string) => void {
   stream.on('error', () => {});
@@ -15,20 +16,26 @@ export function lossyLines(stream: NodeJS.WriteStream): (line: string) => void {
   };
 }
 
-/** The same for a file. It is opened for each line, so that it may be rotated, or made when the disk has room again. */
+/**
+ * Like `lossyLines`, for a file. Reopens the file for each line, so that it can be rotated, or created once the disk
+ * has space again.
+ */
 export function lossyFile(path: string): (line: string) => void {
   return (line) => {
     try {
       appendFileSync(path, line);
     } catch {
-      // The log itself cannot be written, so there is no place to report that.
+      // There is nowhere to report a failure to write the log.
     }
   };
 }
 
-/** Where a command's result goes. */
+/** The output stream for a command's result. */
 export interface ResultOutput extends Output {
-  /** Waits until all is written. Answers why something was not; null: nothing is missing, or the reader has gone. */
+  /**
+   * Waits until all output is written. Returns the write error, or null if there was none or the reader closed the
+   * pipe.
+   */
   settle(): Promise<string | null>;
 }
 
@@ -42,7 +49,7 @@ export function resultOutput(stream: NodeJS.WriteStream & { readonly fd: number 
   stream.on('error', note);
   const isFile = !(stream instanceof Socket);
 
-  /** Node's own stream to a file reports success when a full disk took only a part of the text. */
+  /** Node's own file stream reports success after a partial write to a full disk. */
   function writeToFile(text: string): void {
     try {
       writeFileSync(stream.fd, text);

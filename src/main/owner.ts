@@ -2,10 +2,10 @@ import { hostname } from 'node:os';
 import { resolve } from 'node:path';
 import { sha256 } from '../model/hash.ts';
 
-/** `--owner` when it is not given: a hash of the absolute specs and status paths, symlinks not resolved. */
+/** The default for `--owner`: a hash of the absolute specs and status paths, without resolving symlinks. */
 export function defaultOwner(specs: string, status: string): string {
   return sha256(`${resolve(specs)}\n${resolve(status)}`).slice(0, 12);
 }
 
-/** Tells one copy of the controller from another. */
+/** Uniquely identifies a controller process. */
 export const controllerId = (pid: number, salt: string): string => `${hostname()}-${pid}-${salt}`;

@@ -5,15 +5,15 @@ import type { Random } from '../base/random.ts';
 export interface ProviderNeeds {
   readonly owner: string;
   readonly state: string;
-  /** The table of `--state dynamodb://TABLE`. Undefined: `state` holds everything. */
+  /** The table of `--state dynamodb://TABLE`. Undefined if all state is in the `state` directory. */
   readonly stateTable: string | undefined;
   /** The specs directory, absolute. */
   readonly specs: string;
   /** `SKEP_TABLE`: name of the table of an account and region. */
   readonly table: string | undefined;
-  /** Reads a variable of the environment in which skep was started. */
+  /** Reads one of skep's environment variables. */
   readonly variable: (name: string) => string | undefined;
-  /** Of this program, e.g. `0.4.0`. */
+  /** skep's version, e.g. `0.4.0`. */
   readonly version: string;
   readonly clock: Clock;
   readonly random: Random;

@@ -6,8 +6,9 @@ import type { Provider } from '../providers/provider.ts';
 import type { ProviderNeeds } from './provider-needs.ts';
 
 /**
- * Loads and builds one provider. Loaded late: a command that touches no cluster should not wait for a Docker client.
- * @param log the controller's. Other commands give none, and then the provider writes no files of its own
+ * Loads and builds one provider. Loading is lazy, so that commands that touch no cluster do not wait for the Docker
+ * client.
+ * @param log the controller's log. Other commands omit it, and the provider then writes no files of its own.
  */
 export async function buildProvider(kind: ProviderKind, needs: ProviderNeeds, log?: EventSink): Promise<Provider> {
   const { owner, clock, random, failpoint } = needs;

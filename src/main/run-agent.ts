@@ -30,14 +30,14 @@ export interface AgentNeeds extends Pick<RunNeeds, 'clock' | 'random' | 'failpoi
   readonly times: AgentTimes;
 }
 
-/** The wait before metadata that did not answer is read again; one reading tries for 5 s. Our choice. */
+/** Delay before retrying unresponsive instance metadata. Each read itself retries for 5 s. */
 const METADATA_AGAIN_MS = 5_000;
 
-/** Auto Scaling puts it on its instances (Auto Scaling User Guide, "Tag Auto Scaling groups and instances"). */
+/** Auto Scaling sets this tag on its instances (Auto Scaling User Guide, "Tag Auto Scaling groups and instances"). */
 const GROUP_TAG = 'aws:autoscaling:groupName';
 const NO_GROUP = `instance metadata has no tag ${GROUP_TAG}: nothing holds this instance while it is drained`;
 
-/** `skep agent`: builds what one node's agent needs and runs it until it is stopped. Answers the exit code. */
+/** `skep agent`: builds the agent's dependencies and runs it until it is stopped. Returns the exit code. */
 export async function runSkepAgent(options: AgentRunOptions, needs: AgentNeeds, signal: AbortSignal): Promise<number> {
   const { dockerHost, metadataEndpoint, clock, random, version, failpoint, times } = needs;
   const sink = createLogSink({ level: 'info', format: 'json', clock, write: needs.log, color: false });
@@ -73,7 +73,10 @@ export async function runSkepAgent(options: AgentRunOptions, needs: AgentNeeds, 
   }
 }
 
-/** Reads the identity until it succeeds, because the agent can do nothing without it. Null: the agent was stopped before. */
+/**
+ * Retries reading the instance identity, without which the agent cannot work. Returns null if the agent is stopped
+ * first.
+ */
 async function learnWho(
   metadata: Metadata,
   { clock }: AgentNeeds,

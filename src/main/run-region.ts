@@ -18,18 +18,18 @@ import { createHostEngine, DEFAULT_HOST } from '../providers/local/host.ts';
 import { engineNeeds } from '../providers/local/machine-options.ts';
 
 export interface RegionNeeds {
-  /** Reads a variable of the environment in which skep was started. */
+  /** Reads one of skep's environment variables. */
   readonly variable: (name: string) => string | undefined;
   readonly clock: Clock;
   readonly random: Random;
-  /** Puts a line on stderr. */
+  /** Writes a line to stderr. */
   readonly log: (line: string) => void;
 }
 
-/** The process that has a region writes down where it answers. */
+/** The file in which the process that serves a region records its URL. */
 export const addressFile = ({ directory }: RegionPlace): string => join(directory, 'address');
 
-/** Opens the region of a place and serves it on loopback. Null: another process has it. */
+/** Opens the region and serves it on loopback. Returns null if another process has it open. */
 export async function holdRegion(
   place: RegionPlace,
   { variable, clock, random, log }: RegionNeeds,
@@ -60,7 +60,7 @@ export async function holdRegion(
       report: (error) => log(`${describeError(error)}\n`),
     });
     closers.push(region.close);
-    // It stays the same, so that shells which were told the address find it again.
+    // The secret is persistent, so that an address exported in a shell stays valid.
     const secret = idOf('address', store, random);
     const server = await serveOnLoopback(region.app, secret, place.port).catch((error: NodeJS.ErrnoException) => {
       throw error.code === 'EADDRINUSE' ? new Refusal(`Port ${place.port} is taken. Give another one: --port`) : error;
@@ -74,7 +74,7 @@ export async function holdRegion(
   }
 }
 
-/** Elsewhere all instances would be missing, and be made anew. */
+/** On a different engine, all instances would appear to be missing and be recreated. */
 function expectSameEngine(store: Store, host: string, { directory }: RegionPlace): void {
   const shelf = store.collection<string>('engine', { account: '', region: '' });
   const before = shelf.get('') ?? host;
@@ -86,7 +86,7 @@ function expectSameEngine(store: Store, host: string, { directory }: RegionPlace
   shelf.put('', host);
 }
 
-/** What was under way goes on as soon as a region is open. Without an engine it would fail, and be taken back. */
+/** Interrupted operations resume as soon as the region opens. Without an engine they would fail and roll back. */
 async function expectEngine(engine: Engine, host: string, signal: AbortSignal): Promise<void> {
   await engine.call({ method: 'GET', path: '/version', limitMs: 10_000 }, signal).catch((error) => {
     signal.throwIfAborted();
@@ -96,5 +96,7 @@ async function expectEngine(engine: Engine, host: string, signal: AbortSignal): 
 
 const PRIVILEGED = { privileged: true, capAdd: [], securityOpt: [], cgroup: 'host', binds: [] } as const;
 
-/** EC2's images have no names that Docker would take. One that Docker takes is meant. */
+/**
+ * Maps EC2 image IDs, which are not Docker images, to the default instance image. A Docker image name is used as is.
+ */
 const imageOf = (image: string): string => (/^(?!ami-)[a-z0-9]/.test(image) ? image : INSTANCE_IMAGE);

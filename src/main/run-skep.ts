@@ -18,11 +18,11 @@ import { buildProvider } from './providers.ts';
 export interface RunNeeds extends Omit<ProviderNeeds, 'owner' | 'state' | 'stateTable' | 'specs'> {
   readonly pid: number;
   readonly lease: LeaseTimes;
-  /** Puts a line on stderr. Never throws. */
+  /** Writes a line to stderr. Never throws. */
   readonly log: (line: string) => void;
 }
 
-/** `skep run`: builds the stores and providers, runs the controller, and answers the exit code. */
+/** `skep run`: builds the stores and providers, runs the controller, and returns the exit code. */
 export async function runSkep(
   options: RunOptions,
   needs: RunNeeds,
@@ -57,7 +57,8 @@ export async function runSkep(
     }
     return exitCodeOf(end, log);
   } finally {
-    // A page that does not close must not keep the ssh connections of providers, and with them this process.
+    // Close concurrently, so that a stuck web server cannot keep the providers' SSH connections, and with them the
+    // process, alive.
     const closing = [web?.close(), ...Object.values(providers).map((provider) => provider.close())];
     await Promise.all(closing).finally(() => kept.close());
   }
@@ -80,7 +81,7 @@ function openLog(options: RunOptions, { clock, log }: RunNeeds): EventSink {
   return createLogSink({ level, format, clock, write, color });
 }
 
-/** `--once`: 0 when everything rests as wanted, else 1 with the reasons. */
+/** For `--once`: returns 0 if everything settled in the desired state. Otherwise logs the reasons and returns 1. */
 function exitCodeOf(end: ControllerEnd, sink: EventSink): number {
   if (end.kind === 'stopped') return 0;
   const troubled = end.clusters.filter((cluster) => !cluster.ok);

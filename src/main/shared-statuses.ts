@@ -7,11 +7,13 @@ import { createStatusFiles, type StatusStore } from '../controller/store/status-
 import type { TableFiles } from '../providers/aws/table/files.ts';
 
 export interface SharedStatuses extends StatusStore {
-  /** Copies the statuses of the table into the directory, at most every 5 s. For a controller that stands by. Never rejects. */
+  /**
+   * Copies the statuses from the table to the directory, at most every 5 s. For a standby controller. Never rejects.
+   */
   follow(): Promise<void>;
 }
 
-/** The time between two beats of the controller, so a standby's directory is at most two beats old. */
+/** Equals the heartbeat interval, so a standby's directory is at most two heartbeats old. */
 const FOLLOW_MS = 5_000;
 const FOLDER = 'status';
 const HEARTBEAT = '_controller.json';
@@ -19,9 +21,9 @@ const AT_ONCE = 16;
 const IS_STATUS = /^[a-z0-9_].*\.json$/;
 
 /**
- * Statuses in a directory, and in a table for the other hosts. The table is written first: a status that is in the
- * directory was written to both, so it is not written again while nothing changes. Each write carries the term: one that an
- * earlier holder of the lease sends late is refused.
+ * Stores statuses in a directory, and in a table for the other hosts. The table is written first, so a status in the
+ * directory is known to be in both and need not be rewritten until it changes. Each write carries the term as a fencing
+ * token, so a late write from a previous leader is rejected.
  */
 export function createSharedStatuses(
   directory: string,
@@ -29,7 +31,7 @@ export function createSharedStatuses(
   clock: Clock,
   sink: EventSink,
 ): SharedStatuses {
-  /** The last term that this controller held; 0, which is below every term, before its first. */
+  /** This controller's latest term. Initially 0, which is below every term. */
   let term = 0;
   const statuses = createStatusFiles(directory, {
     ...realDisk,
@@ -45,14 +47,14 @@ export function createSharedStatuses(
   let following: Promise<void> = Promise.resolve();
   let followedAt = Number.NEGATIVE_INFINITY;
 
-  /** Answers what the table held, by file name. */
+  /** Syncs the directory from the table. Returns the table's contents by file name. */
   async function bring(): Promise<ReadonlyMap<string, string>> {
     const shared = await files.all(FOLDER);
     await realDisk.mkdir(directory);
     const names = (await realDisk.readdir(directory)).filter((name) => IS_STATUS.test(name));
     const local = new Map<string, string>();
     for (const name of names) local.set(name, await realDisk.readText(join(directory, name)));
-    // A table without statuses is new, so it gets those of this host.
+    // A table without statuses is new, so seed it from this host.
     if (shared.size === 0) for (const [name, text] of local) await files.write(FOLDER, name, text, term);
     else for (const name of names) if (!shared.has(name)) await realDisk.remove(join(directory, name));
     for (const [name, text] of shared) {
@@ -61,7 +63,10 @@ export function createSharedStatuses(
     return shared;
   }
 
-  /** Writes all statuses under the new term, so that the table refuses what an earlier holder still sends. The heartbeat is written anyway. */
+  /**
+   * Rewrites all statuses with the new term, to fence off the previous leader. Skips the heartbeat, which is written
+   * anyway.
+   */
   async function claim(shared: ReadonlyMap<string, string>): Promise<void> {
     const quiet = [...shared].filter(([name]) => name !== HEARTBEAT);
     await mapLimit(quiet, AT_ONCE, ([name, text]) => files.write(FOLDER, name, text, term));

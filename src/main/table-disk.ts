@@ -2,7 +2,7 @@ import { basename, dirname } from 'node:path';
 import type { Disk } from '../controller/store/disk.ts';
 import type { TableFiles } from '../providers/aws/table/files.ts';
 
-/** Files in a table where a controller or a command expects a disk. `/intents/x.json` is `x.json` in the folder `intents`. */
+/** Implements `Disk` on a DynamoDB table. `/intents/x.json` maps to `x.json` in the folder `intents`. */
 export function createTableDisk(files: TableFiles): Disk {
   const folderOf = (path: string): string => path.replace(/^\//, '');
   async function text(path: string): Promise<string> {

@@ -13,34 +13,34 @@ import { createTableDisk } from './table-disk.ts';
 export interface TableState extends SharedState {
   readonly lease: PlacedLease;
   readonly files: TableFiles;
-  /** Events of level info and above; trouble goes to `onTrouble`, which must not lead back here. */
+  /** Stores events of level info and above. Errors go to `onTrouble`, which must not write to this sink. */
   history(onTrouble: EventSink): EventSink;
 }
 
 export interface TableStateNeeds {
   readonly clock: Clock;
   readonly random: Random;
-  /** Of this program, e.g. `0.4.0`. */
+  /** skep's version, e.g. `0.4.0`. */
   readonly version: string;
 }
 
-/** Events that may wait to be written while the table does not answer; more are lost. */
+/** Maximum events queued while the table is unresponsive. Further events are dropped. */
 const WAITING = 500;
-/** How long a process that ends waits for its last events to be written. */
+/** How long an exiting process waits for its last events to be written. */
 const CLOSE_MS = 1_000;
 
-/** All that one owner keeps in a table. */
+/** Opens one owner's state in a table. */
 export function openTableState(name: string, owner: string, { clock, random, version }: TableStateNeeds): TableState {
   const writer = version.split('.').slice(0, 2).join('.');
   const client = createDynamoDb();
-  // This client does not retry: a late retry could renew the lease when its holder no longer counts on it.
+  // This client does not retry, because a late retry could renew a lease that its holder has already given up.
   const once = createDynamoDb({ attempts: 1 });
   const needs = { name, writer, clock, random };
   const table = createTable({ ...needs, client });
   const files = createTableFiles(table, owner);
   let told: Promise<void> = Promise.resolve();
   return {
-    // `isInPlace` need not look: when the item was removed while the lease is held, the next renewal finds that out.
+    // `isInPlace` needs no check: if the item is removed while the lease is held, the next renewal detects it.
     lease: {
       ...createTableLease(createTable({ ...needs, client: once }), owner),
       isInPlace: () => true,
@@ -84,7 +84,7 @@ export function openTableState(name: string, owner: string, { clock, random, ver
     async close() {
       const over = new AbortController();
       await Promise.race([told, clock.sleep(CLOSE_MS, over.signal).catch(() => {})]);
-      over.abort(NO_LONGER); // the timer would keep a command from ending
+      over.abort(NO_LONGER); // the timer would keep the process alive
       client.destroy();
       once.destroy();
     },

@@ -1,19 +1,19 @@
 import { SKEP } from './commands.ts';
 
-/** Whose record is in a swarm, or on a server. */
+/** The owner and cluster named by the record in a swarm or on a server. */
 export interface Keeper {
   readonly owner: string;
   readonly cluster: string;
 }
 
 /**
- * What people do about a swarm or a server that the skep of another owner keeps. A skep in a moved folder or on a second
- * computer has another owner, since its name is made of the paths. Two of them at work would undo each other's changes.
+ * Remediation for a swarm or server that another owner manages. The owner ID is derived from paths, so a moved
+ * directory or a second computer gives another owner. Two active controllers would undo each other's changes.
  */
 export const whoseItIs = ({ owner, cluster }: Keeper): string =>
   `the skep of owner ${owner} keeps it as ${cluster}. ${ifYours(owner)}. To free it instead, run there: ${SKEP.release(cluster)}`;
 
-/** What people do when another owner has a cluster of this name. `where`: such as "on this Docker engine". */
+/** Remediation when another owner has a cluster with this name. `where` is a phrase such as "on this Docker engine". */
 export const nameTakenBy = ({ owner, cluster }: Keeper, where: string): string =>
   `the skep of owner ${owner} keeps a cluster called ${cluster} ${where}. ${ifYours(owner)}. Otherwise give this cluster another name`;
 

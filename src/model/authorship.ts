@@ -1,5 +1,5 @@
-/** Who wrote a document as it stands there. */
+/** Who wrote the current version of a cluster spec. */
 export type Authorship =
   | { readonly commit: string; readonly author: string; readonly subject: string }
-  /** The file differs from what is committed, or git does not know it. */
+  /** The file has uncommitted changes or is untracked. */
   | 'by hand';

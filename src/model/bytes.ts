@@ -1,4 +1,4 @@
-/** A size for people: `41 GB`, `756 MB`, `3.4 kB`. */
+/** Formats a size: `41 GB`, `756 MB`, `3.4 kB`. */
 export function bytesInWords(bytes: number): string {
   const units = ['bytes', 'kB', 'MB', 'GB', 'TB'];
   const power = Math.min(Math.floor(Math.log10(Math.max(bytes, 1)) / 3), units.length - 1);

@@ -4,14 +4,14 @@ import { TRAITS } from './provider-traits.ts';
 import { LABEL } from './swarm/labels.ts';
 
 /**
- * Every command that skep tells people to type. Tests refuse such a command anywhere else in the sources, and hold each
- * one against the options that there are.
+ * Every command that skep suggests to users. Tests reject such commands elsewhere in the source, and check each against
+ * the available options.
  *
- * NAME stands for the cluster in code that does not know it: `withName` puts it in. FILE and other words in capitals are
- * for the operator to replace.
+ * NAME is a placeholder for the cluster name, which `withName` fills in. The operator replaces FILE and other uppercase
+ * words.
  */
 
-/** A word as a shell takes it: a path may have spaces. */
+/** Quotes a word for the shell, since paths may contain spaces. */
 const typed = (word: string): string =>
   /^[\w@%+=:,./…-]+$/.test(word) ? word : `'${word.replaceAll("'", String.raw`'\''`)}'`;
 
@@ -19,10 +19,10 @@ const line = (...words: readonly (string | false | undefined)[]): string =>
   words.filter((word) => word !== false && word !== undefined && word !== '').join(' ');
 
 export interface RecoverOptions {
-  /** Servers that are off for good. */
+  /** Servers that are permanently down. */
   readonly lost?: readonly string[];
   readonly survivor?: string | undefined;
-  /** A backup, and the file with its key. */
+  /** A backup and its key file. */
   readonly from?: string | undefined;
   readonly keyFile?: string | undefined;
   readonly unlockKeyFile?: string | undefined;
@@ -32,10 +32,10 @@ export interface RecoverOptions {
 const option = (name: string, value: string | null | undefined): string =>
   value == null ? '' : `${name} ${typed(value)}`;
 
-/** Commands of skep, typed where skep runs. */
+/** skep commands, run on the controller's host. */
 export const SKEP = {
   abort: (cluster: string) => `skep abort ${cluster}`,
-  /** @param server as people type it after `ssh` */
+  /** @param server an SSH destination */
   adopt: (server: string, cluster: string, { user, identityFile, config, jump }: Partial<SshSettings> = {}) =>
     line(
       `skep adopt ${user && !server.includes('@') ? `${user}@${server}` : server}`,
@@ -44,7 +44,7 @@ export const SKEP = {
       ...[jump ?? []].flat().map((bastion) => option('-J', bastion)),
       `--name ${cluster}`,
     ),
-  /** Shows the swarm of a server as a document, and changes nothing. */
+  /** Prints a server's swarm as a cluster spec, without changing anything. */
   adoptShow: (server: string) => `skep adopt ${server} --show`,
   backUp: (cluster: string, service: string) => `skep backup ${cluster} ${service}`,
   /** Without a service: all services that await a restore. */
@@ -55,16 +55,16 @@ export const SKEP = {
   listReplaced: (cluster: string, id?: string) => line('skep replaced', cluster, id),
   removeReplaced: (cluster: string, id: string) => `skep replaced ${cluster} ${id} --remove`,
   undoRestore: (cluster: string, service: string) => `skep restore ${cluster} ${service} --undo`,
-  /** @param change the change of a held step; without it the deletion of the cluster is confirmed */
+  /** @param change the digest of a held change. If omitted, confirms the cluster's deletion. */
   confirm: (cluster: string, change?: string) => line('skep confirm', cluster, option('--change', change)),
   connect: (cluster: string) => `skep connect ${cluster}`,
-  /** @param from the file whose document is copied */
+  /** @param from the spec file to copy */
   create: (cluster: string, from: string) => `skep create ${cluster} --from ${typed(from)}`,
-  /** @param command of Docker, for any manager that answers */
+  /** @param command a Docker command, run on any reachable manager */
   docker: (cluster: string, command: string) => `skep docker ${cluster} -- ${command}`,
   doctor: (file?: string) => line('skep doctor', file),
   events: (cluster: string) => `skep events ${cluster}`,
-  /** @param on the node whose task it is; without it any task that runs */
+  /** @param on the task's node. If omitted, any running task is used. */
   exec: (cluster: string, task: string, command: string, on?: string) =>
     line(`skep exec ${cluster} ${task}`, option('--node', on), `-- ${command}`),
   explain: (cluster: string) => `skep explain ${cluster}`,
@@ -72,11 +72,11 @@ export const SKEP = {
   forward: (cluster: string, task: string, ports: string) => `skep forward ${cluster} ${task} ${ports}`,
   logs: (cluster: string, task: string, on?: string) =>
     line(`skep logs ${cluster} ${task} --tail 100`, option('--node', on)),
-  /** @param node where the service is to run, with its data */
+  /** @param node the destination for the service and its data */
   move: (cluster: string, service: string, node: string) => `skep move ${cluster} ${service} ${node}`,
   pause: (cluster: string) => `skep pause ${cluster}`,
   plan: () => 'skep plan',
-  /** @param server left out: all that need it */
+  /** @param server if omitted, all servers that need a reboot */
   reboot: (cluster: string, server?: string) => line('skep reboot', cluster, server),
   recover: (cluster: string, options: RecoverOptions = {}) =>
     line(
@@ -94,9 +94,9 @@ export const SKEP = {
   rm: (cluster: string) => `skep rm ${cluster}`,
   rolloutNow: (cluster: string) => `skep rollout ${cluster} --now`,
   run: () => 'skep run',
-  /** Makes a cluster to try skep on, where no other is declared. */
+  /** Creates a demo cluster if no other is declared. */
   runDemo: () => 'skep run --demo',
-  /** Does what is due, and ends. */
+  /** Runs the pending work, then exits. */
   runOnce: () => 'skep run --once',
   runAs: (owner?: string) => line('skep run --owner', owner && typed(owner)),
   runWithWeb: () => 'skep run --web HOST:PORT',
@@ -111,7 +111,7 @@ export const SKEP = {
   validate: (path: string) => `skep validate ${typed(path)}`,
   waitUntilReady: (cluster: string) => `skep wait ${cluster} --for=Ready`,
   removeStack: (stack: string) => `skep cloudformation down ${stack}`,
-  /** @param resources what cannot be removed */
+  /** @param resources resources that cannot be deleted */
   letGo: (stack: string, resources: readonly string[]) =>
     `skep cloudformation down ${stack} --retain-resources ${resources.join(' ')}`,
   serveStacks: () => 'skep cloudformation serve',
@@ -120,9 +120,8 @@ export const SKEP = {
 const inSwarm = (command: string): string => SKEP.docker('NAME', command);
 
 /**
- * The Docker commands that end a hold, a drift or the cause of a notice. People paste them on the machine where skep
- * runs, and no manager answers `docker` there. The list is complete: a test pastes each command into a shell beside a
- * real cluster.
+ * Docker commands that resolve a hold, drift or notice. Users paste them on the controller's host, where plain `docker`
+ * does not reach a manager. The list is complete: a test runs each command in a shell against a real cluster.
  */
 export const CURES = {
   activate: (node: string) => inSwarm(`node update --availability active ${node}`),
@@ -131,64 +130,64 @@ export const CURES = {
   demote: (node: string) => inSwarm(`node demote ${node}`),
   removeMember: (node: string) => inSwarm(`node rm --force ${node}`),
   rollBack: (service: string) => inSwarm(`service rollback ${service}`),
-  /** Releases all data on the node's disk. */
+  /** Allows all data on the node's disk to be discarded. */
   letNodesDataGo: (node: string) => inSwarm(`node update --label-add ${LABEL.data}=discard ${node}`),
   letServicesDataGo: (service: string) => inSwarm(`service update --label-add ${LABEL.data}=discard ${service}`),
   /** Docker restarts no task that already runs on a node that meets the new constraint. */
   bindToNode: (service: string, node: string) =>
     inSwarm(`service update --constraint-add node.hostname==${node} ${service}`),
   stopInDrain: (service: string) => inSwarm(`service update --label-add skep.drain=force ${service}`),
-  /** Ends the wait of a drain for this service. */
+  /** Stops a drain from waiting for this service. */
   skipInDrain: (service: string) => inSwarm(`service update --label-add skep.drain=skip ${service}`),
-  /** Restarts its tasks. LARGER is another network of the swarm. */
+  /** Restarts the service's tasks. LARGER is a placeholder for another network in the swarm. */
   leaveNetwork: (service: string, network: string) =>
     inSwarm(`service update --network-add LARGER --network-rm ${network} ${service}`),
   startAnew: (service: string) => inSwarm(`service update --force ${service}`),
   rotateRoot: () => inSwarm('swarm ca --rotate'),
-  /** Prints the command that brings a server into the swarm. */
+  /** Prints the command that joins a server to the swarm. */
   showJoinCommand: () => inSwarm('swarm join-token worker'),
   showUnlockKey: () => inSwarm('swarm unlock-key'),
   endAutolock: () => inSwarm('swarm update --autolock=false'),
-  /** Removes a volume of the host's engine. */
+  /** Removes a volume from the host's engine. */
   removeDisk: (volume: string) => `docker volume rm ${volume}`,
   unpause: (machine: string) => `docker unpause ${machine}`,
   /** Restarts a node that is a container. */
   restartNode: (machine: string) => `docker restart ${machine}`,
-  /** A command for the engine of one machine. Only on `local` can it be given from the host. */
+  /** A command for one machine's engine. Only the `local` provider can run it from the host. */
   unlock: (machine: string, provider: ProviderKind) => TRAITS[provider].onMachine(machine, 'swarm unlock'),
   leave: (machine: string, provider: ProviderKind) => TRAITS[provider].onMachine(machine, 'swarm leave --force'),
 } as const;
 
-/** Docker makes the MAC of an address in an overlay network from it (moby, libnetwork/netutils). */
+/** Docker derives an overlay endpoint's MAC address from its IP address (moby, libnetwork/netutils). */
 const macOf = (address: string): string =>
   ['02:42', ...address.split('.').map((part) => Number(part).toString(16).padStart(2, '0'))].join(':');
 
-/** Commands that people type on a server of their own, beside its engine. */
+/** Commands that users run on their own servers. */
 export const ON_SERVER = {
   /** @param location a volume or a directory on the node */
   listFiles: (location: string, directory: string, image: string) =>
     `docker run --rm -v ${typed(`${location}:/old:ro`)} --entrypoint ls ${typed(image)} -lA ${typed(`/old/${directory}`)}`,
   beginSwarm: () => 'docker swarm init',
-  /** For a node whose swarm is gone: without force Docker lets no manager go. */
+  /** For a node whose swarm is gone. Docker does not let a manager leave without `--force`. */
   forceLeaveSwarm: () => 'docker swarm leave --force',
-  /** Gives up the swarm on the disk of an engine that is locked or broken. */
+  /** Moves the swarm state of a locked or broken engine aside. */
   setSwarmAside: () =>
     'at=$(docker info -f {{.DockerRootDir}}); systemctl stop docker.socket docker; mv $at/swarm $at/swarm.$(date +%s); systemctl start docker',
   demote: (node: string) => `docker node demote ${node}`,
   promote: (node: string) => `docker node promote ${node}`,
-  /** @param id of a node that is down: its name may be that of another one */
+  /** @param id the ID of a down node, whose name another node may share */
   removeNode: (id: string) => `docker node rm ${id}`,
-  /** The swarm learns of the new name within 20 seconds. */
+  /** The swarm picks up the new name within 20 seconds. */
   rename: (name: string) => `hostnamectl set-hostname ${name}`,
   startContainers: (names: string) => `docker start ${names}`,
   removeVolume: (volume: string) => `docker volume rm ${volume}`,
-  /** The record's copy, and the mark that the server is taken. */
+  /** Removes the copy of the record and the marker that claims the server. */
   removeOurVolumes: () => 'docker volume ls -qf label=skep.owner | xargs -r docker volume rm',
-  /** The names of the packages differ between servers, and apt refuses names that it does not know. */
+  /** Package names vary between servers, and apt rejects unknown names. */
   letAptUpgrade: () => "apt-mark showhold | grep -E 'docker|containerd' | xargs apt-mark unhold",
-  /** Upgrades by the system itself leave these packages alone. */
+  /** Excludes these packages from the system's own upgrades. */
   keepFromUpgrades: (packages: string) => `apt-mark hold ${packages}`,
-  /** The last file of apt wins. */
+  /** In apt's configuration, the last file wins. */
   keepFromRestarting: (system: 'apt' | 'dnf') =>
     system === 'apt'
       ? `echo 'Unattended-Upgrade::Automatic-Reboot "false";' >/etc/apt/apt.conf.d/99no-restarts`
@@ -205,26 +204,29 @@ export const ON_SERVER = {
   reloadEngine: () => 'systemctl reload docker',
   showEngineLog: () => 'journalctl -u docker',
   setClock: () => 'timedatectl set-ntp true',
-  /** Until the next restart, for these addresses alone: whoever reaches the port of VXLAN is in the networks. */
+  /**
+   * Lasts until the next reboot. Limited to these addresses, because anyone who reaches the VXLAN port can access the
+   * overlay networks.
+   */
   openPort: (port: number, protocol: 'tcp' | 'udp', from: readonly string[]) =>
     `iptables -I INPUT -s ${from.join(',')} -p ${protocol} --dport ${port} -j ACCEPT`,
   /**
-   * Tells Docker's table where an address of an overlay network is, as Docker itself does it.
+   * Restores the VXLAN forwarding (FDB) entry for an overlay address, as Docker would create it.
    *
-   * @param via the address of the server that has it
+   * @param via the address of the server that hosts the overlay address
    */
   restoreWay: (namespace: string, address: string, via: string) =>
     `nsenter --net=/var/run/docker/netns/${namespace} bridge fdb replace ${macOf(address)} dev vxlan0 dst ${via} self permanent`,
-  /** The same for an address whose MAC is not known either. */
+  /** Restores the neighbor entry, for an address whose MAC is also unknown. */
   restoreNeighbour: (namespace: string, address: string) =>
     `nsenter --net=/var/run/docker/netns/${namespace} ip neigh replace ${address} lladdr ${macOf(address)} dev vxlan0 nud permanent`,
   allowDocker: (user: string) => `sudo usermod -aG docker ${user}`,
 } as const;
 
-/** When the line is only taken out, an engine that is told to reload keeps the value that it had. */
+/** The option must be set to false: if the line is only removed, a reloaded engine retains the old value. */
 export const END_LIVE_RESTORE = `write "live-restore": false into /etc/docker/daemon.json, then run there: ${ON_SERVER.reloadEngine()}`;
 
-/** Commands for the Docker engine and the tools of the machine where skep runs. */
+/** Commands for the Docker engine and the tools on the controller's host. */
 export const HERE = {
   pull: (image: string) => `docker pull ${image}`,
   load: () => 'docker load -i FILE',
@@ -232,14 +234,14 @@ export const HERE = {
   showLog: (container: string) => `docker logs ${container}`,
   /** `cgroup2fs` is version 2. */
   showCgroup: () => 'stat -fc %T /sys/fs/cgroup',
-  /** Docker Desktop's engine runs under a kernel of its own. */
+  /** Docker Desktop's engine runs on a separate kernel. */
   showLimitsOfEngine: () => 'docker run --rm alpine sysctl fs.inotify',
-  /** Not sysctl: Debian has it in /usr/sbin, which is not on the PATH of ordinary users. */
+  /** Avoids sysctl, which Debian installs in /usr/sbin, outside the PATH of ordinary users. */
   showLimits: () => 'grep -r . /proc/sys/fs/inotify',
   setLimits: (instances: number, watches: number) =>
     `sudo sysctl fs.inotify.max_user_instances=${instances} fs.inotify.max_user_watches=${watches}`,
   showRoom: (path: string) => `df -h ${typed(path)}`,
-  /** A key for ssh that works without a question, where ssh looks for it by itself. */
+  /** Creates an SSH key without a passphrase, in the default location. */
   makeKey: () => "ssh-keygen -t ed25519 -N '' -f ~/.ssh/id_ed25519",
   loadModule: (module: string) => `sudo modprobe ${module}`,
   keepModule: (module: string) => `echo ${module} | sudo tee /etc/modules-load.d/skep-${module}.conf`,
@@ -249,31 +251,31 @@ export const HERE = {
   showBoot: (container: string) => `docker exec ${container} cat /var/log/cloud-init-output.log`,
   showEndOfBoot: () => 'docker exec ID tail /var/log/cloud-init-output.log',
   inContainer: (container: string, command: string) => `docker exec ${container} ${command}`,
-  /** @param ssh the whole command that logs in */
+  /** @param ssh the full SSH login command */
   asRootBySsh: (ssh: string, command: string) => `${ssh} sudo ${command}`,
-  /** @param ssh the whole command that logs in */
+  /** @param ssh the full SSH login command */
   askEngine: (ssh: string) => `${ssh} docker version`,
   untrack: (path: string) => `git rm --cached -- ${typed(path)}`,
   pullCommits: () => 'git pull',
-  /** Where the checkout is on no branch, nothing can be pulled. */
+  /** For a detached HEAD, where `git pull` does not work. */
   checkOut: (commit: string) => `git checkout ${commit.slice(0, 10)}`,
-  /** Makes what is checked out the next commit after a newer one. */
+  /** Commits the checked-out tree on top of a newer commit. */
   commitWayBack: (newer: string) => `git reset --soft ${newer.slice(0, 10)} && git commit -m back`,
 } as const;
 
-/** Commands of AWS's own program. */
+/** AWS CLI commands. */
 export const AWS_CLI = {
-  /** @param skipped a resource that stays as it is, because it cannot be changed back */
+  /** @param skipped a resource to skip because it cannot be rolled back */
   continueRollback: (stack: string, skipped?: string) =>
     line(
       `aws cloudformation continue-update-rollback --stack-name ${stack}`,
       skipped && `--resources-to-skip ${skipped}`,
     ),
   rollBackStack: (stack: string) => `aws cloudformation rollback-stack --stack-name ${stack}`,
-  /** @param kept a resource that stays, because it cannot be deleted */
+  /** @param kept a resource to retain because it cannot be deleted */
   deleteStack: (stack: string, kept?: string) =>
     line(`aws cloudformation delete-stack --stack-name ${stack}`, kept && `--retain-resources ${kept}`),
-  /** Ends its machines. */
+  /** Also terminates the group's instances. */
   deleteGroup: (group: string) =>
     `aws autoscaling delete-auto-scaling-group --force-delete --auto-scaling-group-name ${group}`,
   resumeLaunches: (group: string) =>
@@ -284,12 +286,12 @@ export const AWS_CLI = {
     `aws iam put-role-permissions-boundary --role-name ${role} --permissions-boundary ${boundary}`,
 } as const;
 
-/** Puts the name of the cluster into a command for people. So the code that names a command need not know the cluster. */
+/** Fills in the NAME placeholder, so that code that suggests a command need not know the cluster. */
 export const withName = (text: string, cluster: string): string => text.replace(/(skep \w+) NAME\b/g, `$1 ${cluster}`);
 
-/** For people on a manager of a swarm that skep does not keep. */
+/** Rewrites commands to run directly on a manager, for swarms that skep does not manage. */
 export const onManager = (text: string): string => text.replaceAll(/skep docker \S+ -- /g, 'docker ');
 
-/** What people do with a server that runs containers of theirs: skep itself takes only unused ones. */
+/** Tells the user to join a server that already runs containers. skep itself claims only unused servers. */
 export const bringIn = (server: string, cluster: string): string =>
   `bring ${server} into the swarm yourself, with the command that this prints: ${withName(CURES.showJoinCommand(), cluster)}`;

@@ -1,9 +1,9 @@
-/** One mistake in a file, with its place. The first line and the first column are 1. */
+/** A validation error and its position in a file. Lines and columns are 1-based. */
 export interface Complaint {
   readonly path: string;
   readonly line: number;
   readonly column: number;
-  /** What is wrong (what is allowed; did you mean …). */
+  /** Format: problem (allowed values; did you mean …). */
   readonly message: string;
 }
 

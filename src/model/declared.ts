@@ -2,44 +2,42 @@ import type { Complaint } from './complaint.ts';
 import type { Desired } from './desired.ts';
 import type { Source } from './record.ts';
 
-/** What the specs directory says of one cluster now. */
+/** The current state of one cluster in the specs directory. */
 export type Declared =
   | {
       readonly kind: 'document';
       readonly desired: Desired;
-      /** Why the checkout counts as older than the accepted one (safety.md 8). Left out: it does not. */
+      /** Why the checkout is considered older than the accepted commit (safety.md 8). Omitted if it is not. */
       readonly behind?: string;
     }
-  /** The file is there and has mistakes. The last good spec stays in force. */
+  /** The file exists but is invalid. The last valid spec stays in effect. */
   | { readonly kind: 'broken'; readonly complaints: readonly Complaint[] }
-  /** Several documents claim the name. None of them wins. */
+  /** Several specs use the name. None is applied. */
   | { readonly kind: 'conflict'; readonly places: readonly Source[] }
-  /** No document claims the name. safety.md 9 says when that is a deletion. */
+  /** No spec uses the name. safety.md 9 defines when that means deletion. */
   | { readonly kind: 'absent'; readonly absence: Absence };
 
 export interface Absence {
-  /**
-   * The wall time of the listing from which on the document was missing as it is now. Null: there is none yet.
-   */
+  /** Wall time of the first listing that showed the spec missing as it is now. Null if there is none yet. */
   readonly firstMissedAt: number | null;
-  /** True: the document was missing from all listings for at least the deletion grace period. */
+  /** True if the spec was missing from every listing for at least the deletion grace period. */
   readonly settled: boolean;
-  /** When the absence may be settled at the earliest, in ms since the epoch. Null: not known. */
+  /** Earliest time at which the absence can be settled, in ms since the epoch. Null if unknown. */
   readonly settlesAt: number | null;
   /**
-   * Why the document need not have been removed. Its deletion is then held until an operator confirms it. Null: it was
-   * removed.
+   * Why the spec may not have been removed on purpose. The deletion is then held until an operator confirms it. Null if
+   * it was removed.
    */
   readonly suspicion: Suspicion | null;
-  /** The commit with which the document went. Left out: none did, or it is not known. */
+  /** The commit that removed the spec. Omitted if there is none or it is unknown. */
   readonly commit?: string;
 }
 
 export interface Suspicion {
-  /** The explanation in a sentence. */
+  /** A one-sentence explanation. */
   readonly why: string;
-  /** What brings the document back. */
+  /** How to restore the spec. */
   readonly cure: string;
-  /** True: skep cannot look where the document was, so nobody can confirm that it was removed. */
+  /** True if skep cannot read the spec's location, so the removal cannot be confirmed. */
   readonly isBlind?: true;
 }

@@ -13,7 +13,7 @@ import { type ListedMachine, type ProviderTraits, traitsOf } from './provider-tr
 import type { Source } from './record.ts';
 import type { LiveSwarmOptions, Role, SwarmInitOptions } from './swarm/swarm-view.ts';
 
-/** What a spec asks for, as the planner needs it. */
+/** A cluster spec, expanded for the planner. */
 export interface Desired {
   readonly cluster: ClusterName;
   readonly spec: ClusterSpec;
@@ -25,19 +25,19 @@ export interface Desired {
   readonly swarm: SwarmInitOptions;
   readonly swarmOptions: LiveSwarmOptions;
   readonly maintenance: Maintenance;
-  /** Complaints that do not make the document wrong, e.g. one manager. */
+  /** Problems that do not invalidate the spec, e.g. a single manager. */
   readonly warnings: readonly string[];
 }
 
 export interface DesiredPool {
   readonly name: string;
   readonly role: Role;
-  /** How many nodes it has to have now. */
+  /** The current target number of nodes. */
   readonly count: number;
-  /** Within what skep decides on `count`. Null: the document says a number. */
+  /** The autoscaling range for `count`. Null if the spec sets a fixed number. */
   readonly range: (Range & { readonly idleAfterMs: number }) | null;
   readonly zones: readonly string[];
-  /** The machines that the pool may take, if the document lists them. Otherwise empty. */
+  /** The machines available to the pool, if the spec lists them. Otherwise empty. */
   readonly listed: readonly ListedMachine[];
   /** The spec's `nodeLabels`. */
   readonly nodeLabels: Readonly<Record<string, string>>;
@@ -45,21 +45,20 @@ export interface DesiredPool {
   readonly availability: 'active' | 'drain';
   readonly machineHash: string;
   readonly hashInputs: unknown;
-  /** The fields that EC2 makes the machine from. */
+  /** The EC2 instance settings. */
   readonly machine: AwsMachine;
   readonly localData: 'Protect' | 'Discard';
   readonly rollout: RolloutPolicy;
   readonly health: HealthPolicy;
 }
 
-/** sha256 of the normalised document. */
+/** SHA-256 of the normalized spec. */
 export function specHashOf(spec: ClusterSpec): string {
   return sha256(canonicalJson(spec));
 }
 
 /**
- * @param sizes from the record: how many nodes skep last decided on, for pools with a range. Such a pool without one
- * has its `min`.
+ * @param sizes the last chosen size of each autoscaled pool, from the record. A pool without an entry gets its `min`.
  */
 export function expand(spec: ClusterSpec, source: Source, sizes: PoolSizes = {}): Desired {
   const { managers, workers, rollout, health, maintenance, swarm } = spec.spec;
@@ -126,6 +125,6 @@ export function expand(spec: ClusterSpec, source: Source, sizes: PoolSizes = {})
 
 export const within = ({ min, max }: Range, count: number): number => Math.min(max, Math.max(min, count));
 
-/** The same, with the numbers of nodes that the record has. */
+/** Applies the pool sizes from the record. */
 export const withSizes = (desired: Desired, sizes: PoolSizes | undefined): Desired =>
   sizes && desired.pools.some(({ range }) => range) ? expand(desired.spec, desired.source, sizes) : desired;

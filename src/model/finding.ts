@@ -18,7 +18,7 @@ const CHECKS = [
   'docker-client',
   'git',
   'directories',
-  // Of a swarm:
+  // Swarm checks:
   'network',
   'members',
   'quorum',
@@ -43,7 +43,7 @@ const finding = z.strictObject({
 });
 export type Finding = z.output<typeof finding>;
 
-/** `skep doctor -o json`. Stable: fields and checks are added, never changed or taken away. */
+/** Output of `skep doctor -o json`. Stable: fields and checks may be added, but are never changed or removed. */
 export const doctorReportSchema = z.strictObject({
   apiVersion: z.literal('skep/v1alpha1'),
   kind: z.literal('DoctorReport'),
@@ -51,6 +51,6 @@ export const doctorReportSchema = z.strictObject({
   findings: z.array(finding),
 });
 
-/** The worst level of these findings. ok when there is none. */
+/** The worst level among the findings, or `ok` if there are none. */
 export const worstLevel = (findings: readonly Finding[]): Finding['level'] =>
   LEVELS.findLast((level) => findings.some((found) => found.level === level)) ?? 'ok';

@@ -1,8 +1,8 @@
-/** What tells this fleet from others, for people. */
+/** Identifies this fleet to users. */
 export interface FleetName {
-  /** Such as `production`. Missing: it has none. */
+  /** E.g. `production`. Omitted if the fleet is unnamed. */
   readonly name?: string;
-  /** Where people open the web page; ends with a slash. Missing: nobody said it, so nothing links there. */
+  /** URL of the web UI, with a trailing slash. If omitted, no links are generated. */
   readonly url?: string;
 }
 

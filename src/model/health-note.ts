@@ -1,13 +1,13 @@
 import type { MachineId } from './ids.ts';
 
 /**
- * What healing has to know about a machine and neither the machine nor the swarm can tell. The record keeps it, so it
- * outlives controllers.
+ * Self-healing state that neither the machine nor the swarm can provide. Stored on the record, so it survives
+ * controller restarts.
  */
 export interface HealthNote {
   /**
-   * `bad`: since when the machine has looked bad. `start`: when skep started it. `startup`: when skep gave it up
-   * because it never became a member.
+   * What `at` marks. `bad`: the machine became unhealthy. `start`: skep started it. `startup`: skep gave up on it
+   * because it never joined.
    */
   readonly kind: 'bad' | 'start' | 'startup';
   readonly machine: MachineId;

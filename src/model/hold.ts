@@ -1,18 +1,18 @@
 export interface HoldKind {
   /**
-   * What ends the hold. `operator`: only a file, an intent or the record. `world`: also a change of a machine or the swarm,
-   * which may come without a hint, so skep looks again at intervals.
+   * What clears the hold. `operator`: only a file, an intent or the record. `world`: also a change in a machine or the
+   * swarm, which may not trigger an event, so skep polls.
    */
   readonly endsBy: 'operator' | 'world';
-  /** True: it keeps only serving nodes from being replaced. Nodes that serve nothing go anyway. */
+  /** True if the hold only blocks replacing serving nodes. Other nodes are still removed. */
   readonly isOfReplacing?: true;
-  /** True: an operator asked for it, so it is no trouble to report. */
+  /** True if an operator requested the hold, so it raises no alert. */
   readonly isWished?: true;
-  /** True: simulated clusters never have this hold. */
+  /** True if the hold never occurs in simulated clusters. */
   readonly isReal?: true;
 }
 
-/** The reasons of holds (safety.md 7). Each has a heading in docs/holds.md. */
+/** Hold reasons (safety.md 7). Each has a heading in docs/holds.md. */
 export const HOLDS = {
   Paused: { endsBy: 'world', isWished: true },
   DeletionHeld: { endsBy: 'operator' },
@@ -40,33 +40,33 @@ export const HOLDS = {
 export type HoldReason = keyof typeof HOLDS;
 export const HOLD_REASONS = Object.keys(HOLDS) as [HoldReason, ...HoldReason[]];
 export const holdKind = (reason: HoldReason): HoldKind => HOLDS[reason];
-/** Whether the hold says that the swarm as a whole does not work. It is told before all others. */
+/** Whether the hold means that the whole swarm is down. Such holds are reported first. */
 export const isOfSwarm = ({ reason }: { readonly reason: string }): boolean =>
   reason === 'QuorumLost' || reason === 'SwarmUnreachable';
 /** The page that explains the reason. The package ships docs/. */
 export const holdPage = (reason: string): string => `docs/holds.md#${reason.toLowerCase()}`;
-/** Reasons that earlier versions wrote. They are still read. */
+/** Reasons written by earlier versions, which are still accepted on read. */
 export const FORMER_HOLD_REASONS = ['NotYet'] as const;
 
 /** Kinds of intents that release holds. */
 export const HOLD_ASKS = ['confirm', 'confirm-change', 'resume', 'rollout', 'retry'] as const;
 export type HoldAsk = (typeof HOLD_ASKS)[number];
 
-/** A step that skep does not take until an operator agrees or something changes. */
+/** A step that is blocked until an operator approves it or conditions change. */
 export interface Hold {
   readonly reason: HoldReason;
   /** What is held, e.g. `remove demo-web-x1y2`. */
   readonly what: string;
-  /** Why, in a sentence. */
+  /** A one-sentence explanation. */
   readonly why: string;
   /** The command, edit or event that releases it. */
   readonly release: string;
-  /** The digest of the held change, for `skep confirm NAME --change`. Left out: the hold is about no such change. */
+  /** The digest of the held change, for `skep confirm NAME --change`. Omitted for other holds. */
   readonly change?: string;
-  /** True: its end begins the grace time after which the cluster is deleted. */
+  /** True if releasing the hold starts the cluster's deletion grace period. */
   readonly beginsDeletion?: true;
-  /** True: an operator asked for it, though others with this reason are trouble. */
+  /** True if an operator requested this hold, although its reason normally raises an alert. */
   readonly isWished?: true;
-  /** What an operator asks skep for to release it; `release` has the command. Left out: no request to skep alone releases it. */
+  /** The intent that releases the hold; `release` has the command. Omitted if no intent alone releases it. */
   readonly ask?: HoldAsk;
 }

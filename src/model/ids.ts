@@ -4,11 +4,11 @@ type Branded<B extends string> = string & { readonly [brand]: B };
 /** `metadata.name`: a cluster's identity, unique over the watched tree. */
 export type ClusterName = Branded<'ClusterName'>;
 /**
- * A machine's name and host name: `<cluster>-<pool>-<4 chars>`. On EC2 it is the id of the instance, and on hosts it is
- * the server's own host name.
+ * A machine's name and hostname: `<cluster>-<pool>-<4 chars>`. On EC2 it is the instance ID, and with the `hosts`
+ * provider the server's own hostname.
  */
 export type MachineId = Branded<'MachineId'>;
-/** A swarm node id, as Docker gives it. */
+/** A swarm node ID, assigned by Docker. */
 export type NodeId = Branded<'NodeId'>;
 /** A swarm's cluster id. */
 export type SwarmId = Branded<'SwarmId'>;
@@ -19,5 +19,5 @@ export type ProviderKind = (typeof PROVIDER_KINDS)[number];
 export const perKind = <T>(of: (kind: ProviderKind) => T): Record<ProviderKind, T> =>
   Object.fromEntries(PROVIDER_KINDS.map((kind) => [kind, of(kind)])) as Record<ProviderKind, T>;
 
-/** The pool that holds the managers. Worker pools cannot take this name. */
+/** The name of the manager pool. Worker pools cannot use it. */
 export const MANAGERS = 'managers';

@@ -11,18 +11,16 @@ import { type Fields, withoutNewDefaults } from './policy/new-defaults.ts';
 export type AwsMachine = z.output<typeof workerMachineSchema>;
 const AWS_MACHINE: AwsMachine = workerMachineSchema.parse({});
 
-/** A pool as its document declares it. */
+/** A pool as declared in the spec. */
 type DeclaredPool = Partial<ClusterSpec['spec']['workers'][number]> | ClusterSpec['spec']['managers'];
 
 const nameOf = (pool: DeclaredPool): string => ('name' in pool && pool.name) || MANAGERS;
 
 export const awsMachineOf = ({ machine }: DeclaredPool): AwsMachine => ({ ...AWS_MACHINE, ...machine });
 
-/** From which values a machine was made, and whether it would be made differently now. */
-
 /**
- * The fields of a machine on AWS that the first release hashed, also at their defaults. Nothing may ever be added: skep
- * would replace every machine.
+ * The AWS machine fields that the first release hashed, even at their defaults. Never add to this list: skep would
+ * replace every machine.
  */
 const FIRST: Fields = {
   instanceType: true,
@@ -37,8 +35,8 @@ const LEAST = { region: 'eu-west-3', image: {}, agent: { source: 'https://exampl
 const DEFAULTS = { ...awsSchema.parse(LEAST), ...AWS_MACHINE };
 
 /**
- * The fields of a spec and of the machine's pool that can only change by replacing the machine, for each provider. The
- * configuration of the engine is among them everywhere.
+ * Per provider, the spec and pool fields that can change only by replacing the machine. The engine configuration is
+ * included for every provider.
  */
 const MADE_OF: Readonly<Record<ProviderKind, (spec: ClusterSpec['spec'], pool: DeclaredPool) => object>> = {
   aws: (spec, pool) => {
@@ -56,7 +54,7 @@ const MADE_OF: Readonly<Record<ProviderKind, (spec: ClusterSpec['spec'], pool: D
     const engine = version === null ? {} : { engineVersion: version };
     return block ? { program: block.program, machine: settingsOf(block, nameOf(pool)), ...engine } : {};
   },
-  // Nothing that stands in a document is what a host is made of: it was there before.
+  // Hosts exist before skep, so no spec field defines them.
   hosts: () => ({}),
   local: ({ local: { image, privileged, capAdd, securityOpt, cgroup, binds } }) => {
     return { image, privileged, capAdd, securityOpt, cgroup, binds };
@@ -68,12 +66,12 @@ const MADE_OF: Readonly<Record<ProviderKind, (spec: ClusterSpec['spec'], pool: D
 };
 
 /**
- * The values from which the machine hash is made. The record keeps them beside the hash. So a newer skep with another
- * formula computes the hash again, and does not take the new formula for a difference (S14).
+ * The inputs of the machine hash. The record stores them with the hash, so a newer skep with a different formula can
+ * rehash them instead of treating the machine as outdated (S14).
  */
 export function machineHashInputs({ spec }: ClusterSpec, pool: DeclaredPool): unknown {
   const { provider, engine } = spec;
-  // Left out when empty, as before this field existed, so that the hash stays the same.
+  // Omitted when empty, so that hashes from before this field existed stay the same.
   const configured = Object.keys(engine.config).length > 0 ? { engineConfig: engine.config } : {};
   return { provider, ...MADE_OF[provider](spec, pool), ...configured };
 }
@@ -82,7 +80,7 @@ export function machineHashV1(inputs: unknown): string {
   return `v1:${sha256(canonicalJson(inputs)).slice(0, 16)}`;
 }
 
-/** The hash that a machine of this pool has if it is made today. A pool that is not declared has no fields of its own. */
+/** The hash that a new machine in this pool would get. An undeclared pool has no fields of its own. */
 export function machineHashOf(spec: ClusterSpec, pool: string): string {
   const { managers, workers } = spec.spec;
   const declared = pool === MANAGERS ? managers : (workers.find(({ name }) => name === pool) ?? {});
@@ -90,31 +88,34 @@ export function machineHashOf(spec: ClusterSpec, pool: string): string {
 }
 
 interface Made {
-  /** The machine hash, made by any version of the formula. */
+  /** The machine hash, from any version of the formula. */
   readonly hash: string;
 }
 interface PoolHash {
   readonly machineHash: string;
 }
 interface RecordedHashes {
-  /** Machine hash → the values that it was made from. */
+  /** Machine hash → its inputs. */
   readonly hashInputs: Readonly<Record<string, unknown>>;
 }
 
-/** Whether a machine was made from another spec than its pool has now. What cannot be known is no difference (S14). */
+/**
+ * Whether the machine was created from a different spec than its pool now has. False if that cannot be determined
+ * (S14).
+ */
 export function isOutdated(machine: Made, pool: PoolHash, record: RecordedHashes | null): boolean {
   const hash = todaysHash(machine, pool, record);
   return hash !== null && hash !== pool.machineHash;
 }
 
 /**
- * Another version of the formula made the hash, and the record does not have its values. So skep cannot know whether
- * the machine is outdated.
+ * Whether the hash is from another version of the formula and the record lacks its inputs. skep then cannot determine
+ * whether the machine is outdated.
  */
 export const unknownHash = (machine: Made, pool: PoolHash, record: RecordedHashes | null): boolean =>
   todaysHash(machine, pool, record) === null;
 
-/** The machine's hash by the present formula. Null: it cannot be known. */
+/** The machine's hash under the current formula. Null if unknown. */
 function todaysHash({ hash }: Made, pool: PoolHash, record: RecordedHashes | null): string | null {
   if (versionOf(hash) === versionOf(pool.machineHash)) return hash;
   const inputs = record?.hashInputs[hash];

@@ -2,14 +2,14 @@ import { NETWORK_CHECKS, type SkippedCheck, skipAll } from './hosts/skipped-chec
 import type { NodeId } from './ids.ts';
 
 /**
- * The networks of a swarm as its managers know them. The servers' own tables and names should say the same. Docker
- * shows all green while they do not.
+ * A swarm's networks according to its managers. Each server's forwarding tables and DNS records should match, but
+ * Docker reports no error when they do not.
  */
 export interface SwarmNetworks {
   readonly servers: readonly NetworkServer[];
   readonly networks: readonly OverlayNetwork[];
   readonly services: readonly NetworkService[];
-  /** The UDP port for packets between servers. Left out: 4789. */
+  /** The UDP port for VXLAN traffic. Default: 4789. */
   readonly dataPort?: number;
 }
 
@@ -17,45 +17,48 @@ export interface NetworkServer {
   readonly id: NodeId;
   readonly name: string;
   readonly address: string | null;
-  /** Where its VXLAN packets go. Only the server itself knows: see `withDataAddresses`. Left out: unknown. */
+  /** The server's VXLAN endpoint. Only the server itself knows it: see `withDataAddresses`. Omitted if unknown. */
   readonly dataAddress?: string;
-  /** False: Docker says itself that it is away. Nothing is asked there, and nothing leads there. */
+  /** False if Docker reports the node as down. No probes are sent from or to it. */
   readonly isReady: boolean;
 }
 
 export interface OverlayNetwork {
   readonly id: string;
   readonly name: string;
-  /** Every server has an address in it, drained ones too. Left out: only servers with tasks on it. */
+  /**
+   * Every server has an address in the ingress network, even if drained. Other networks include only servers with tasks
+   * on them.
+   */
   readonly isIngress?: true;
   readonly isEncrypted?: true;
-  /** How many addresses it can give. Null: not known. */
+  /** The number of assignable addresses. Null if unknown. */
   readonly size: number | null;
-  /** How many of them services, tasks and servers have. */
+  /** Addresses in use by services, tasks and servers. */
   readonly used: { readonly services: number; readonly tasks: number; readonly servers: number };
 }
 
 export interface NetworkService {
   readonly id: string;
   readonly name: string;
-  /** True: its tasks are being replaced, so nothing about them counts. */
+  /** True while the service's tasks are being replaced. Findings about them are ignored. */
   readonly isUpdating: boolean;
-  /** Those that run. */
+  /** Running tasks only. */
   readonly tasks: readonly NetworkTask[];
 }
 
 interface NetworkTask {
   readonly id: string;
   readonly server: NodeId;
-  /** Since when it runs, in ms since the epoch by its server's clock. */
+  /** Start time in ms since the epoch, by the server's clock. */
   readonly since: number;
-  /** By the id of the network, without the length of the prefix. */
+  /** Keyed by network ID, without the prefix length. */
   readonly addresses: Readonly<Record<string, string>>;
 }
 
-/** What one server is asked. `questionFor` in `network/questions.ts` makes it. */
+/** The probes to run on one server. Built by `questionFor`. */
 export interface NetworkQuestion {
-  /** Those that it is on. It tells its own address in each. */
+  /** The networks that the server is attached to. It reports its own address in each. */
   readonly networks: readonly Pick<OverlayNetwork, 'id' | 'isIngress'>[];
   readonly ways: readonly { readonly to: NodeId; readonly network: string; readonly address: string }[];
   readonly names: readonly NameAsked[];
@@ -66,36 +69,36 @@ interface NameAsked {
   readonly network: string;
   /** The service's name. */
   readonly name: string;
-  /** How many of its tasks must be found under it. */
+  /** The number of tasks that the name must resolve to. */
   readonly tasks: number;
 }
 
-/** Where packets for an address must go. */
+/** The expected forwarding entry for an overlay address. */
 export interface EntryAsked {
   readonly network: string;
   readonly address: string;
-  /** The server that has it, and its address outside the network. */
+  /** The server that hosts the address, and that server's underlay address. */
   readonly server: NodeId;
   readonly via: string;
 }
 
-/** What one server found from within Docker's own networks. All that is missing here is as it should be, or was not asked. */
+/** One server's probe results from inside Docker's networks. Anything not listed is correct or was not probed. */
 export interface NetworkFindings {
-  /** Its own address in each network, by the network's id: by these the others find it. */
+  /** The server's own address in each network, by network ID. Other servers probe these. */
   readonly addresses: Readonly<Record<string, string>>;
-  /** Its `--data-path-addr`. Null: it has none, and uses its control address. Left out: unknown. */
+  /** The server's `--data-path-addr`. Null if it uses its control address. Omitted if unknown. */
   readonly dataAddress?: string | null;
   readonly ways: readonly WayFound[];
-  /** Names that lead to fewer tasks than there are. */
+  /** DNS names that resolve to too few tasks. */
   readonly names: readonly (NameAsked & { readonly found: number })[];
   readonly entries: readonly EntryFound[];
-  /** Names that lead to all their tasks. Left out: none. */
+  /** DNS names that resolve to all their tasks. */
   readonly resolved?: readonly string[];
-  /** The checks that could not run. Left out: none. */
+  /** The checks that could not run, if any. */
   readonly unknown?: readonly SkippedCheck[];
-  /** True: that is so because Docker has made no namespace there, as in the moment after the server started. */
+  /** True if checks were skipped because Docker has not created a namespace yet, as happens just after boot. */
   readonly isEarly?: true;
-  /** How much of a core the question took there. Left out: not known. */
+  /** CPU time that the probes used on the server. Omitted if unknown. */
   readonly cpuMs?: number;
 }
 
@@ -111,61 +114,64 @@ export const noFindings = (reason: SkippedCheck['reason'], detail?: string): Net
 export interface WayFound {
   readonly to: NodeId;
   readonly network: string;
-  /** `tcp-lost`: a ping arrives, and no connection comes about. `large-lost`: only small packets arrive. */
+  /** `tcp-lost`: pings arrive, but TCP connections fail. `large-lost`: only small packets arrive. */
   readonly is: 'open' | 'closed' | 'tcp-lost' | 'large-lost';
-  /** The largest packet that the network below carries, in bytes, with what Docker adds. Left out: all that Docker sends. */
+  /** The underlay's path MTU in bytes, including Docker's overhead. Omitted if full-size packets arrive. */
   readonly carries?: number;
 }
 
 export interface EntryFound extends EntryAsked {
-  /** `no-neighbour`: the address has no MAC. `no-way`: the MAC leads nowhere. `astray`: it leads to another server. */
+  /**
+   * `no-neighbour`: no neighbor entry. `no-way`: no FDB entry for the MAC. `astray`: the FDB entry points to the wrong
+   * server.
+   */
   readonly is: 'no-neighbour' | 'no-way' | 'astray';
-  /** Where the server has the table, below `/var/run/docker/netns`. Left out: not known. */
+  /** The network namespace under `/var/run/docker/netns`. Omitted if unknown. */
   readonly namespace?: string;
-  /** With `astray`: where it leads. */
+  /** For `astray`: where the entry points. */
   readonly leadsTo?: string;
 }
 
 export const NETWORK_FAULTS = [
-  /** Packets between servers get lost. */
+  /** Packet loss between servers. */
   'PacketsLost',
-  /** Those on encrypted networks alone. */
+  /** Packet loss on encrypted networks only. */
   'EncryptedLost',
-  /** Pings arrive, and connections do not. */
+  /** Pings arrive, but TCP connections fail. */
   'ConnectionsLost',
   'PacketsTooLarge',
-  /** A server does not know where an address is. */
+  /** A server lacks the FDB or neighbor entry for an address. */
   'WayLost',
   'NameLost',
 ] as const;
 
-/** One cause, whatever it breaks. `judgeNetwork` in `network/judge.ts` finds it. */
+/** One root cause, however many symptoms it has. Detected by `judgeNetwork`. */
 export interface NetworkFault {
   readonly kind: (typeof NETWORK_FAULTS)[number];
-  /** The same in each look while the fault lasts. */
+  /** Stable across probes while the fault lasts. */
   readonly key: string;
-  /** The servers that are to blame, or that do not reach the service. */
+  /** The servers that cause the fault, or that cannot reach the service. */
   readonly servers: readonly NodeId[];
-  /** What is not reached. Left out: it is not about one service. */
+  /** The unreachable service. Omitted if the fault is not specific to one. */
   readonly service?: { readonly id: string; readonly name: string };
-  /** With `WayLost`: what each of `servers` has to put right. */
+  /** For `WayLost`: the entries to repair on each of `servers`. */
   readonly entries?: readonly (EntryFound & { readonly on: NodeId })[];
-  /** With `PacketsTooLarge`: what the network below carries, in bytes. Left out: not known. */
+  /** For `PacketsTooLarge`: the underlay's MTU in bytes. Omitted if unknown. */
   readonly carries?: number;
-  /** With `PacketsLost`, true: names are lost too, so the ports of gossip may be closed as well. */
+  /** For `PacketsLost`: true if DNS records are also missing, so the gossip ports may be blocked too. */
   readonly isGossipLost?: true;
-  /** With `NameLost`, true: no server on its networks finds any task of it. */
+  /** For `NameLost`: true if no server on the service's networks resolves any of its tasks. */
   readonly isLostToAll?: true;
-  /** What is wrong, in words that stay the same. A time may follow. */
+  /** A stable description of the fault. A time may be appended. */
   readonly saw: string;
-  /** What people notice of it, as a sentence. */
+  /** The user-visible symptom, as a sentence. */
   readonly effect: string;
 }
 
-/** What all servers of a swarm found together. */
+/** The combined probe results of all servers in a swarm. */
 export interface ExaminedNetworks {
   readonly networks: SwarmNetworks;
   readonly findings: ReadonlyMap<NodeId, NetworkFindings>;
-  /** Those that two looks showed. */
+  /** Faults seen in two rounds of probes. */
   readonly faults: readonly NetworkFault[];
 }

@@ -15,173 +15,159 @@ import type { Leaving } from './swarm/leaving.ts';
 import type { LocalThing } from './swarm/local-thing.ts';
 import type { SwarmView } from './swarm/swarm-view.ts';
 
-/** What one pass saw of one cluster, and when. Each part says whether the look succeeded. */
+/** The observed state of one cluster in one reconciliation. Each part records whether its observation succeeded. */
 export interface Observed {
   readonly cluster: ClusterName;
-  /** Wall time of the look, ms since the epoch. The planner's only clock. */
+  /** Wall time of the observation, in ms since the epoch. The planner's only clock. */
   readonly now: number;
   readonly record: Result<ClusterRecord | null, Problem>;
   readonly infrastructure: Result<InfrastructureView, Problem>;
-  /** Null: every machine that runs was asked and none is in a swarm. */
+  /** Null if every running machine was queried and none is in a swarm. */
   readonly swarm: Result<SwarmView | null, Problem>;
-  /**
-   * The free room of the host that carries the machines. Left out or null: they have no common host, or it is not
-   * known.
-   */
+  /** Free capacity of the host that runs the machines. Omitted or null if they share no host, or if it is unknown. */
   readonly host?: HostRoom | null;
-  /** The compose stacks that skep keeps, or kept, deployed. Left out: there are none. */
+  /** The Compose stacks that skep manages or used to manage, if any. */
   readonly stacks?: readonly ObservedStack[];
-  /** Work on the data of services. Left out: the document wants no backups, or skep makes none there. */
+  /** Operations on service data. Omitted if the spec configures no backups, or skep does not run them there. */
   readonly data?: ObservedData;
 }
 
-/** The state of a machine (safety.md 1). `unknown`: the look at it failed. A machine that is gone is not listed. */
+/** The state of a machine (safety.md 1). `unknown`: the observation failed. Deleted machines are not listed. */
 export type MachineState = 'booting' | 'running' | 'stopped' | 'unknown';
 
 export interface Machine {
   readonly id: MachineId;
   readonly pool: string;
   readonly zone: string;
-  /** The address, which never changes. Null until the provider gave one. */
+  /** Never changes. Null until the provider assigns one. */
   readonly address: string | null;
-  /** Machine hash (`v1:…`) fixed when it was made. */
+  /** The machine hash (`v1:…`), fixed at creation. */
   readonly hash: string;
   readonly state: MachineState;
-  /** True while the machine was made but never once started (a crash between the two). */
+  /** True if the machine was created but never started (a crash between the two). */
   readonly neverStarted: boolean;
-  /** True: its provider refused to make it, for lack of room or another reason. There is nothing to replace. Left out: it did not. */
+  /** True if the provider refused to create the machine, e.g. for lack of capacity. There is nothing to replace. */
   readonly isRefused?: true;
-  /** When it was asked for, ms since the epoch. */
+  /** When the machine was requested, in ms since the epoch. */
   readonly createdAt: number;
-  /** Null: its engine does not answer, or not yet. */
+  /** Null if the engine is unreachable or not up yet. */
   readonly engine: EngineView | null;
-  /** Why the machine is not running, in the provider's words, e.g. an exit code. */
+  /** The provider's explanation of why the machine is not running, e.g. an exit code. */
   readonly detail: string | null;
-  /** Why its engine does not answer, when skep goes there by ssh. Left out: it answers, or ssh has not said anything yet. */
+  /** Why the engine is unreachable over SSH. Omitted if it is reachable, or SSH has reported nothing yet. */
   readonly silence?: Silence;
-  /** True: an operator paused its container, and nothing in it runs. Left out: it is not paused, or cannot be. */
+  /** True if an operator paused the machine's container. */
   readonly isPaused?: true;
-  /**
-   * Set when the machine will go: the provider takes it, or skep asked for its end. Left out: it stays, as far as skep
-   * knows.
-   */
+  /** Set if the provider is reclaiming the machine, or skep has requested its termination. */
   readonly leaving?: Leaving;
-  /** What differs from the document and is mended in place, since skep cannot make another machine. Left out: nothing. */
+  /** A difference from the spec that is fixed in place, because skep cannot replace the machine. */
   readonly stale?: {
-    /** For people, e.g. `its engine is 26.1.5, declared 28.5.2`. */
+    /** Human-readable, e.g. `its engine is 26.1.5, declared 28.5.2`. */
     readonly what: string;
-    /** What prevents the mending, and what the operator can do about it. Null: nothing prevents it. */
+    /** What blocks the fix, and what the operator can do. Null if nothing does. */
     readonly hindrance: string | null;
-    /** What skep waits for before it can tell whether something prevents the mending. Left out: it knows. */
+    /** What skep is waiting for before it can determine whether the fix is blocked. */
     readonly awaits?: string;
-    /** When skep tries it again, in ms since the epoch. Left out: as soon as nothing prevents it. */
+    /** The next retry, in ms since the epoch. If omitted, as soon as nothing blocks it. */
     readonly triesAgainAt?: number;
-    /** Why the last attempt failed, when nothing prevents another one. Left out: none failed. */
+    /** Why the last attempt failed, if nothing blocks a retry. */
     readonly failed?: string;
-    /** True: the mending has changed the machine already, and it takes no tasks before the end. Left out: it is as it was. */
+    /** True if the fix has already modified the machine, which takes no tasks until it finishes. */
     readonly isBegun?: true;
   };
   /**
-   * How far the restart is that skep last told it to do, by `Restart.at`. `asked`: it has not begun. `back`: the system is
-   * back, and its engine was not tried yet. Only while skep has the node in hand. Left out: skep does not know of one.
+   * Progress of the last requested reboot, identified by `Restart.at`. `asked`: not started. `back`: the system is up,
+   * but its engine has not been tested. Set only while skep is working on the node.
    */
   readonly restart?: {
     readonly at: number;
     readonly is: 'asked' | 'back' | 'over';
-    /** Why the last attempt to go on failed. Left out: none failed. */
+    /** Why the last attempt to continue failed, if it did. */
     readonly failed?: string;
   };
-  /** What its system shows that becomes trouble when nobody cares for it. Left out: nothing, or skep cannot tell. */
+  /** Host conditions that become problems if ignored. Omitted if there are none or they are unknown. */
   readonly signs?: readonly Sign[];
-  /** The host checks that could not run there. Left out: none. */
+  /** The host checks that could not run, if any. */
   readonly skippedChecks?: readonly SkippedCheck[];
-  /** Left out: not known yet, or the document does not let skep remove images. */
+  /** Omitted if not yet known, or if the spec does not allow image cleanup. */
   readonly disk?: DiskUse;
-  /** True: skep found it in a cloud, and does not know whether it was a node before. Left out: it knows. */
+  /** True if skep discovered the machine in a cloud and does not know whether it was a node before. */
   readonly isFound?: true;
   /**
-   * True: the swarm removed the machine from its node list while the machine was away. It can only leave, and may then
-   * join as a new node. Left out: that did not happen.
+   * True if the swarm removed the node while the machine was down. It can only leave, and may then join as a new node.
    */
   readonly isForgotten?: true;
-  /**
-   * True: by the word of its cloud it is off or deleted, and its engine does not answer, so nothing runs there. Left out: it
-   * may run.
-   */
+  /** True if the cloud reports the machine as off or deleted and its engine is unreachable, so nothing runs there. */
   readonly isDead?: true;
-  /** True: its provider calls it unhealthy. Left out: it does not, or cannot tell. */
+  /** True if the provider reports the machine as unhealthy. */
   readonly unhealthy?: true;
-  /**
-   * What its disk holds, as its engine says or last said. Null: its engine never said it. Left out: an older agent does
-   * not tell.
-   */
+  /** The disk's contents, as last reported by the engine. Null if never reported. Omitted by older agents. */
   readonly things?: readonly LocalThing[] | null;
 }
 
-/** What a machine's own engine says, asked through the provider. */
+/** The state that a machine's own engine reports, queried through the provider. */
 export interface EngineView {
   readonly version: string;
   readonly swarm: 'inactive' | 'pending' | 'active' | 'locked' | 'error';
   readonly nodeId: NodeId | null;
   readonly isManager: boolean;
   readonly error: string | null;
-  /** On a manager: the ids of the raft members that it knows, with its own. Left out: it does not tell. */
+  /** On a manager: the IDs of the Raft members it knows, including itself. Omitted if not reported. */
   readonly peers?: readonly NodeId[];
-  /** Images of `preloadImages` that this engine does not have yet. Left out: none were asked for. */
+  /** The `preloadImages` that this engine still lacks. Omitted if none were requested. */
   readonly missingImages?: readonly string[];
-  /** True: the engine is in no swarm, and its disk has the state of a swarm that it managed. */
+  /** True if the engine is in no swarm, but still has manager state on disk. */
   readonly holdsSwarm?: true;
   /**
-   * On a manager, true: the engine answers, but not about its swarm, as happens without a leader. `version` is of now, the
-   * other fields are from its last answer.
+   * True if a manager's engine responds, but not about its swarm, as happens without a leader. `version` is current;
+   * the other fields are from its last response.
    */
   readonly seemsLeaderless?: true;
 }
 
 export interface InfrastructureView {
   readonly machines: readonly Machine[];
-  /** What the machines share: on local the network and the forwarder, on AWS the stacks. Status files have this name. */
+  /**
+   * Resources that the machines share: the network and forwarder on `local`, the stacks on AWS. Status files use this
+   * name.
+   */
   readonly shared: SharedInfrastructure;
-  /** Things that look like this cluster's and are not skep's. They are reported and never touched. */
+  /** Unmanaged resources that appear to belong to this cluster. They are reported and never modified. */
   readonly strangers: readonly Stranger[];
-  /** Disks of machines that were removed by hand. Left out: there are none. */
+  /** Disks left by manually removed machines, if any. */
   readonly leftDisks?: readonly LeftDisk[];
-  /** The ports that follow services. Left out: the provider follows none. */
+  /** Ports forwarded for services. Omitted if the provider forwards none. */
   readonly ports?: PortsView;
-  /** What looks at the swarm's networks showed. Left out: nothing yet, or skep does not look at them. */
+  /** Network probe results. Omitted if there are none yet, or probing is off. */
   readonly network?: NetworkView;
-  /** What the machines cost. Left out: nobody knows. */
+  /** Machine prices. Omitted if unknown. */
   readonly prices?: Prices;
-  /**
-   * Machines of the document that skep took out because they were bad, and does not take again unless the operator
-   * asks. Left out: there are none.
-   */
+  /** Listed machines that skep excluded as unhealthy. They are not reused until the operator asks. */
   readonly benched?: readonly MachineId[];
-  /** Machines of the document that skep cannot take into service now. Left out: there are none. */
+  /** Listed machines that skep cannot put into service now, if any. */
   readonly refused?: readonly RefusedMachine[];
-  /**
-   * Machines that were given up as lost (`model/hosts/lost.ts`) and answer again. Nothing depends on them. Left out: there
-   * are none.
-   */
+  /** Machines that were declared lost (`model/hosts/lost.ts`) and are reachable again. Nothing depends on them. */
   readonly returned?: readonly Returned[];
 }
 
 /**
- * Ports outside the cluster that lead to its nodes, because services publish them. A port is written as `8080/tcp`, and
- * as `443/tcp@<ARN>` where a balancer ends TLS with that certificate.
+ * External ports that are forwarded to the nodes because services publish them. Written as `8080/tcp`, or as
+ * `443/tcp@<ARN>` if a load balancer terminates TLS with that certificate.
  */
 export interface PortsView {
-  /** Where they answer: `127.0.0.1`, or the name of a balancer. Null: not known yet. */
+  /** Where the ports listen: `127.0.0.1` or a load balancer's name. Null if not yet known. */
   readonly at: string | null;
   readonly open: readonly string[];
-  /** The addresses of the nodes that they lead to. Null: not all of them lead to the same. Left out: the provider finds the nodes. */
+  /**
+   * The target node addresses. Null if the ports have different targets. Omitted if the provider discovers the nodes.
+   */
   readonly forwardTo?: readonly string[] | null;
   readonly closed: readonly ClosedPort[];
-  /** Ports that the document itself opens there, for people, e.g. `443 -> 8443`. Left out: none. */
+  /** Ports that the spec itself opens, for display, e.g. `443 -> 8443`. */
   readonly declared?: readonly string[];
-  /** What else differs from the document, for people, and is corrected with the ports. Left out: nothing. */
+  /** Describes any other difference from the spec that is corrected along with the ports. */
   readonly difference?: string;
-  /** The change that is under way and must end before the next one, for people. Left out: there is none. */
+  /** Describes the change in progress, if any. It must finish before the next one starts. */
   readonly underWay?: string;
 }
 
@@ -195,15 +181,15 @@ interface ClosedPort {
 
 export interface RefusedMachine {
   readonly id: MachineId;
-  /** What prevents that, and what the operator can do. */
+  /** The reason, and what the operator can do. */
   readonly why: string;
-  /** The swarm that it manages and that no skep keeps yet. Left out: that is not the reason. */
+  /** Set if the machine was refused because it is a manager of this swarm, which no skep manages yet. */
   readonly unkept?: SwarmId;
 }
 
 /**
- * `member`: its engine believes that it belongs to the swarm that went on without it. `stopped`: skep stopped that
- * engine, and its disk holds the swarm as it was. `free`: it does no harm.
+ * `member`: the engine still considers itself part of the swarm that continued without it. `stopped`: skep stopped that
+ * engine, and its disk holds the old swarm state. `free`: harmless.
  */
 export interface Returned {
   readonly id: MachineId;
@@ -215,50 +201,45 @@ export interface LeftDisk {
   readonly pool: string;
   /** The volume on the host's engine. */
   readonly volume: string;
-  /** What the disk holds, as in `Machine`. */
+  /** The disk's contents, as in `Machine`. */
   readonly things: readonly LocalThing[] | null;
   /**
-   * True: something still uses it, e.g. its machine, which is just being removed. Nothing is done about it yet, but what
-   * was known of it must not be forgotten meanwhile.
+   * True if the disk is still in use, e.g. by a machine that is being removed. No action is taken yet, but what is
+   * known about the disk must be retained.
    */
   readonly isUsed?: true;
 }
 
 export interface SharedInfrastructure {
-  /** `absent`: nothing is there. `partial`: something is missing or differ. */
+  /** `absent`: nothing exists. `partial`: something is missing or differs. */
   readonly state: 'absent' | 'partial' | 'ready';
-  /** What differs or is missing, for people. Empty when ready. */
+  /** Describes what differs or is missing. Empty when ready. */
   readonly differences: readonly string[];
-  /** The addresses that the forwarder sends to now. Null when there is no forwarder or they are not known. */
+  /** The forwarder's current targets. Null if there is no forwarder or they are unknown. */
   readonly forwardTo: readonly string[] | null;
-  /**
-   * How many other things of skep's the cluster still has (volumes, networks …). A deletion is complete when it is 0.
-   */
+  /** The number of other managed resources (volumes, networks …) that remain. Deletion is complete at 0. */
   readonly leftovers: number;
-  /** The change that is under way and must end before the next one, for people. Left out: there is none. */
+  /** Describes the change in progress, if any. It must finish before the next one starts. */
   readonly underWay?: string;
-  /** What only an operator can correct, and how. Left out: nothing. */
+  /** A problem that only an operator can fix, and how to fix it. */
   readonly stuck?: { readonly why: string; readonly release: string };
-  /** The pools that can still get machines while this is not ready. Left out: all. */
+  /** The pools that can grow while the shared infrastructure is not ready. Default: all. */
   readonly growable?: readonly string[];
-  /**
-   * Changes that wait for an operator's confirmation. Other differences are corrected in the meantime. Left out: there
-   * are none.
-   */
+  /** Changes that await an operator's confirmation. Other differences are corrected in the meantime. */
   readonly held?: readonly HeldChange[];
-  /** Image references resolved to ids when this look was made, by reference. */
+  /** Image reference → image ID, as resolved during this observation. */
   readonly images: Readonly<Record<string, string>>;
 }
 
-/** A change of the shared infrastructure that would remove something that cannot be made again. */
+/** A change to the shared infrastructure that would delete something irreplaceable. */
 export interface HeldChange {
-  /** Identifies this change with everything that it would do. Another change has another digest. */
+  /** Identifies the change and all its effects. */
   readonly digest: string;
   /** e.g. `change the stack skep-demo-Base` */
   readonly what: string;
   /** What would be removed, in a sentence. */
   readonly why: string;
-  /** Those differences that this change would correct. */
+  /** The differences that this change would correct. */
   readonly differences: readonly string[];
 }
 

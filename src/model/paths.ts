@@ -1,8 +1,8 @@
 export interface Paths {
   readonly specs: string;
   readonly status: string;
-  /** For what stays on this host even when the rest of the state is in a table: the log, simulated worlds. */
+  /** Holds what stays on this host even when the other state is in DynamoDB: the log and simulated worlds. */
   readonly state: string;
-  /** The DynamoDB table that holds lease, intents, history and a copy of the statuses. Missing: `state` holds them. */
+  /** The DynamoDB table for the lease, intents, history and a copy of the statuses. If omitted, they are in `state`. */
   readonly table?: string;
 }

@@ -5,44 +5,44 @@ import type { NetworkFault } from './network.ts';
 import type { StackState } from './stack.ts';
 import type { Step } from './step.ts';
 
-/** The result of the planner. The steps of `batch` are safe to take now, together. */
+/** The planner's result. The steps in `batch` are safe to run together now. */
 export interface Plan {
   readonly batch: readonly Step[];
   readonly holds: readonly Hold[];
-  /** What skep waits for, for people. Empty when nothing is under way. */
+  /** What skep is waiting for. Empty if nothing is in progress. */
   readonly waits: readonly Wait[];
-  /** True: nothing is to be done, held or under way, except for a note on the record. */
+  /** True if nothing is pending, held or in progress, apart from updating the record. */
   readonly asDeclared: boolean;
-  /** The differences between the declared and the real cluster that this plan is about, for the diff. */
+  /** The differences between the desired and actual state that this plan addresses, for the diff. */
   readonly differences: readonly Difference[];
-  /** Differences that no document asked for and skep did not make. */
+  /** Differences that neither the spec nor skep caused. */
   readonly drift: readonly Drift[];
-  /** What nodes do not reach, though all may be as declared. Left out: nothing. */
+  /** Connectivity failures, which can occur even when everything matches the spec. */
   readonly unreached?: readonly Unreached[];
-  /** How the compose stacks fare. Left out: this plan does not look at them. */
+  /** The state of the Compose stacks. Omitted if this plan does not evaluate them. */
   readonly stacks?: readonly StackState[];
-  /** How the jobs fare that run at set times. Left out: this plan does not look at them. */
+  /** The state of the scheduled jobs. Omitted if this plan does not evaluate them. */
   readonly jobs?: readonly JobState[];
-  /** How the backups of services fare. Left out: this plan does not look at them. */
+  /** The state of the service backups. Omitted if this plan does not evaluate them. */
   readonly backups?: readonly BackupState[];
-  /** For pools whose `count` is a range: how many nodes they have and why, by name. */
+  /** For each autoscaled pool, by name: its size and the reason. */
   readonly sizes?: Readonly<Record<string, string>>;
-  /** When to look again though nothing is under way, in ms. Left out: at the next resync. */
+  /** Delay before reconciling again when nothing is in progress, in ms. If omitted, waits for the next resync. */
   readonly lookAgainMs?: number;
 }
 
-/** Services that some nodes do not reach, for one cause. */
+/** Services that some nodes cannot reach, grouped by cause. */
 export interface Unreached {
   readonly kind: NetworkFault['kind'];
-  /** The nodes that do not reach them, or that are to blame. */
+  /** The nodes that cannot reach the services, or that cause the fault. */
   readonly nodes: readonly string[];
-  /** Null: it is not about one service. */
+  /** Null if the fault is not specific to one service. */
   readonly service: string | null;
-  /** For people, e.g. `w1 does not find shop_api by its name, though its 2 tasks run`. */
+  /** Human-readable, e.g. `w1 does not find shop_api by its name, though its 2 tasks run`. */
   readonly what: string;
   /** What skep does about it, or what the operator can do. */
   readonly answer: string;
-  /** True: only a person ends it, or ends it soon. */
+  /** True if only manual action resolves the fault, or resolves it quickly. */
   readonly isByHand?: boolean;
   /** In ms since the epoch. */
   readonly since: number;
@@ -55,65 +55,61 @@ export interface Drift {
   readonly difference: string;
   /** What skep does about it, or what the operator can do. */
   readonly answer: string;
-  /** How often in a row skep corrected it before. */
+  /** The number of consecutive earlier corrections. */
   readonly count: number;
 }
 
 export interface Wait {
   readonly what: string;
-  /** How many ms until skep looks again without a hint. */
+  /** Delay before skep reconciles again without an event, in ms. */
   readonly recheckMs: number;
-  /** When the whole cluster is deleted after this wait, in ms since the epoch. Left out: it is not. */
+  /** Set if the cluster is deleted after this wait: the time, in ms since the epoch. */
   readonly deletesAt?: number;
 }
 
 export interface Difference {
-  /** `+`: will be made. `-`: will be removed. `~`: will be changed. `!`: cannot be changed. */
+  /** `+`: create. `-`: remove. `~`: change. `!`: cannot be changed. */
   readonly sign: '+' | '-' | '~' | '!';
-  /** What, e.g. `pool web`. */
+  /** E.g. `pool web`. */
   readonly subject: string;
-  /** From what to what, e.g. `2 → 3 nodes`. */
+  /** The old and new values, e.g. `2 → 3 nodes`. */
   readonly change: string;
 }
 
 export type ForecastStep = Step & { readonly note: StepNote };
 
-/** What operators want to know about a step before skep takes it. */
+/** The expected impact of a step, shown to operators in advance. */
 export interface StepNote {
-  /** The margin of the managers after its batch. Null: there is no swarm then. */
+  /** Manager fault tolerance after the step's batch. Null if there is no swarm then. */
   readonly marginAfter: number | null;
-  /** The names of services whose tasks it stops before others run in their place. */
+  /** Services that have a brief outage, because their tasks stop before the replacements run. */
   readonly blinks: readonly string[];
-  /** How many ms skep waits before its batch, for a rollout to settle or a maintenance window to open. */
+  /** Delay before the step's batch, in ms, for a rollout to settle or a maintenance window to open. */
   readonly waitMs: number;
-  /** How many ms the step takes after that. 0: hardly any time. */
+  /** The step's duration after that delay, in ms. 0 if negligible. */
   readonly takesMs: number;
 }
 
 export interface ForecastEstimate {
   readonly totalMs: number;
-  /**
-   * The part of it in which the loss of one manager would stop the swarm, from the first to the last change of the
-   * managers.
-   */
+  /** Time during which losing one manager would break the quorum, from the first manager change to the last. */
   readonly withoutToleranceMs: number;
-  /** `seen`: estimated from startups or drains of this same cluster. `defaults`: there were none yet. */
+  /** `seen`: estimated from this cluster's own startups or drains. `defaults`: none were measured yet. */
   readonly basis: 'seen' | 'defaults';
 }
 
-/** All steps that a plan foresees, batch by batch. */
+/** All predicted steps, batch by batch. */
 export interface Forecast {
   readonly batches: readonly (readonly ForecastStep[])[];
-  /** True: the forecast is longer than what was planned. The estimate covers only the planned part. */
+  /** True if the forecast was truncated. The estimate covers only the included part. */
   readonly isCut: boolean;
   readonly estimate: ForecastEstimate;
   readonly holds: readonly Hold[];
   readonly differences: readonly Difference[];
   /**
-   * What skep waits for now, and what differs because people changed it. With these the cluster is not as declared,
-   * though no step is to be taken.
+   * Current waits and manual drift. Either means that the cluster does not match the spec, even with no step to run.
    */
   readonly meanwhile: readonly string[];
-  /** The sha256 of the kinds and subjects of all steps. The same plan has the same digest. */
+  /** SHA-256 of the kinds and subjects of all steps. Equal plans have equal digests. */
   readonly digest: string;
 }

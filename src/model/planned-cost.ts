@@ -3,7 +3,7 @@ import type { InfrastructureView } from './observed.ts';
 import type { Forecast } from './plan.ts';
 import { type Cost, costText, type Prices } from './prices.ts';
 
-/** What a new machine of a pool costs a month, by the first of its types that is sold there. Null: not known. */
+/** The monthly price of a new machine in a pool, using the first of its types that the zone offers. Null if unknown. */
 export function priceOfNew(prices: Prices, block: CloudBlock, pool: string, zone: string): number | null {
   const each = choicesOf(block, pool).map((settings) => {
     const zones = prices.sizes[String(settings[prices.sizeIn])] ?? {};
@@ -15,11 +15,11 @@ export function priceOfNew(prices: Prices, block: CloudBlock, pool: string, zone
 
 /** What the machines cost after a plan. */
 export interface PlannedCost extends Cost {
-  /** How much more that is than now. */
+  /** The increase over the current cost. */
   readonly change: number;
 }
 
-/** Null: nothing changes, or nobody knows. */
+/** Null if the cost is unchanged or unknown. */
 export function plannedCost(
   { batches, isCut }: Forecast,
   { machines, prices }: InfrastructureView,

@@ -1,13 +1,13 @@
-/** What machines cost, as their cloud says. Everything is for a month, in one currency. */
+/** Monthly machine prices as reported by the cloud, in one currency. */
 export interface Prices {
   readonly currency: string;
-  /** By the ids of machines. */
+  /** Keyed by machine ID. */
   readonly machines: Readonly<Record<string, number>>;
-  /** The field of `spec.cloud.machine` that has the size. */
+  /** The field of `spec.cloud.machine` that sets the size. */
   readonly sizeIn: string;
-  /** Where machines go for which a document names no zone. Left out: not known. */
+  /** The default zone, used when the spec names none. Omitted if unknown. */
   readonly zone?: string;
-  /** By size and zone. An empty zone stands for any. Only sizes that the cluster has or declares. */
+  /** Keyed by size, then zone. An empty zone matches any. Includes only sizes that the cluster uses or declares. */
   readonly sizes: Readonly<Record<string, Readonly<Record<string, number>>>>;
 }
 
@@ -18,7 +18,7 @@ export interface Cost {
 
 export const costText = ({ perMonth, currency }: Cost): string => `${perMonth.toFixed(2)} ${currency} a month`;
 
-/** What all of these machines cost. Null: the price of one is not known, or there are none. */
+/** The total cost of these machines. Null if any price is unknown, or there are no machines. */
 export function costOf(prices: Prices | undefined, machines: readonly string[]): Cost | null {
   const each = machines.map((id) => prices?.machines[id]);
   if (prices === undefined || each.length === 0 || each.includes(undefined)) return null;

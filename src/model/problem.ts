@@ -1,25 +1,22 @@
 import { fail, type Result } from '../base/result.ts';
 import type { Silence } from './hosts/silence.ts';
 
-/**
- * All answers of providers and swarms other than yes. The list is complete: a provider uses `unreachable` for anything
- * else.
- */
+/** Every failure that a provider or swarm can return. Providers use `unreachable` for anything not covered. */
 export type Problem =
-  /** The thing is gone: what skep saw was old. */
+  /** The resource no longer exists: the observation was stale. */
   | { readonly kind: 'gone'; readonly what: string }
-  /** Something else changed it after skep looked ("update out of sequence", a lost compare-and-set). Plan again. */
+  /** The resource changed after it was observed ("update out of sequence", a failed compare-and-set). Plan again. */
   | { readonly kind: 'conflict'; readonly what: string }
   /**
-   * The receiver asks for fewer requests. `what`: who that is and what it said, where it named the time itself. Without it the
-   * time is skep's guess.
+   * The request was rate limited. `what` names the service and its message if it specified the delay. Otherwise the
+   * delay is skep's estimate.
    */
   | { readonly kind: 'throttled'; readonly retryAfterMs: number; readonly what?: string }
-  /** There is no room: no addresses, disk or instances. */
+  /** Out of addresses, disk space or instances. */
   | { readonly kind: 'no-capacity'; readonly what: string }
   /**
-   * There was no answer, or none in time. The request may still have taken effect. `silence`: what ssh tells of the
-   * server, if skep goes there by ssh. `isAnswer`: it did answer, with an error of its own.
+   * No response, or a timeout. The request may still have taken effect. `silence`: the SSH diagnosis, if skep connects
+   * over SSH. `isAnswer`: there was a response, but it was an error.
    */
   | {
       readonly kind: 'unreachable';
@@ -28,17 +25,17 @@ export type Problem =
       readonly silence?: Silence;
       readonly isAnswer?: true;
     }
-  /** The swarm answered that it has no leader: its quorum is lost or an election runs. */
+  /** The swarm reported that it has no leader: the quorum is lost or an election is in progress. */
   | { readonly kind: 'no-leader'; readonly detail: string }
-  /** The thing is there and this skep cannot read it: a newer skep wrote it, or it is damaged. */
+  /** The resource exists but cannot be read: a newer skep wrote it, or it is corrupt. */
   | { readonly kind: 'unreadable'; readonly what: string; readonly detail: string }
   /**
-   * The receiver understood the request and refused it. Asking again does not help until `field` (a spec path) or
-   * something outside changes.
+   * The request was understood and rejected. Retrying does not help until `field` (a spec path) or something external
+   * changes.
    */
   | { readonly kind: 'refused'; readonly field: string | null; readonly detail: string };
 
-/** What calls of providers and swarms return. */
+/** The return type of provider and swarm calls. */
 export type Answer<T = void> = Promise<Result<T, Problem>>;
 
 /** @param field see `Problem` */
@@ -47,11 +44,11 @@ export const refused = (detail: string, field: string | null = null): Result<nev
 
 export type Retry =
   | { readonly when: 'now' }
-  /** `isExact`: then, and not after a longer back-off. */
+  /** `isExact`: retry after exactly this delay, not after a longer backoff. */
   | { readonly when: 'after'; readonly ms: number; readonly isExact: boolean }
   | { readonly when: 'backoff' };
 
-/** When to try again after each kind of problem. The compiler asks for an answer here for every new kind. */
+/** The retry policy for each kind of problem. The compiler requires a case for every new kind. */
 export function retryFor(problem: Problem): Retry {
   switch (problem.kind) {
     case 'gone':
@@ -68,13 +65,13 @@ export function retryFor(problem: Problem): Retry {
   }
 }
 
-/** How such a problem begins, for people. */
+/** The message prefix of a `no-leader` problem. */
 export const NO_LEADER = 'the swarm has no leader';
 
-/** What the other side said. For sentences that name by themselves who was asked. */
+/** The remote side's message, for sentences that already name the remote side. */
 export const detailOf = (problem: Problem): string => ('detail' in problem ? problem.detail : describeProblem(problem));
 
-/** One line for people. It never has a secret in it, since adapters put none into a problem. */
+/** A one-line description. Contains no secrets, because adapters put none in a problem. */
 export function describeProblem(problem: Problem): string {
   switch (problem.kind) {
     case 'gone':

@@ -1,31 +1,31 @@
-/** A trial of a program that makes machines, for people who write one. */
+/** A conformance test for authors of cloud provider plugins. */
 
-/** What one check found. */
+/** The result of one check. */
 export interface TrialFinding {
-  /** What the program should do, in the third person. */
+  /** The expected behavior, in the third person. */
   readonly check: string;
-  /** `skipped`: it could not be tried here, and `saw` says why. */
+  /** `skipped`: the check could not run here, and `saw` gives the reason. */
   readonly level: 'good' | 'wrong' | 'skipped';
-  /** Null: nothing but what it should. */
+  /** Null if the plugin behaved as expected. */
   readonly saw: string | null;
 }
 
 export interface TrialRequest {
-  /** The name of a program, or the path of its file. */
+  /** A plugin's name or path. */
   readonly program: string;
   /** As in `spec.cloud.machine`. */
   readonly settings: Readonly<Record<string, unknown>>;
-  /** Null: the program chooses. */
+  /** Null lets the plugin choose. */
   readonly zone: string | null;
-  /** Whether to wait until a machine lets skep in by ssh. */
+  /** Whether to wait until a machine accepts an SSH login. */
   readonly logsIn: boolean;
 }
 
 export interface ProgramTrial {
-  /** What the trial will do, in order, and what that costs where the program tells it. */
+  /** The steps that the test will run, in order, with their cost if the plugin reports it. */
   steps(signal: AbortSignal): Promise<readonly string[]>;
-  /** Tries one thing after the other. Ends early when the program makes no machine, and when `signal` aborts. */
+  /** Runs the checks in order. Stops early if the plugin creates no machine, or `signal` aborts. */
   run(onFinding: (finding: TrialFinding) => void, signal: AbortSignal): Promise<void>;
-  /** Deletes everything that the trial made. Answers what is still there. */
+  /** Deletes everything that the test created. Returns what remains. */
   clean(signal: AbortSignal): Promise<readonly string[]>;
 }

@@ -4,63 +4,62 @@ import { parseDestination } from './cluster-spec/ssh-destination.ts';
 import { MANAGERS, type MachineId, type ProviderKind } from './ids.ts';
 
 /**
- * Everything that the planner, the status and commands need to know of a provider without talking to it. Its ports are
- * in `providers/provider.ts`. No code compares names of providers. Code that needs to know more adds a trait, and the
- * compiler then asks every provider for it.
+ * What the planner, status and commands need to know about a provider without calling it. Its interfaces are in
+ * `providers/provider.ts`. Never compare provider names: add a trait instead, and the compiler requires it of every
+ * provider.
  */
 export interface ProviderTraits {
-  /** True: its clusters are simulated. Every command says so, and there is no engine to talk to. */
+  /** True if clusters are simulated. Every command says so, and there is no engine to connect to. */
   readonly isSimulated: boolean;
-  /** True: its nodes run in the Docker engine of the host that skep is on, so `skep doctor` checks that engine. */
+  /** True if nodes run in the Docker engine on the controller's host, so `skep doctor` checks that engine. */
   readonly needsOwnEngine: boolean;
   /** The default of `deletionPolicy`. */
   readonly deletionPolicy: 'Confirm' | 'Delete';
   /**
-   * What names a machine. skep names it before it is made. A provider such as EC2 names it itself, and skep knows the
-   * name only after that. The document names machines that were there before skep.
+   * Who names a machine. `skep`: skep does, before creating it. `provider`: the provider (e.g. EC2) does, and skep
+   * learns the name afterwards. `document`: the spec names existing machines.
    */
   readonly namedBy: 'skep' | 'provider' | 'document';
-  /** The machines that the document lists for this pool, in the order in which the pool takes them. */
+  /** The machines that the spec lists for this pool, in the order in which they are used. */
   listed(document: ClusterSpec, pool: string): readonly ListedMachine[];
-  /** Whether a machine of this cluster can have this host name. A member with another one is a stranger. */
+  /** Whether a machine of this cluster can have this hostname. Members with other hostnames are unmanaged. */
   isHostname(hostname: string, document: ClusterSpec): boolean;
-  /** True: a machine that it does not list is gone for certain, and skep hears of it at once. */
+  /** True if an unlisted machine is certainly gone, and skep is notified immediately. */
   readonly seesLosses: boolean;
-  /** True: its machines cost money as long as they run, by their instance type. */
+  /** True if running machines are billed by instance type. */
   readonly isPaidFor: boolean;
-  /** The zones of pools that name none. Empty: the provider chooses. */
+  /** The default zones for pools. Empty lets the provider choose. */
   zones(document: ClusterSpec): readonly string[];
-  /** The image that decides which engine a node has. Null: skep gives it the declared version. */
+  /** The image that determines a node's engine. Null if skep installs the declared version. */
   engineOf(document: ClusterSpec): string | null;
   /** Images that are copied into each new engine. */
   preloads(document: ClusterSpec): readonly string[];
   /** The ports that are forwarded to the nodes, as `[ip:]hostPort:nodePort`. */
   publishes(document: ClusterSpec): readonly string[];
-  /** How ports that services publish lead to the nodes from outside. Null: they do not. */
+  /** How published service ports are forwarded to the nodes from outside. Null if they are not. */
   follows(document: ClusterSpec): Following | null;
   /**
-   * Where people reach a member directly, by its host name and its address in the swarm. Null: not at all, as far as skep
-   * knows.
+   * The address at which users reach a member directly, given its hostname and swarm address. Null if none is known.
    */
   reachedAt(document: ClusterSpec, hostname: string, address: string | null): string | null;
-  /** How many ms a machine takes from its request until it is ready, before one was seen. Null: as a container. */
-  startupMs(document: ClusterSpec): number | null;
-  /** Fields of this provider that cannot change on a living cluster. Those of `spec.swarm` never can. */
-  fixed(document: ClusterSpec): readonly FixedField[];
   /**
-   * True: skep can read and change files on a machine's disk without its engine. A recovery from locked keys needs
-   * that.
+   * Estimated time from requesting a machine until it is ready, in ms, used until one is measured. Null: the same as a
+   * container.
    */
+  startupMs(document: ClusterSpec): number | null;
+  /** This provider's fields that are immutable on an existing cluster. Those of `spec.swarm` always are. */
+  fixed(document: ClusterSpec): readonly FixedField[];
+  /** True if skep can read and write a machine's files without its engine. Recovery from locked keys requires this. */
   readonly reachesDisks: boolean;
-  /** True: skep sees what fills the disks of its machines, and may remove images there. */
+  /** True if skep can observe disk usage on the machines and remove images there. */
   readonly seesDisks: boolean;
-  /** True: `skep doctor` has the provider look whether a document can be kept, e.g. at its servers. */
+  /** True if `skep doctor` asks the provider for preflight checks of a spec, e.g. of its servers. */
   readonly isExamined: boolean;
-  /** How an operator gives a command to the Docker engine of one machine. */
+  /** The command with which an operator runs a Docker command on one machine. */
   onMachine(machine: string, command: string): string;
   /**
-   * The notice when an image name leads to another image than when the cluster first used it: what that means for its
-   * nodes, and what to do.
+   * The notice for an image name that resolves differently than when the cluster first used it: the effect on nodes,
+   * and what to do.
    */
   newerImage(name: string, ids: { readonly then: string; readonly now: string }, document: ClusterSpec): Advice;
 }
@@ -71,16 +70,16 @@ export interface ListedMachine {
 }
 
 interface Following {
-  /** Why a port such as `8080/tcp` is left out. Null: it is not. */
+  /** Why a port such as `8080/tcp` is not forwarded. Null if it is. */
   refuses(port: string): string | null;
-  /** Whether it ends TLS for ports whose service names a certificate. */
+  /** Whether TLS is terminated for ports whose service names a certificate. */
   readonly endsTls: boolean;
 }
 
 interface FixedField {
   readonly field: string;
   readonly value: unknown;
-  /** The part of the value that must not change. Left out: the whole value. */
+  /** The part of the value that must not change. Default: the whole value. */
   readonly counts?: unknown;
 }
 
@@ -89,7 +88,7 @@ interface Advice {
   readonly cure: string;
 }
 
-/** From the request for a machine until it answers, on most clouds: half a minute to a few minutes. Our choice. */
+/** Time from requesting a machine until it is reachable. Most clouds take half a minute to a few minutes. */
 const CLOUD_STARTUP_MS = 60_000;
 
 const aws: ProviderTraits = {
@@ -115,7 +114,7 @@ const aws: ProviderTraits = {
       : [
           { field: 'spec.aws.region', value: block.region },
           { field: 'spec.aws.tableName', value: block.tableName },
-          // Another role of the same account changes nothing. In another account skep would make the cluster a second
+          // Another role in the same account is harmless. In another account, skep would create the cluster a second
           // time.
           { field: 'spec.aws.roleArn', value: block.roleArn, counts: accountOf(block.roleArn) },
           { field: 'spec.aws.network.cidr', value: block.network.cidr },
@@ -131,10 +130,10 @@ const aws: ProviderTraits = {
   }),
 };
 
-/** The account in `arn:aws:iam::<account>:role/…`. Null: the role of skep itself. */
+/** The account in `arn:aws:iam::<account>:role/…`. Null for skep's own role. */
 const accountOf = (role: string | null): string | null => role?.split(':')[4] ?? null;
 
-/** What only nodes and operators may reach: ssh, and the swarm's own ports. */
+/** Never exposes SSH or the swarm's own ports, which only nodes and operators may reach. */
 const byBalancer = (listeners: readonly { readonly port: number }[], dataPathPort: number): Following => ({
   refuses(port) {
     const number = Number.parseInt(port, 10);
@@ -169,7 +168,7 @@ const hosts: ProviderTraits = {
   reachedAt: ({ spec }, hostname, address) => {
     const line = spec.hosts?.machines.find(({ name }) => name === hostname);
     const host = line && parseDestination(line.ssh).host;
-    // An alias of ssh has no dot. Behind a bastion, the address for ssh is as private as the other one.
+    // An SSH alias has no dot. Behind a bastion, the SSH address is as private as the swarm address.
     return host?.includes('.') ? host : address;
   },
   startupMs: () => null,
@@ -178,7 +177,7 @@ const hosts: ProviderTraits = {
   seesDisks: true,
   isExamined: true,
   onMachine: aws.onMachine,
-  // No machine is made of an image, so none is ever asked about.
+  // Never called: hosts are not created from images.
   newerImage: aws.newerImage,
 };
 
@@ -198,13 +197,13 @@ const cloud: ProviderTraits = {
   follows: () => null,
   reachedAt: (_, __, address) => address,
   startupMs: () => CLOUD_STARTUP_MS,
-  // Another program does not know the machines of this one.
+  // A different plugin would not know this plugin's machines.
   fixed: ({ spec }) => [{ field: 'spec.cloud.program', value: spec.cloud?.program }],
   reachesDisks: true,
   seesDisks: true,
   isExamined: true,
   onMachine: aws.onMachine,
-  // skep names no image: that is what the program makes of its settings.
+  // skep names no image: the plugin derives it from its settings.
   newerImage: aws.newerImage,
 };
 
@@ -231,7 +230,8 @@ const local: ProviderTraits = {
   onMachine: (machine, command) => `docker exec -it ${machine} docker ${command}`,
   newerImage: (name, _, { spec }) => ({
     what: `${name} names another image on this engine than when this cluster first used it; new nodes get the present one`,
-    // A node that got an image by copying does not know its digest, so a service that names the digest pulls the image.
+    // A node that received an image by copy does not know its digest, so a service that pins the digest pulls the
+    // image.
     cure: spec.local.preloadImages.includes(name)
       ? 'give each build of it a tag of its own'
       : `name it so that it cannot move: ${name.replace(/[:@][^/]*$/, '')}@sha256:…`,
@@ -267,7 +267,7 @@ const simulated: ProviderTraits = {
   newerImage: local.newerImage,
 };
 
-/** `<cluster>-<pool>-<4 chars>`, as `controller/plan/pools/machines.ts` makes them. */
+/** Matches `<cluster>-<pool>-<4 chars>`, as generated by `controller/plan/pools/machines.ts`. */
 function isNameOfOurMaking(hostname: string, { metadata: { name } }: ClusterSpec): boolean {
   return hostname.startsWith(`${name}-`) && /^[a-z0-9-]+-[a-z0-9]{4}$/.test(hostname.slice(name.length + 1));
 }
@@ -276,10 +276,10 @@ export const TRAITS: Readonly<Record<ProviderKind, ProviderTraits>> = { aws, clo
 
 export const traitsOf = ({ spec }: ClusterSpec): ProviderTraits => TRAITS[spec.provider];
 
-/** Whether the provider's machines were there before skep. They stay when skep is done with them. */
+/** Whether the provider's machines existed before skep. They are not deleted when skep releases them. */
 export const areTheirs = (kind: string | null): boolean =>
   kind !== null && Object.hasOwn(TRAITS, kind) && TRAITS[kind as ProviderKind].namedBy === 'document';
 
-/** Also works for statuses: a newer skep may have written one with a provider that this one does not know. */
+/** Accepts unknown providers, which a newer skep may have written to a status. */
 export const isSimulated = (kind: string | null): boolean =>
   kind !== null && Object.hasOwn(TRAITS, kind) && TRAITS[kind as ProviderKind].isSimulated;

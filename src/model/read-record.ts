@@ -16,10 +16,7 @@ const duration = z.exactOptional(z.object({ ms: z.number(), count: z.int() }));
 
 const named = <Name extends string>() => z.string().transform((text) => text as Name);
 
-/**
- * The format and the version that wrote the record. They are read first, so that the error can name them for a record
- * of another format.
- */
+/** The record's format and writer version. Parsed first, so that the error for an unsupported format can name them. */
 const frameSchema = z.object({ format: z.number(), writer: z.string() });
 
 /** Fields that were added later are optional here. `readRecord` fills them in for older records. */
@@ -120,11 +117,10 @@ const recordSchema = z.object({
 });
 
 /**
- * Reads a stored record. Every provider uses this.
- * The spec on it gets the defaults of fields that are newer than the record, and its hash is computed anew. The
- * document that it came from gets them too, so a newer skep alone does not change the spec (safety.md S14).
- * A record that cannot be understood is `unreadable`, never "no record": a cluster depends on it.
- * @param stored JSON text, or what was parsed from it
+ * Parses a stored record, for every provider. The spec gets defaults for fields newer than the record, and its hash is
+ * recomputed. The spec file gets the same defaults, so upgrading skep alone does not change the spec (safety.md S14).
+ * An invalid record is `unreadable`, never "no record", because a cluster depends on it.
+ * @param stored JSON text, or its parsed value
  */
 export function readRecord(cluster: ClusterName, stored: unknown): Result<ClusterRecord, Problem> {
   const unreadable = (detail: string) =>

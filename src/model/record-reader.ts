@@ -5,7 +5,7 @@ import { readRecord } from './read-record.ts';
 import type { ClusterRecord } from './record.ts';
 import { isSameJson } from './same-json.ts';
 
-/** Reads stored records. A record that did not change since the last look is not checked again. */
+/** Parses stored records, skipping validation for those unchanged since the last read. */
 export interface RecordReader {
   /** As `readRecord`. */
   read(cluster: ClusterName, stored: unknown): Result<ClusterRecord, Problem>;
@@ -14,8 +14,8 @@ export interface RecordReader {
 }
 
 /**
- * Keeps the last record of each cluster, some kilobytes each. Checking a record takes half a millisecond, comparing it
- * a tenth of that.
+ * Caches each cluster's last record, a few kilobytes each. Validating a record takes half a millisecond, and comparing
+ * it a tenth of that.
  */
 export function createRecordReader(): RecordReader {
   const known = new Map<ClusterName, { readonly stored: unknown; readonly result: Result<ClusterRecord, Problem> }>();

@@ -14,9 +14,9 @@ import type { StackRecord } from './stack.ts';
 import type { KnownSecurity } from './swarm/swarm-security.ts';
 
 /**
- * The small durable note that a provider keeps with the cluster itself. It is read and replaced by compare-and-set. A
- * lost database costs history, never a cluster. A change of this format needs a new `format` and a fixture of the old
- * one.
+ * The small persistent state that a provider stores with the cluster itself, updated by compare-and-set. Losing the
+ * database therefore loses history, never a cluster. Changing this format requires a new `format` and a fixture of the
+ * old one.
  */
 export interface ClusterRecord {
   readonly format: 1;
@@ -24,135 +24,129 @@ export interface ClusterRecord {
   readonly owner: string;
   /** The highest term that wrote the record. */
   readonly term: number;
-  /** The minor version of the skep that wrote last, e.g. `0.1`. An older skep then only observes. */
+  /** The minor version of the last writer, e.g. `0.1`. An older skep only observes the cluster. */
   readonly writer: string;
-  /** Who wrote last, and so keeps the cluster. Left out: an older skep or a command. */
+  /** The controller that wrote last, and so manages the cluster. Omitted by older versions and by commands. */
   readonly keeper?: Keeper;
-  /** Rises by one at each write. It is also the salt for names of new machines, so that no name is used twice. */
+  /** Incremented on each write. Also salts new machine names, so that no name is reused. */
   readonly revision: number;
-  /** The last good spec that was accepted, normalised. It stays in force while the file is broken. */
+  /** The last accepted valid spec, normalized. It stays in effect while the file is invalid. */
   readonly spec: ClusterSpec;
   readonly specHash: string;
   /** Counts changes of the normalised spec. */
   readonly generation: number;
   readonly source: Source;
   /**
-   * The one machine on which the swarm may be started. It is named before it is made. Another one takes its place only
-   * when it is gone.
+   * The only machine on which the swarm may be initialized. Chosen before it is created, and replaced only if it is
+   * gone.
    */
   readonly founder: MachineId | null;
   readonly swarmId: SwarmId | null;
-  /** What was given up, until the swarm in its place is known: see `NewSwarmOptions`. */
+  /** What was declared lost, until the replacement swarm is known. See `NewSwarmOptions`. */
   readonly givenUp?: readonly string[];
   /**
-   * When a recovery last ended or began a new swarm, in ms since the epoch. That swarm need not list nodes that are
-   * older. Left out: never.
+   * When a recovery last finished or started a new swarm, in ms since the epoch. That swarm may not list older nodes.
    */
   readonly recoveredAt?: number;
-  /** Managers that an operator gave up as lost, and that have not come back since. Left out: none. */
+  /** Managers that an operator declared lost and that have not returned. */
   readonly lost?: readonly Lost[];
-  /** The settings that the swarm last said. Left out: Docker's defaults. */
+  /** The swarm's last reported security settings. If omitted, Docker's defaults. */
   readonly security?: KnownSecurity;
   /** Image reference → image id, resolved once. */
   readonly images: Readonly<Record<string, string>>;
-  /** Machine hash → the values that it was made from (S14). */
+  /** Machine hash → its inputs (S14). */
   readonly hashInputs: Readonly<Record<string, unknown>>;
   readonly intents: readonly Intent[];
-  /** Set before the first step of a deletion that removes something. It is never taken back. */
+  /** Set before the first destructive step of a deletion. Never cleared. */
   readonly deletion: Deletion | null;
   /** When the cluster was first Ready, in ms since the epoch. Until then all managers may be promoted together. */
   readonly firstReadyAt: number | null;
   readonly applied: Applied;
-  /**
-   * What skep corrected on a living cluster and how often, by subject, so that it does not correct the same thing in a
-   * tight loop.
-   */
+  /** Drift corrections on a running cluster, by subject. Prevents correcting the same thing in a tight loop. */
   readonly corrections: Readonly<Record<string, Correction>>;
-  /** What healing has to know about machines and neither they nor the swarm can tell. */
+  /** Self-healing state that neither the machines nor the swarm can provide. */
   readonly health: readonly HealthNote[];
   /** Set while outdated nodes are replaced. */
   readonly rollout: Rollout | null;
-  /** Set while services are spread again, after a rollout or because an operator asked for it. */
+  /** Set while services are rebalanced, after a rollout or on request. */
   readonly rebalance: Rebalance | null;
   readonly durations: Durations;
-  /** Compose stacks that were deployed, by name. Left out: none. */
+  /** Deployed Compose stacks, by name. */
   readonly deployments?: Readonly<Record<string, StackRecord>>;
-  /** Where services last ran with their volumes. Left out: no service has any. */
+  /** Where services last ran with their volumes. Omitted if no service has any. */
   readonly volumes?: VolumeLocations;
-  /** The backups of services, and the work on them. Left out: the document wants none. */
+  /** Service backups and the operations on them. Omitted if the spec configures none. */
   readonly backups?: BackupsNote;
-  /** Services that run at set times, by name. Left out: there are none. */
+  /** Scheduled jobs, by service name. */
   readonly jobs?: Readonly<Record<string, JobNote>>;
-  /** The last restart of each server that skep restarted or is restarting. Left out: there was none. */
+  /** The last reboot of each server that skep has rebooted or is rebooting. */
   readonly restarts?: readonly Restart[];
-  /** Services whose tasks skep restarted within the last hour, since their names were lost. Left out: none. */
+  /** Services that skep restarted within the last hour because their DNS records were missing. */
   readonly renewals?: readonly Renewal[];
-  /** The worker pools whose `count` is a range. Left out: there are none. */
+  /** The sizes of autoscaled worker pools. */
   readonly sizes?: PoolSizes;
 }
 
 export interface Keeper {
-  /** The store of its lease. A controller of the same owner with another one keeps other clusters. */
+  /**
+   * Identifies the controller's lease store. A controller with the same owner but a different store manages other
+   * clusters.
+   */
   readonly place: string;
-  /** The id of the controller: its computer and its process. */
+  /** The controller ID: its host and process. */
   readonly controller: string;
 }
 
 /**
- * A manager that an operator gave up as lost, and that skep cannot end. It may come back with `swarm` as it knew it.
+ * A manager that an operator declared lost and that skep cannot terminate. It may return with its old state of `swarm`.
  */
 export interface Lost {
   readonly machine: MachineId;
   readonly swarm: SwarmId;
 }
 
-/** How a rollout fares. Settling is measured from this, whichever controller measures. */
+/** A rollout's progress. Settling time is measured from it, so any controller can continue. */
 export interface Rollout {
   /** ms since the epoch. */
   readonly startedAt: number;
   /**
-   * `moving`: a node is being replaced. `dipped`: something was well and is not any more. `well`: neither. `fresh`: all
-   * is well and no node was replaced yet, so nothing has to settle.
+   * `moving`: a node is being replaced. `dipped`: something healthy became unhealthy. `well`: neither. `fresh`:
+   * everything is healthy and no node has been replaced yet, so nothing has to settle.
    */
   readonly state: 'fresh' | 'moving' | 'dipped' | 'well';
-  /** Since when the state holds, in ms since the epoch. */
+  /** When the state was entered, in ms since the epoch. */
   readonly since: number;
-  /**
-   * The ids of services that were below their strength, and the keys of faults of the network, when the rollout began.
-   * They do not count against it.
-   */
+  /** IDs of degraded services and keys of network faults at the start of the rollout. They do not count against it. */
   readonly weak: readonly string[];
 }
 
-/** The services that are still to be spread again, with their `forceUpdate` as it was at the beginning. */
+/** The services still to be rebalanced, with their initial `forceUpdate`. */
 export interface Rebalance {
   readonly services: readonly { readonly id: string; readonly forceUpdate: number }[];
-  /** When skep began to spread the last service, in ms since the epoch. Null: it has begun none. */
+  /** When the latest service started rebalancing, in ms since the epoch. Null if none has. */
   readonly begunAt: number | null;
 }
 
-/** skep notes it before it restarts the tasks of a service, so that no other controller does so again. */
+/** Persisted before a service's tasks are restarted, so that no other controller repeats the restart. */
 export interface Renewal {
-  /** The id of the service. */
+  /** The service ID. */
   readonly service: string;
-  /** As it was before. When it rises, the restart has happened. */
+  /** The value before the restart. A higher value means that the restart happened. */
   readonly forceUpdate: number;
   /** In ms since the epoch. */
   readonly at: number;
 }
 
-/** What skep set in the swarm. A difference from it that no document asked for is drift. */
+/** What skep has applied to the swarm. A difference that the spec did not request is drift. */
 export interface Applied {
-  /**
-   * The hash of the spec under which labels, availability and swarm options were last all as declared. Null: never yet.
-   */
+  /** The hash of the last spec whose labels, availability and swarm options were fully applied. Null if none was. */
   readonly specHash: string | null;
-  /** The keys of node labels that nodes may have from skep, by pool. skep removes those that are no longer declared. */
+  /** Node label keys that skep may have set, by pool. skep removes those that are no longer declared. */
   readonly labels: Readonly<Record<string, readonly string[]>>;
 }
 
 interface Correction {
-  /** How many times in a row. */
+  /** The number of consecutive corrections. */
   readonly count: number;
   /** When it was last corrected, in ms since the epoch. */
   readonly at: number;
@@ -161,28 +155,34 @@ interface Correction {
 export interface Source {
   /** Relative to the specs directory. */
   readonly path: string;
-  /** 1-based line on which the document begins. */
+  /** The 1-based line on which the YAML document starts. */
   readonly line: number;
   readonly commit: string | null;
 }
 
 interface Deletion {
   readonly markedAt: number;
-  /** Why this deletion is allowed, for people: the policy, or the confirmation and who gave it. */
+  /** Why the deletion is allowed: the policy, or the confirmation and who gave it. */
   readonly because: string;
 }
 
-/** What an operator asked outside the spec. */
+/** An operator's request outside the spec. */
 export const intentSchema = z.object({
   id: z.string(),
   /**
-   * `confirm`: allows the deletion. `confirm-change`: allows the change of the infrastructure that `change` names, once.
-   * `retry`: failures of a machine or a step before `at` no longer count. `abort`: the rollout in progress replaces no
-   * further node. `rollout`: the rollout waits neither for a maintenance window nor for settling. `rebalance`: services
-   * are spread again. `recover`: a swarm without a quorum goes on as agreed. `backup`: a manager's engine is stopped
-   * until `until`, so that its state can be read. `scale`: a pool has at least `size` nodes until `until`. `reboot`: the
-   * servers `machines` are restarted, unless that did not begin until `until`. `save`: `service` is backed up once, now. `restore`:
-   * `service` gets what the backup of `from` has. `move`: `service` goes to the node `to` with its data.
+   * - `confirm`: allow the deletion.
+   * - `confirm-change`: allow the infrastructure change named by `change`, once.
+   * - `retry`: ignore machine and step failures before `at`.
+   * - `abort`: replace no more nodes in the current rollout.
+   * - `rollout`: do not wait for a maintenance window or for settling.
+   * - `rebalance`: redistribute services.
+   * - `recover`: recover a swarm without a quorum, as approved.
+   * - `backup`: stop a manager's engine until `until`, so that its state can be read.
+   * - `scale`: give a pool at least `size` nodes until `until`.
+   * - `reboot`: reboot `machines`, unless that has not started by `until`.
+   * - `save`: back up `service` once, now.
+   * - `restore`: restore `service` from a backup.
+   * - `move`: move `service` and its data to the node `to`.
    */
   kind: z.enum([
     'pause',
@@ -204,17 +204,17 @@ export const intentSchema = z.object({
   by: z.string(),
   at: z.number(),
   reason: z.string().nullable(),
-  /** When it ends, in ms since the epoch. Null: when it is taken back. */
+  /** Expiry, in ms since the epoch. If null, the intent lasts until it is revoked. */
   until: z.number().nullable(),
-  /** With `abort` and `rollout`: the hash of the document as the operator saw it. Null: it could not be read. */
+  /** With `abort` and `rollout`: the hash of the spec that the operator saw. Null if it was unreadable. */
   specHash: z.exactOptional(z.string().nullable()),
-  /** With `recover`: what the operator agreed to. */
+  /** With `recover`: what the operator approved. */
   recovery: z.exactOptional(recoverySchema),
   /** With `backup`: the manager. */
   machine: z.exactOptional(z.string().transform((text) => text as MachineId)),
   /** With `reboot`. */
   machines: z.exactOptional(z.array(z.string().transform((text) => text as MachineId)).readonly()),
-  /** With `save`, `restore` and `move`: as Docker names it. */
+  /** With `save`, `restore` and `move`: the Docker service name. */
   service: z.exactOptional(z.string()),
   /** With `restore`: the backup to restore. Without `snapshot`, `from` and `empty`, the last restore is undone. */
   snapshot: z.exactOptional(snapshotSchema),
@@ -226,7 +226,7 @@ export const intentSchema = z.object({
   dropDatabases: z.exactOptional(z.literal(true)),
   /** With `restore` and `move`: the host name of the node. */
   to: z.exactOptional(z.string()),
-  /** With `move`: how long the service may be away, in ms. */
+  /** With `move`: the maximum downtime, in ms. */
   limitMs: z.exactOptional(z.number()),
   /** With `confirm-change`: the digest of the held change. */
   change: z.exactOptional(z.string()),

@@ -4,30 +4,31 @@ import type { MachineId, SwarmId } from './ids.ts';
 const machine = z.string().transform((text) => text as MachineId);
 const swarm = z.string().transform((text) => text as SwarmId);
 /**
- * `removes`: the names of old managers whose machines may go with their disks. Nothing else keeps them from coming
- * back.
+ * `removes`: the old managers whose machines may be deleted with their disks. Nothing else prevents them from
+ * returning.
  */
 const agreed = { swarmId: swarm, removes: z.array(machine).readonly() };
 
 /**
- * What an operator agreed to when a swarm had lost its managers. `swarmId` is the swarm that the record named then. The
- * agreement is about no other swarm.
- * - `survivor`: the swarm goes on with this manager alone. It was a manager of the swarm, or a backup was put into it.
- * - `restore`: skep makes a first manager, `machine`, at `address` and stops it, so that a backup of swarm `restored`
- * can be put into it.
- * - `start-over`: skep makes a new swarm. Everything in the old one is given up.
+ * The recovery that an operator approved after a swarm lost its managers. It applies only to `swarmId`, the swarm on
+ * the record at that time.
+ * - `survivor`: the swarm continues with this manager alone. It was a manager of the swarm, or a backup was restored to
+ *   it.
+ * - `restore`: skep creates a first manager, `machine`, at `address` and stops it, so that a backup of the swarm
+ *   `restored` can be restored to it.
+ * - `start-over`: skep creates a new swarm and abandons everything in the old one.
  */
 export const recoverySchema = z.discriminatedUnion('how', [
   z.object({
     how: z.literal('survivor'),
     survivor: machine,
-    /** True: the keys on its disk were unlocked. */
+    /** True if the keys on the survivor's disk have been unlocked. */
     isUnlocked: z.exactOptional(z.literal(true)),
-    /** True: the keys were locked. The swarm gets its autolock back, also when the record does not know of it. */
+    /** True if the keys were locked. Autolock is re-enabled, even if the record does not have it. */
     wasLocked: z.exactOptional(z.literal(true)),
     /**
-     * True: it was told to go on alone. After that the machines in `removes` would be a second swarm, as long as its
-     * own machine exists.
+     * True once the survivor was told to force a new cluster. From then on, while it exists, the machines in `removes`
+     * would form a second swarm.
      */
     isBegun: z.exactOptional(z.literal(true)),
     ...agreed,

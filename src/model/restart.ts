@@ -1,28 +1,33 @@
 import type { Sign } from './hosts/signs.ts';
 import type { MachineId } from './ids.ts';
 
-/** The last restart of a server that skep decided on. The record keeps it, so it goes on under any controller. */
+/** The last reboot that skep scheduled for a server. Stored on the record, so any controller can continue it. */
 export interface Restart {
   readonly machine: MachineId;
-  /** For people. */
+  /** Human-readable. */
   readonly why: string;
-  /** `drains`: the server is drained first. `restarts`: skep told it to restart, or is about to. `over`: it is back. */
+  /**
+   * `drains`: the server is being drained. `restarts`: the reboot was requested, or is about to be. `over`: the server
+   * is back up.
+   */
   readonly state: 'drains' | 'restarts' | 'over';
-  /** Since when the state holds, in ms since the epoch. While the server restarts, this also names the restart. */
+  /** When the state was entered, in ms since the epoch. During the reboot, this also identifies it. */
   readonly at: number;
-  /** An operator asked for it. Left out: the server needed it. */
+  /** True if an operator requested the reboot. Omitted if the server needed it. */
   readonly isAsked?: true;
-  /** What the server said that waited for a restart, as `Sign.what`. Left out: nothing, or skep did not know it. */
+  /** Why the server needed a reboot, as in `Sign.what`. Omitted if it did not, or the reason is unknown. */
   readonly needed?: string;
 }
 
-/** How long an operator's wish to restart servers counts. Nobody expects a restart days later. Our choice. */
+/** How long a reboot request stays valid. Nobody expects a reboot days later. */
 export const REBOOT_FOR_MS = 24 * 3_600_000;
 
-/** So long after a restart the same reason is still the old one, like a file that comes back at each boot. Our choice. */
+/**
+ * Within this time after a reboot, the same reason is not considered new, e.g. a file that is recreated on every boot.
+ */
 const SAME_WITHIN_MS = 3_600_000;
 
-/** Whether a server still asks for a restart for which it was restarted already. Another one would not help. */
+/** Whether a server still requests a reboot that it has already had. Another would not help. */
 export function isInVain({ what, since }: Sign, last: Restart | undefined): boolean {
   if (last?.state !== 'over') return false;
   return since === undefined || since < last.at + (what === last.needed ? SAME_WITHIN_MS : 0);

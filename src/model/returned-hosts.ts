@@ -4,25 +4,25 @@ import type { ClusterName, MachineId, SwarmId } from './ids.ts';
 import type { InfrastructureView, Returned, Stranger } from './observed.ts';
 import type { Lost } from './record.ts';
 
-/** What skep knows about the swarm that went on. */
+/** What skep knows about the surviving swarm. */
 export interface GoneOn {
-  /** The members that it lists. Null: it does not answer. */
+  /** The swarm's members. Null if it is unreachable. */
   readonly members: readonly ListedMember[] | null;
-  /** The ids of its nodes that answer themselves. */
+  /** The IDs of its nodes that respond directly. */
   readonly known: readonly string[];
-  /** True: the whole swarm was given up, and none has begun in its place. */
+  /** True if the whole swarm was declared lost and has no replacement yet. */
   readonly isNone?: boolean;
 }
 
-/** What became of the managers that were given up as lost (`lost.ts`). */
+/** The current state of the managers that were declared lost (`lost.ts`). */
 export interface Back {
   readonly returned: readonly Returned[];
   readonly strangers: readonly Stranger[];
-  /** Why the others do not answer, for people. */
+  /** Why the remaining managers are unreachable. */
   readonly away: ReadonlyMap<MachineId, string>;
 }
 
-/** What an engine says about its own swarm, as `GET /info` has it. */
+/** An engine's swarm state, from `GET /info`. */
 interface SaidOfSwarm {
   readonly NodeID: string;
   readonly LocalNodeState: string;
@@ -30,7 +30,9 @@ interface SaidOfSwarm {
   readonly Cluster?: { readonly ID: string } | null;
 }
 
-/** Judges a lost manager by what its engine says. `free`: nothing of the old swarm is left in it, or it is in raft again. */
+/**
+ * Classifies a lost manager by its engine's state. `free`: nothing of the old swarm remains, or it has rejoined Raft.
+ */
 export function judgeReturned(
   said: SaidOfSwarm,
   lost: Lost,
@@ -52,9 +54,7 @@ interface GivenUp {
   readonly lost?: readonly Lost[];
 }
 
-/**
- * skep believes nothing that a manager says after it was given up as lost, and takes it only when it is back and clean.
- */
+/** skep does not trust a manager that was declared lost, and reuses it only once it is reachable and clean. */
 export function withReturned(
   view: InfrastructureView,
   { cluster, swarm, lost = [] }: GivenUp,

@@ -1,6 +1,6 @@
 /**
- * What skep never does (S) and always does (L), whatever fails (safety.md 6). The search over fault schedules and `skep
- * simulate` judge every life by these rules; safety.md says what is excepted.
+ * The safety (S) and liveness (L) invariants that hold under any failure (safety.md 6). The fault search and `skep
+ * simulate` check every run against them. safety.md lists the exceptions.
  */
 export const RULES = {
   S1: 'A manager is promoted, demoted or removed only as the quorum allows.',

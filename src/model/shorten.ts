@@ -1,6 +1,6 @@
 /**
- * Shortens a text, since texts from a file may be long and a message is one line. `most`: the most characters. The last
- * one is an ellipsis when something is left out.
+ * Truncates text to `most` characters, including the ellipsis, so that long values from files fit in a one-line
+ * message.
  */
 export function shorten(text: string, most = 40): string {
   return text.length <= most ? text : `${text.slice(0, most - 1)}…`;

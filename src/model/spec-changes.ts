@@ -1,12 +1,12 @@
 import type { ClusterSpec } from './cluster-spec/schema.ts';
 import { isSameJson } from './same-json.ts';
 
-/** A longer value is not shown: it would fill a line of its own. */
+/** Longer values are not shown, because they would fill a line. */
 const LONGEST = 40;
-/** Where passwords may stand. Only that something changed there is told. */
+/** Fields that may contain passwords. Changes are reported without values. */
 const SECRET = /(^|\.)(config|userData)(\.|$)/;
 
-/** What differs between two versions of a document, one field a line: `engine.version: 28.5.2 → 29.1.2`. */
+/** The differences between two versions of a spec, one field per line: `engine.version: 28.5.2 → 29.1.2`. */
 export const changesOf = (before: ClusterSpec, after: ClusterSpec): readonly string[] => [
   ...between(before.spec, after.spec, ''),
   ...between(before.metadata.labels, after.metadata.labels, 'labels'),
@@ -25,7 +25,7 @@ function between(before: unknown, after: unknown, path: string): readonly string
   return [texts.includes(null) ? `${path}: changed` : `${path}: ${texts.join(' → ')}`];
 }
 
-/** Fields of an object, or the entries of a list by their names. Null: the value is shown as a whole. */
+/** An object's fields, or a list's entries by name. Null if the value is shown whole. */
 function partsOf(value: unknown): Readonly<Record<string, unknown>> | null {
   if (typeof value !== 'object' || value === null) return null;
   if (!Array.isArray(value)) return value as Readonly<Record<string, unknown>>;

@@ -1,14 +1,14 @@
 import type { Result } from '../base/result.ts';
 import type { Schedule } from './jobs/schedule.ts';
 
-/** Compose stacks that skep keeps deployed. "Stack" alone means CloudFormation's in this code. */
+/** Compose stacks that skep deploys. Elsewhere in this code, "stack" alone means a CloudFormation stack. */
 
-/** Docker puts it on everything of a compose stack. */
+/** Docker sets this label on every resource of a Compose stack. */
 export const STACK_LABEL = 'com.docker.stack.namespace';
-/** Where `docker stack deploy` notes the image of a service as the file names it. */
+/** The label in which `docker stack deploy` stores a service's image as written in the file. */
 export const STACK_IMAGE_LABEL = 'com.docker.stack.image';
 
-/** How a complaint begins about a stack whose `env` file is not where skep runs: git may have left it out. */
+/** Prefix of the error for a stack whose `env` file is missing on the controller's host. It may not be in git. */
 export const NO_VALUES = 'its values are missing: ';
 
 /** What the files of one stack declare. */
@@ -18,35 +18,38 @@ export interface DeclaredStack {
   readonly services: readonly DesiredService[];
   /** With `images: Follow`. */
   readonly followed?: {
-    /** The hash of what the files alone declare: it stays when a tag leads to another image. */
+    /** The hash of the files alone. Unchanged when a tag resolves to another image. */
     readonly filesHash: string;
-    /** Image, as the files name it → the digest to which its tag leads. */
+    /** Image as written in the files → the digest that its tag resolves to. */
     readonly images: Readonly<Record<string, string>>;
   };
 }
 
-/** Of what the files alone declare, whatever image a tag leads to: so it can be compared with a checkout. */
+/** The hash of the files alone, regardless of how tags resolve, so that it can be compared with a checkout. */
 export const filesHashOf = ({ hash, followed }: DeclaredStack): string => followed?.filesHash ?? hash;
 
 export interface DesiredService {
-  /** As Docker names it, e.g. `shop_web`. */
+  /** The Docker service name, e.g. `shop_web`. */
   readonly name: string;
   readonly hash: string;
   /** Ports that it publishes, e.g. `8080/tcp`. */
   readonly ports: readonly string[];
-  /** The number of its replicas is left to others. */
+  /** True if the replica count is managed outside skep. */
   readonly isLive: boolean;
-  /** As its files name it. */
+  /** As written in the files. */
   readonly image?: string;
-  /** Left out: it runs all the time. */
+  /** Omitted for long-running services. */
   readonly job?: Pick<Schedule, 'text' | 'isCronjobs'>;
-  /** Left out: it keeps none, or its data may go. */
+  /** Omitted if the service has no data, or its data may be discarded. */
   readonly data?: DeclaredData;
-  /** Left out: nothing is known of its files. */
+  /** Omitted if nothing is known about the service's files. */
   readonly fields?: WrittenFields;
-  /** Configs and secrets that get names of skep's when others deployed the service: for these Docker begins its tasks anew. */
+  /**
+   * For a service deployed outside skep: the configs and secrets that skep renames, which makes Docker restart its
+   * tasks.
+   */
   readonly renamed?: readonly string[];
-  /** The fields in which its tasks would differ from those that others deployed. Left out: they were not compared. */
+  /** The fields in which the tasks would differ from those deployed outside skep. Omitted if not compared. */
   readonly otherwise?: readonly string[];
 }
 
@@ -59,27 +62,27 @@ export interface DeclaredSpec {
   readonly labels: Readonly<Record<string, string>>;
 }
 
-/** What the files leave open about a service, as it was when the service last matched them. */
+/** The values that the files do not determine, as they were when the service last matched the files. */
 export interface VerifiedService {
   /** A hash of the declared image to which `digest` belongs. */
   readonly of: string;
-  /** Of the image. Empty: it has none. Left out: not known yet. */
+  /** The image digest. Empty if it has none. Omitted if not yet known. */
   readonly digest?: string;
-  /** A hash of its networks' IDs. Left out: not known yet. */
+  /** A hash of the service's network IDs. Omitted if not yet known. */
   readonly networks?: string;
 }
 
-/** What a service keeps on the nodes where it runs. */
+/** The data that a service stores on its nodes. */
 export interface DeclaredData {
-  /** Volumes and folders, as Docker names them. */
+  /** Volumes and directories, as Docker names them. */
   readonly sources: readonly string[];
-  /** As Docker writes them, e.g. `node.hostname==w1`. */
+  /** In Docker's format, e.g. `node.hostname==w1`. */
   readonly constraints: readonly string[];
-  /** True: the service is to start only where its data is. */
+  /** True if the service must be pinned to the node that has its data. */
   readonly hasHome?: true;
   /** True: the service has a backup method, by its label or its image. */
   readonly isBackedUp?: true;
-  /** Left out: 1. */
+  /** Default: 1. */
   readonly replicas?: number;
   /** True: Docker rolls a failed update back. */
   readonly rollsBack?: true;
@@ -87,15 +90,15 @@ export interface DeclaredData {
   readonly needsSpareNode?: true;
 }
 
-/** Field of a compose service → what its files say there, or a short digest of that. Never a value that was filled in. */
+/** Compose service field → its value as written, or a short digest of it. Never an interpolated value. */
 export type WrittenFields = Readonly<Record<string, string>>;
 
-/** What a service keeps of what it has now when it is deployed, by the service's name in Docker. */
+/** The current settings that a deployment preserves, by Docker service name. */
 export type LiveSettings = Readonly<
   Record<
     string,
     {
-      /** Left out: the number in the file counts. */
+      /** If omitted, the count in the file applies. */
       readonly replicas?: number;
       /** skep's own constraints and label, while a node is drained. */
       readonly constraints: readonly string[];
@@ -104,67 +107,66 @@ export type LiveSettings = Readonly<
   >
 >;
 
-/** What is done with a stack beside the passes. `hash`: of the desired deployment that it is done for. */
+/** A stack operation that runs in the background. `hash` identifies the desired deployment. */
 export interface StackWork {
   readonly kind: 'deploy' | 'clean-deployment' | 'renew-login' | 'unpin-services' | 'remove-deployment';
   readonly hash: string;
-  /** The services that it concerns. Left out: all of the stack. */
+  /** The affected services. If omitted, the whole stack. */
   readonly services?: readonly string[];
 }
 
-/** What a pass knows of one stack besides the swarm. */
+/** What a reconciliation knows about one stack, apart from the swarm's state. */
 export interface ObservedStack {
   readonly name: string;
-  /** Null: the document does not name it any more. A failure says what is wrong with its files. */
+  /** Null if the spec no longer lists the stack. A failure describes what is wrong with its files. */
   readonly desired: Result<DeclaredStack, string> | null;
-  /** What a swarm does otherwise than the files say, for people. Left out: nothing. */
+  /** Where Swarm's behavior differs from what the files specify. */
   readonly notices?: readonly string[];
-  /** What in the files makes requests fail at each update, and what ends it: a line each, for `skep validate`. */
+  /** Settings that make requests fail during every update, with their fixes. One line each, for `skep validate`. */
   readonly updateGaps?: readonly string[];
-  /** By service. Left out, or without a service: the docker client did not translate it. */
+  /** Keyed by service. Missing where the docker client did not translate the service. */
   readonly specs?: Readonly<Record<string, DeclaredSpec>>;
-  /** Null: nothing is under way. */
+  /** Null if nothing is in progress. */
   readonly doing: StackWork | null;
-  /** What this controller did last with the stack. Null: nothing yet. */
+  /** This controller's last operation on the stack. Null if there is none yet. */
   readonly last: (StackWork & WorkResult) | null;
 }
 
 export interface WorkResult {
-  /** Why it failed. Null: it did not. */
+  /** The failure reason. Null on success. */
   readonly problem: string | null;
-  /** What docker remarked though all went well, for people. Left out: nothing. */
+  /** Warnings that docker printed despite succeeding. */
   readonly notices?: readonly string[];
 }
 
-/** What the record knows of a stack that was deployed. */
+/** The persisted state of a deployed stack. */
 export interface StackRecord {
   /** The hash of the desired deployment that was deployed last. */
   readonly hash: string;
-  /** Since when, in ms since the epoch. */
+  /** When that hash was deployed, in ms since the epoch. */
   readonly at: number;
   readonly commit: string | null;
-  /** Service → the hash of its spec as Docker stored it. Another one later is drift. */
+  /** Service → the hash of its spec as Docker stored it. A later difference is drift. */
   readonly services: Readonly<Record<string, string>>;
-  /** By service. Left out, or without a service: only an earlier version of skep deployed it, which verified nothing. */
+  /** Keyed by service. Missing where only an earlier version of skep, which did not verify, deployed the service. */
   readonly verified?: Readonly<Record<string, VerifiedService>>;
-  /** Service that differs from its files → how many deployments in a row did not correct that. Left out: none. */
+  /** Service that differs from its files → the number of consecutive deployments that failed to correct it. */
   readonly mismatches?: Readonly<Record<string, number>>;
   /** True: all services were healthy, and what the stack no longer needs was removed. */
   readonly isClean: boolean;
-  /** When its services got the docker login without a deployment. Left out: never since the last one. */
+  /** When the services received the registry login without a deployment, if they have since the last one. */
   readonly loginAt?: number;
   /**
-   * Service → why Docker rolled it back from `hash`. Each later update of a service makes Docker forget that. Left out:
-   * that did not happen.
+   * Service → why Docker rolled it back from `hash`. Persisted because Docker discards the reason on the next update.
    */
   readonly rolledBack?: Readonly<Record<string, string>>;
-  /** When the last `skep retry` was given that found the stack healthy. Left out: there was none. */
+  /** The time of the last `skep retry` that found the stack healthy, if any. */
   readonly askedAt?: number;
   /** With `images: Follow`: image → the digest that was deployed last. */
   readonly images?: Readonly<Record<string, string>>;
-  /** What docker remarked when it deployed it. Left out: nothing. */
+  /** Warnings that docker printed during the deployment. */
   readonly notices?: readonly string[];
-  /** The digest of data that a person agreed to leave behind with this deployment. Left out: of none. */
+  /** The digest of the data that an operator agreed to leave behind with this deployment, if any. */
   readonly agreed?: string;
 }
 
@@ -180,25 +182,25 @@ export const STACK_STATES = [
   'Held',
 ] as const;
 
-/** How a stack fares, as the planner judges it. */
+/** A stack's state, as evaluated by the planner. */
 export interface StackState {
   readonly name: string;
   readonly state: (typeof STACK_STATES)[number];
   readonly because: string;
-  /** What people should know of the stack, whatever its state. Left out: nothing. */
+  /** Notices about the stack, regardless of its state. */
   readonly notices?: string[];
-  /** Services whose last update Docker rolled back. Left out: none. */
+  /** Services whose last update Docker rolled back. */
   readonly rolledBack?: string[];
-  /** Tasks of its services that run, and that should. */
+  /** The running and desired task counts. */
   readonly running: number;
   readonly declared: number;
-  /** Of the desired deployment. Null: the files cannot be read, or declare nothing any more. */
+  /** The hash of the desired deployment. Null if the files are unreadable or no longer declare anything. */
   readonly hash: string | null;
   readonly commit: string | null;
-  /** When skep looks again without a hint, in ms. Null: only a hint or the next resync matters. */
+  /** Delay before reconciling again without an event, in ms. If null, waits for an event or the next resync. */
   readonly recheckMs: number | null;
-  /** The digest that `skep confirm NAME --change` takes. Left out: nothing is to be confirmed. */
+  /** The digest for `skep confirm NAME --change`. Omitted if nothing needs confirmation. */
   readonly change?: string;
-  /** True: the swarm did not answer, so the stack is as it was last seen. */
+  /** True if the swarm was unreachable, so this is the last known state. */
   readonly isUnseen?: true;
 }

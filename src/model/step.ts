@@ -8,47 +8,47 @@ import type { LiveSettings } from './stack.ts';
 import type { KnownSecurity } from './swarm/swarm-security.ts';
 import type { Availability, LiveSwarmOptions, NewSwarmOptions } from './swarm/swarm-view.ts';
 
-/** A machine to be made, with every value that is fixed when it is made. */
+/** A machine to create, with every value that is fixed at creation. */
 export interface MachineRequest {
   readonly id: MachineId;
   readonly pool: string;
   readonly zone: string;
   readonly hash: string;
-  /** The address that it must have, when it takes the place of another machine. Left out: any free one. */
+  /** The required address, when replacing another machine. If omitted, any free address. */
   readonly address?: string;
 }
 
 /**
- * One effect as data. It may be repeated. Versions are those that were seen when the step was planned. `why` is for
- * people.
+ * One side effect, described as data. It is safe to repeat. Versions are those observed at planning time. `why` is
+ * human-readable.
  */
 export type Step = { readonly why: string } & (
   | { readonly kind: 'write-record'; readonly next: ClusterRecord; readonly seenRevision: number | null }
   | {
       readonly kind: 'ensure-carriers';
       readonly forwardTo: readonly string[];
-      /** The digests of held changes that an operator confirmed. Left out: none. */
+      /** The digests of held changes that an operator confirmed. */
       readonly confirmed?: readonly string[];
     }
-  /** Leads exactly these ports, such as `8080/tcp`, to the nodes at `forwardTo`. */
+  /** Forwards exactly these ports, such as `8080/tcp`, to the nodes at `forwardTo`. */
   | { readonly kind: 'follow-ports'; readonly ports: readonly string[]; readonly forwardTo: readonly string[] }
   | {
       readonly kind: 'grow-pool';
       readonly pool: string;
-      /** How many machines the pool has after this step, with those that are still leaving. */
+      /** The pool's size after this step, including machines that are still leaving. */
       readonly count: number;
-      /** When the provider names machines, these names only stand for the coming ones. */
+      /** If the provider names machines, these names are only placeholders. */
       readonly machines: readonly MachineRequest[];
-      /** True: the machines were there before skep, and skep takes them into service. */
+      /** True if the machines already exist, and skep only puts them into service. */
       readonly areTheirs?: true;
     }
-  /** `isAnew`: its provider refused to make it, and is asked again. */
+  /** `isAnew`: retries a creation that the provider refused. */
   | { readonly kind: 'start-machine'; readonly machine: MachineId; readonly isAnew?: true }
-  /** `setsAside`: the engine then starts in no swarm, and the state of its former swarm stays on the disk. */
+  /** `setsAside`: the engine next starts outside any swarm, and its old swarm state stays on disk. */
   | { readonly kind: 'stop-machine'; readonly machine: MachineId; readonly setsAside?: true }
   | { readonly kind: 'load-image'; readonly machine: MachineId; readonly image: string }
   | { readonly kind: 'init-swarm'; readonly machine: MachineId; readonly options: NewSwarmOptions }
-  /** The swarm goes on with this manager alone, and keeps `security`. */
+  /** Continues the swarm with this manager alone, preserving `security`. */
   | { readonly kind: 'force-new-cluster'; readonly machine: MachineId; readonly security: KnownSecurity }
   | { readonly kind: 'set-swarm'; readonly version: number; readonly options: LiveSwarmOptions }
   | { readonly kind: 'join'; readonly machine: MachineId; readonly through: MachineId }
@@ -63,13 +63,13 @@ export type Step = { readonly why: string } & (
   | { readonly kind: 'promote'; readonly node: NodeId; readonly version: number; readonly hostname: string }
   | { readonly kind: 'demote'; readonly node: NodeId; readonly version: number; readonly hostname: string }
   | { readonly kind: 'leave'; readonly machine: MachineId }
-  /** `isTheirs`: the machine was there before skep. It stays, with its disk. */
+  /** `isTheirs`: the machine existed before skep, so neither it nor its disk is deleted. */
   | { readonly kind: 'remove-machine'; readonly machine: MachineId; readonly isTheirs?: true }
-  /** Updates a drained machine in place to what the document declares. */
+  /** Updates a drained machine in place to match the spec. */
   | { readonly kind: 'remake-machine'; readonly machine: MachineId }
-  /** Restarts a drained server, once for each `at`; when it is back, tries its engine. */
+  /** Reboots a drained server, once for each `at`, and tests its engine when it is back up. */
   | { readonly kind: 'restart-machine'; readonly machine: MachineId; readonly at: number }
-  /** Puts right in the tables of a server where addresses of tasks on other servers are. */
+  /** Repairs a server's FDB and neighbor entries for tasks on other servers. */
   | { readonly kind: 'mend-way'; readonly machine: MachineId; readonly entries: readonly EntryFound[] }
   | { readonly kind: 'remove-images'; readonly machine: MachineId; readonly images: readonly string[] }
   | {
@@ -77,34 +77,34 @@ export type Step = { readonly why: string } & (
       readonly node: NodeId;
       readonly hostname: string;
       readonly force: boolean;
-      /** It is drained right before, with these labels. Left out: it is removed as it is. */
+      /** If set, the node is drained with these labels just before its removal. */
       readonly drained?: Pick<Extract<Step, { kind: 'set-node' }>, 'version' | 'labels'>;
     }
   | {
-      /** Keeps a service off a node by a constraint (`on`), or takes that constraint out again. */
+      /** Adds (`on`) or removes the constraint that keeps a service off a node. */
       readonly kind: 'constrain-service';
       readonly service: string;
       readonly name: string;
       readonly version: number;
       readonly node: NodeId;
-      /** Left out: the swarm does not list the node any more. */
+      /** Omitted if the swarm no longer lists the node. */
       readonly hostname?: string;
       readonly on: boolean;
     }
   | {
-      /** Gives a service another home, another number of replicas, or both in one update. */
+      /** Changes a service's pinned node, its replica count, or both in one update. */
       readonly kind: 'place-service';
       readonly service: string;
       readonly name: string;
       readonly version: number;
       readonly to: Placement;
     }
-  /** Docker replaces the tasks one after the other, and with them what other servers know of them. */
+  /** Docker replaces the tasks one at a time, which refreshes what other servers know about them. */
   | { readonly kind: 'restart-service'; readonly service: string; readonly name: string; readonly version: number }
-  /** Docker restarts all tasks of the service and so spreads them. */
+  /** Docker restarts all the service's tasks, which redistributes them. */
   | { readonly kind: 'rebalance-service'; readonly service: string; readonly name: string; readonly version: number }
   | {
-      /** Starts a job once more, for the time `due` (ISO 8601). */
+      /** Runs a job for the scheduled time `due` (ISO 8601). */
       readonly kind: 'run-job';
       readonly service: string;
       readonly name: string;
@@ -117,18 +117,18 @@ export type Step = { readonly why: string } & (
       readonly stack: string;
       /** The hash of the deployment as desired. */
       readonly hash: string;
-      /** Only these: when the registry login has changed, a deployment restarts tasks of unchanged services too. */
+      /** Deploys only these, because after a registry login change a deployment also restarts unchanged services. */
       readonly services: readonly string[];
       readonly kept: LiveSettings;
       /** Services of the stack that are removed first, since a new one needs their port. */
       readonly first: readonly string[];
-      /** Of `services`, those whose tasks Docker no longer starts by itself: it starts them anew. Left out: none. */
+      /** The `services` to force-restart, because Docker no longer starts their tasks by itself. */
       readonly anew?: readonly string[];
-      /** Of `services`, those that were deployed before and are no longer in the stack. Left out: none. */
+      /** The `services` that were deployed before and are now missing from the stack. */
       readonly missing?: readonly string[];
-      /** Service → the image to restore, where the docker client would keep the running one. Left out: none. */
+      /** Service → the image to restore, where the docker client would keep the running one. */
       readonly images?: Readonly<Record<string, string>>;
-      /** Of `services`, those whose running version gets the pin in `kept` first, for a rollback. Left out: none. */
+      /** The `services` whose running version first gets the pin in `kept`, in case of a rollback. */
       readonly pinFirst?: readonly string[];
     }
   /** Removes the pin of a deployment from these services. Restarts no task. */
@@ -147,7 +147,7 @@ export type Step = { readonly why: string } & (
       readonly hash: string;
       readonly services: readonly string[];
     }
-  /** Sends the registry login to services whose nodes could not pull an image. Restarts no task that runs. */
+  /** Sends the registry login to services whose nodes could not pull an image. Restarts no running task. */
   | {
       readonly kind: 'renew-login';
       readonly stack: string;
@@ -155,7 +155,7 @@ export type Step = { readonly why: string } & (
       readonly services: readonly string[];
     }
   | { readonly kind: 'remove-deployment'; readonly stack: string; readonly hash: string }
-  /** A container on this machine does it. The next looks tell how it goes. */
+  /** Runs in a container on this machine. Later observations report the progress. */
   | { readonly kind: 'begin-data-work'; readonly machine: MachineId; readonly work: DataWork }
   /** Only an optimization: a later `begin-data-work` with the same work ID starts faster. */
   | { readonly kind: 'prepare-data-work'; readonly machine: MachineId; readonly work: DataWork }
@@ -167,25 +167,25 @@ export type Step = { readonly why: string } & (
 );
 
 export type StepKind = Step['kind'];
-/** These work beside the passes: the next look tells how they went. */
+/** These steps run in the background. The next observation reports their result. */
 export type StackStep = Extract<
   Step,
   { readonly kind: 'deploy' | 'clean-deployment' | 'renew-login' | 'unpin-services' | 'remove-deployment' }
 >;
 
-/** Why skep writes the record when it only notes what it saw. */
+/** The reason for a record write that only persists observed state. */
 export const LEARNT = 'something was learnt';
 
-/** What skep does, for people: `starts demo-web-k5ta`. Without the s, readers would take it for a command to them. */
+/** Describes a step in the present tense: `starts demo-web-k5ta`. Without the s, it would read as an instruction. */
 export const describeDoing = (step: Step): string => describeStep(step).replace(/^\w+/, '$&s');
 
-/** What skep did, for people: `started demo-web-k5ta`. */
+/** Describes a step in the past tense: `started demo-web-k5ta`. */
 export const describeDone = (step: Step): string =>
   describeStep(step).replace(/^\w+/, (verb) => PAST[verb] ?? `${verb.replace(/e$/, '')}ed`);
 
 const PAST: Readonly<Record<string, string>> = { bring: 'brought', make: 'made', spread: 'spread', take: 'took' };
 
-/** The same text for use after "could not": `start demo-web-k5ta`. It begins with a verb that takes an s. */
+/** Describes a step for use after "could not": `start demo-web-k5ta`. The first word must be a verb that takes an s. */
 export function describeStep(step: Step): string {
   switch (step.kind) {
     case 'write-record':

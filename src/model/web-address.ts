@@ -1,5 +1,5 @@
 export interface WebAddress {
   readonly host: string;
-  /** 0: any that is free. */
+  /** 0 selects any free port. */
   readonly port: number;
 }

@@ -1,8 +1,8 @@
 import { shorten } from './shorten.ts';
 
 /**
- * The message of the YAML library in one line. The library may quote everything after the mistake. It prints
- * `undefined` for a tag such as `!<constructor>`, whose name every object has.
+ * Reduces a YAML library error to one line. The library may quote everything after the error, and prints `undefined`
+ * for a tag such as `!<constructor>` that is named after an Object property.
  */
 export function yamlProblem({ message }: Error): string {
   const [line = ''] = message.split('\n');

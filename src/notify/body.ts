@@ -2,8 +2,8 @@ import type { Message } from './message.ts';
 import type { Receiver } from './receivers.ts';
 
 /**
- * Teams refuses a card above 28,672 bytes, counted with what it adds itself: one of 24,453 was too long. The workflow has
- * accepted the message by then, so the refusal would go unnoticed.
+ * Teams rejects cards over 28,672 bytes, including its own additions: one of 24,453 bytes was too large. The workflow
+ * has already accepted the message by then, so the failure would be silent.
  */
 const LONGEST_CARD_BYTES = 18_000;
 
@@ -11,18 +11,18 @@ export function fits({ kind }: Receiver, message: Message): boolean {
   return kind !== 'teams' || Buffer.byteLength(JSON.stringify(BODIES.teams(message, 0))) <= LONGEST_CARD_BYTES;
 }
 
-/** A line that is only an address. Slack makes a link of it by itself. */
+/** A line that contains only a URL. Slack links it automatically. */
 const ADDRESS = /^https?:\/\/\S+$/;
 
-/** What each kind of receiver takes. `now` in ms since the epoch. */
+/** The request body for each kind of receiver. `now` is in ms since the epoch. */
 export const BODIES: Readonly<Record<Receiver['kind'], (message: Message, now: number) => unknown>> = {
-  // Slack reads `<!channel>` as a call to everybody, unless these three are escaped.
+  // Unless these three characters are escaped, Slack treats `<!channel>` as a mention of everyone.
   slack: ({ title, lines }) => ({
     text: [title, ...lines].join('\n').replaceAll('&', '&amp;').replaceAll('<', '&lt;').replaceAll('>', '&gt;'),
     mrkdwn: false,
     unfurl_links: false,
   }),
-  // A TextBlock would read markdown; a RichTextBlock shows text as it is.
+  // A TextBlock would interpret Markdown. A RichTextBlock shows the text verbatim.
   teams: ({ title, lines }) => ({
     type: 'message',
     attachments: [

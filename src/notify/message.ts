@@ -7,33 +7,33 @@ import { printable } from '../report/printable.ts';
 import { nameList, plural } from '../report/words.ts';
 import { isDeletion, type News, type Trouble } from './troubles.ts';
 
-/** A notification, before it takes the form that its receiver reads. */
+/** A notification, before it is formatted for a receiver. */
 export interface Message {
   readonly type: 'hello' | 'trouble' | 'over';
-  /** Name of the fleet. Missing: it has none. */
+  /** The fleet's name, if it has one. */
   readonly fleet?: string;
   readonly title: string;
-  /** One that is only an address leads to the web page. */
+  /** A line that contains only a URL links to the web UI. */
   readonly lines: readonly string[];
   /** The clusters that the lines name. */
   readonly clusters: readonly NamedCluster[];
-  /** All clusters whose trouble begins with this message, for programs. */
+  /** All clusters whose alert starts with this message, for machine consumers. */
   readonly began: readonly string[];
-  /** All clusters whose trouble ends with it. */
+  /** All clusters whose alert this message resolves. */
   readonly ended: readonly string[];
 }
 
 interface NamedCluster {
   readonly name: string;
   readonly simulated: boolean;
-  /** Of its page. */
+  /** The cluster's page in the web UI. */
   readonly url?: string;
   readonly troubles: NonNullable<IndexFile['clusters'][number]['troubles']>;
 }
 
-/** One outage may touch a thousand clusters. */
+/** Maximum clusters named in a message. One outage may affect a thousand. */
 const NAMED = 10;
-/** A sentence ends with what the operator can type, so it is rarely cut. */
+/** Generous, because a message ends with the command to run and should rarely be truncated. */
 const LONGEST = 600;
 
 /** The fleet that a message is about. */
@@ -42,7 +42,7 @@ export interface Fleet {
   readonly fleet: FleetName;
 }
 
-/** The first message to a receiver shows that it works. */
+/** The first message to a receiver, which confirms that delivery works. */
 export function hello({ rows, fleet }: Fleet): Message {
   const kept = rows.filter(({ phase }) => phase !== 'Deleted').length;
   const line = `It keeps ${plural(kept, 'cluster')}, and tells of trouble that lasts ${LASTS_MS / 60_000} minutes.`;
@@ -52,11 +52,11 @@ export function hello({ rows, fleet }: Fleet): Message {
 
 const NOBODY = { clusters: [], began: [], ended: [] };
 
-/** Two fleets may write to one channel. */
+/** Adds the fleet's name, because two fleets may post to one channel. */
 const named = (message: Message, { name }: FleetName): Message =>
   name === undefined ? message : { ...message, fleet: name, title: `${name}: ${message.title}` };
 
-/** Tells in detail of so many clusters, ten at most, that the message `fits` its receiver. The others are counted. */
+/** Builds a message with details for as many clusters as `fits` allows, at most ten. The rest are only counted. */
 export function messageOf(
   news: News,
   troubles: readonly Trouble[],
@@ -125,11 +125,11 @@ function messageAbout(detailed: number, news: News, troubles: readonly Trouble[]
 
 interface End {
   readonly title: string;
-  /** Names that the title only counts, or how a cluster is that was not deleted. */
+  /** The names that the title only counts, or the state of clusters whose deletion was cancelled. */
   readonly line: readonly string[];
 }
 
-/** A cluster that is gone is not called well. */
+/** Groups resolved alerts by outcome, so that a deleted cluster is not reported as healthy. */
 function endsOf(
   detailed: number,
   over: readonly string[],
@@ -162,7 +162,7 @@ function namesOf(troubles: readonly Trouble[]): readonly string[] {
   return [...new Set([...troubles].sort((a, b) => rank(a) - rank(b)).map(({ cluster }) => cluster))];
 }
 
-/** Says how to read about those that the message has no details of. */
+/** Tells the reader where to find the clusters that the message omits. */
 function othersThan(detailed: number, names: readonly string[]): readonly string[] {
   if (names.length <= detailed) return [];
   return [`${detailed === 0 ? 'Details' : `And ${names.length - detailed} more`}: ${SKEP.status()}`];

@@ -14,7 +14,7 @@ import { send } from './send.ts';
 import { afterTelling, isDeletion, newsOf, type Trouble, updateTroubles } from './troubles.ts';
 
 interface NotifyNeeds {
-  /** The notify file. It is read at each look, so a new URL needs no restart. */
+  /** The notify file. It is reread on every poll, so a new URL needs no restart. */
   readonly file: string;
   readonly fleet?: FleetName;
   readonly statuses: Pick<StatusStore, 'readIndex' | 'readTold' | 'writeTold' | 'onChange'>;
@@ -23,33 +23,33 @@ interface NotifyNeeds {
   readonly sink: EventSink;
 }
 
-/** What skep knows of a receiver. */
+/** The delivery state of one receiver. */
 interface Memory {
   troubles: readonly Trouble[];
-  /** It never got a message. */
+  /** True until the receiver has received a message. */
   isNew: boolean;
-  /** No message before this, on the monotonic clock in ms, unless a cluster is about to be deleted. */
+  /** Monotonic time (ms) before which only deletion warnings are sent. */
   quietUntil: number;
-  /** No message at all before this, since the receiver asked for it. `Infinity`: until the notify file changes. */
+  /** Nothing is sent before this time, at the receiver's request. `Infinity` means until the notify file changes. */
   restsUntil: number;
-  /** The message that could not be sent. The receiver may have taken it all the same, and knows it by the id. */
+  /** The last undelivered message. The receiver may have accepted it anyway, and can deduplicate by ID. */
   failed: { readonly text: string; readonly id: string } | null;
   failures: number;
-  /** The last trouble with it, which is logged once. */
+  /** The last delivery error, which is logged only once. */
   why: string | null;
 }
 
 const LOOK_MS = 10_000;
-/** The index follows a status within this time. Our choice. */
+/** The index reflects a status change within this time. */
 const SUMMED_UP_MS = 1_000;
-/** The least time between two messages to one receiver. */
+/** Minimum interval between messages to one receiver. */
 const QUIET_MS = 60_000;
-/** A receiver that fails again and again may still show each message, e.g. one that answers too late. */
+/** Maximum backoff. A receiver that keeps failing may still display each message, e.g. if it only responds too late. */
 const LONGEST_QUIET_MS = 900_000;
 
 /**
- * Tells the receivers what is wrong in the fleet, until `signal` aborts. Only the holder of the lease runs it. Nothing
- * is queued: what could not be sent is made anew from how the fleet is then.
+ * Notifies the receivers of problems in the fleet until `signal` aborts. Runs only on the leader. Nothing is queued:
+ * after a failed delivery, the message is rebuilt from the current state.
  */
 export async function notify(
   { file, fleet = {}, statuses, clock, random, sink }: NotifyNeeds,
@@ -61,14 +61,14 @@ export async function notify(
   let lastText = '';
   let written: Promise<unknown> = Promise.resolve();
 
-  // A deletion is told while there is time to prevent it.
+  // Report a pending deletion immediately, while it can still be prevented.
   const nudge = createNudge(clock);
   const leave = statuses.onChange((_, file) => void (file?.status.deletesAt && nudge.nudge()));
 
   while (!signal.aborted) {
     const index = await statuses.readIndex();
-    // Without the index the state of the fleet is not known. That must not look as if all were well.
-    // One that hangs keeps no other from its message.
+    // Without the index the fleet's state is unknown, which must not look healthy. Receivers are served concurrently,
+    // so that one that hangs does not block the others.
     if (index) await Promise.all((await receivers()).map((receiver) => tend(receiver, index.clusters)));
     if (await nudge.wait(LOOK_MS, signal)) await clock.sleep(SUMMED_UP_MS, signal).catch(() => {});
   }
@@ -90,7 +90,7 @@ export async function notify(
     return read.receivers;
   }
 
-  /** An edit of the file may have brought a receiver back that was gone. */
+  /** Retries receivers that were gone, because an edit of the file may have fixed them. */
   function askAgain(): void {
     const since = clock.monotonic();
     for (const memory of memories.values())
@@ -112,7 +112,7 @@ export async function notify(
     const [now, monotonic] = [clock.now(), clock.monotonic()];
     memory.troubles = updateTroubles(memory.troubles, rows, monotonic);
     const news = memory.isNew ? { begun: [], over: [] } : newsOf(memory.troubles, { now, monotonic });
-    // The same words about another trouble are another message.
+    // An identical message about a later problem must get a new ID.
     if (!news) memory.failed = null;
     if (!news || monotonic < (news.begun.some(isDeletion) ? memory.restsUntil : memory.quietUntil)) return;
     const make = memory.isNew
@@ -148,7 +148,7 @@ export async function notify(
       why: null,
     });
     await remember();
-    // A deletion that comes does not wait for the next look.
+    // A pending deletion must not wait for the next poll.
     if (wasNew) await tend(receiver, rows);
   }
 

@@ -8,19 +8,21 @@ export interface Receiver {
   /** A secret: the URL gives access to the channel. Only `host` may be shown. */
   readonly url: string;
   readonly host: string;
-  /** Its line in the file, from 1. Several receivers may have one host. */
+  /** The 1-based line in the file, which distinguishes receivers with the same host. */
   readonly line: number;
-  /** What a webhook is signed with. Null: nothing. */
+  /** The webhook signing key, or null for unsigned requests. */
   readonly key: Buffer | null;
-  /** The same as long as the line is the same, and no secret. */
+  /** Stable while the line is unchanged, and not secret. */
   readonly id: string;
 }
 
-/** As the libraries of standardwebhooks.com take it. */
+/** The key format of the standardwebhooks.com libraries. */
 const KEY = /^whsec_([A-Za-z0-9+/]{32,}={0,2})$/;
 const LONGEST_KEY_BYTES = 64;
 
-/** Reads `slack URL`, `teams URL` and `json URL [KEY]`, one a line. A complaint repeats nothing of its line, which may be secret. */
+/**
+ * Parses `slack URL`, `teams URL` and `json URL [KEY]`, one per line. Errors never quote a line, which may be secret.
+ */
 export function parseReceivers(text: string): {
   readonly receivers: readonly Receiver[];
   readonly complaints: readonly string[];
@@ -33,7 +35,7 @@ export function parseReceivers(text: string): {
     const receiver = receiverOf(words, index + 1);
     if (typeof receiver === 'string') complaints.push(`line ${index + 1}: ${receiver}`);
     else receivers.push(receiver);
-    // Some libraries take longer ones, so a receiver that works goes on working.
+    // Only report a long key: some libraries accept it, so a working receiver keeps working.
     if (typeof receiver !== 'string' && (receiver.key?.length ?? 0) > LONGEST_KEY_BYTES)
       complaints.push(
         `line ${index + 1}: its key is longer than the ${LONGEST_KEY_BYTES} bytes that Standard Webhooks allows, so the receiver may refuse what skep signs`,
@@ -42,7 +44,7 @@ export function parseReceivers(text: string): {
   return { receivers, complaints };
 }
 
-/** Or what is wrong. */
+/** Returns the receiver, or an error message. */
 function receiverOf([first, address = '', secret, ...rest]: readonly string[], line: number): Receiver | string {
   const kind = RECEIVER_KINDS.find((known) => known === first);
   if (!kind) return `it must begin with ${RECEIVER_KINDS.slice(0, -1).join(', ')} or ${RECEIVER_KINDS.at(-1)}`;

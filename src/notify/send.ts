@@ -29,7 +29,7 @@ export async function send(
   const ends = AbortSignal.any([signal, limit]);
   try {
     proxy = proxyFor(new URL(url), process.env);
-    // What it says is not shown: it may repeat the URL.
+    // The response body is never shown, because it may contain the URL.
     const answer = await sendRequest(new URL(url), { method: 'POST', body, headers, signal: ends });
     const { statusCode: status = 0, headers: told } = answer.resume();
     if (status >= 200 && status < 300) return { ok: true };
@@ -44,7 +44,7 @@ export async function send(
   }
 }
 
-/** The headers of standardwebhooks.com, so a receiver checks them with a library that exists. */
+/** The Standard Webhooks headers (standardwebhooks.com), which receivers can verify with existing libraries. */
 function signed(body: string, key: Buffer | null, now: number, id: string): Record<string, string> {
   const timestamp = String(Math.floor(now / 1000));
   const headers = { 'webhook-id': id, 'webhook-timestamp': timestamp };

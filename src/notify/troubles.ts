@@ -3,13 +3,13 @@ import { DOCUMENT_MISSING } from '../model/status/coming-deletion.ts';
 import type { IndexFile, ToldTrouble } from '../model/status/fleet-status.ts';
 import { LASTS_MS, tellAfterMs } from '../model/status/troubles.ts';
 
-/** A trouble of a cluster, as one receiver of notifications knows it. */
+/** The alert state of one cluster problem, for one receiver. */
 export interface Trouble extends Omit<ToldTrouble, 'toldAt'> {
-  /** Whether it stands or is gone. */
+  /** Whether the problem is active. */
   readonly stands: boolean;
-  /** Since when that is so, on the monotonic clock in ms: a wall clock that jumps makes no trouble old. */
+  /** When `stands` last changed, in ms. Monotonic, so that a wall clock jump cannot age a problem. */
   readonly since: number;
-  /** When the receiver was told, ms since the epoch. Null: not yet. */
+  /** When the receiver was notified, in ms since the epoch. Null if not yet. */
   readonly toldAt: number | null;
 }
 
@@ -18,17 +18,17 @@ export interface Moment {
   readonly monotonic: number;
 }
 
-/** What a receiver is to be told now. */
+/** The changes to report to a receiver. */
 export interface News {
   readonly begun: readonly Trouble[];
-  /** Clusters that the receiver thinks in trouble, and that are in none. */
+  /** Clusters that were reported to the receiver and no longer have a problem. */
   readonly over: readonly string[];
 }
 
-/** What still stands after this time is told again. */
+/** An active problem is reported again after this time. */
 const AGAIN_MS = 24 * 3_600_000;
 
-/** What stands and what is gone after a look at the fleet. What ends before anybody was told is forgotten. */
+/** Updates the alerts from the fleet index. A problem that clears before it was reported is dropped. */
 export function updateTroubles(
   known: readonly Trouble[],
   rows: IndexFile['clusters'],
@@ -37,7 +37,7 @@ export function updateTroubles(
   const standing = new Map<string, Trouble>();
   const unwell = new Set<string>();
   for (const { name: cluster, phase, troubles = [], deletesAt } of rows) {
-    // It is over when the cluster is gone.
+    // A deletion alert stays active until the cluster is gone.
     const isGoing = phase === 'Deleting' && known.some((one) => one.cluster === cluster && isDeletion(one));
     const reasons = new Set([...troubles.map(({ reason }) => reason), ...(isGoing ? [DOCUMENT_MISSING] : [])]);
     for (const reason of reasons) {
@@ -61,9 +61,9 @@ export function updateTroubles(
 }
 
 /**
- * Trouble that lasts is told once, and again after a day. What was told together is over together: one outage ends with
- * one message, whatever else stands. When only a few of many are left, the others are told once before. Null: there is
- * nothing to tell.
+ * Returns what to report now, or null. A persistent problem is reported once, and again after a day. Problems that were
+ * reported together are resolved together, so one outage ends with one message, regardless of other alerts. If only a
+ * few of many remain, the others are resolved in one earlier message.
  */
 export function newsOf(troubles: readonly Trouble[], { now, monotonic }: Moment): News | null {
   const begun = troubles.filter(({ reason, stands, since, toldAt }) => {
@@ -82,7 +82,7 @@ export function newsOf(troubles: readonly Trouble[], { now, monotonic }: Moment)
   return { begun, over: [...new Set(over.map(({ cluster }) => cluster))] };
 }
 
-/** What the receiver knows once it has the news. */
+/** The alert state after the changes were delivered. */
 export function afterTelling(troubles: readonly Trouble[], { begun, over }: News, now: number): readonly Trouble[] {
   const ended = new Set(over);
   const told = new Set(begun);
@@ -98,20 +98,20 @@ export function afterTelling(troubles: readonly Trouble[], { begun, over }: News
 const isGone = (trouble: Trouble, monotonic: number): boolean =>
   !trouble.stands && monotonic - trouble.since >= (isDeletion(trouble) ? 0 : LASTS_MS);
 
-/** Whether most clusters of one message are well again, and none of the others is about to be. */
+/** Whether most clusters of one message have recovered, and none of the others is about to. */
 function isMostOver(ended: readonly Trouble[], rest: readonly Trouble[], toldAt: number | null): boolean {
   const clustersOf = (troubles: readonly Trouble[]): number => new Set(troubles.map(({ cluster }) => cluster)).size;
   if (rest.some(({ stands, isRest }) => !stands || isRest)) return false;
   return clustersOf(ended.filter((one) => one.toldAt === toldAt)) > clustersOf(rest);
 }
 
-/** A deletion that comes so much later than was told may be taken for called off. Our choice. */
+/** A deletion that is this much later than announced may be mistaken for cancelled. */
 const LATER_MS = 60_000;
-/** Whether it has to be told anew, e.g. since no controller ran when it was due. */
+/** Whether a deletion must be announced again, e.g. because no controller was running when it was due. */
 const isLater = (now: Trouble, told: Trouble): boolean =>
   now.deletesAt !== undefined &&
   told.deletesAt !== undefined &&
   fromIsoTime(now.deletesAt) - fromIsoTime(told.deletesAt) >= LATER_MS;
 
-/** Whether it says that a cluster will be deleted. It is told at once, and so is its end. */
+/** Whether the alert announces a deletion. It is reported immediately, and so is its resolution. */
 export const isDeletion = ({ reason }: Pick<Trouble, 'reason'>): boolean => reason === DOCUMENT_MISSING;

@@ -1,13 +1,13 @@
 import type { ClusterSpec } from '../model/cluster-spec/schema.ts';
 import type { EngineAnswer, NodeTrial } from '../model/hosts/host-facts.ts';
 
-/** Examines whether this host can carry local clusters, for `skep doctor` and `npm start`. */
+/** Preflight checks of whether this host can run local clusters, for `skep doctor` and `npm start`. */
 export interface HostExam {
-  /** Reads only, changes nothing. */
+  /** Read-only. */
   engine(signal: AbortSignal): Promise<EngineAnswer>;
   /**
-   * Runs one node with the settings of `local`, in a container of its own without a network, for at most a minute, and
-   * removes it. `pull`: pull the image when it is missing.
+   * Runs one test node with the `local` settings, in a container without a network, for at most a minute, and then
+   * removes it. `pull`: whether to pull a missing image.
    */
   tryNode(local: ClusterSpec['spec']['local'], pull: boolean, signal: AbortSignal): Promise<NodeTrial>;
   close(): void;

@@ -11,39 +11,39 @@ import type { NetworkFindings, NetworkQuestion, SwarmNetworks } from '../model/n
 import type { Machine } from '../model/observed.ts';
 import { isSameJson } from '../model/same-json.ts';
 
-/** How many servers of a cluster are asked together. Our choice. */
+/** How many of a cluster's servers are probed concurrently. */
 const AT_ONCE = 8;
-/** The first round may only tell addresses, and the second who is in doubt. */
+/** The first round may only discover addresses, and the second only the suspects. */
 const MOST_ROUNDS = 3;
 /**
- * A server that has just restarted may not answer at once, and in a swarm without an ingress network a drained one has no way to
- * try. After so many looks nobody waits for it. Our choice.
+ * After this many probes without a result, skep stops waiting for a server. A just-restarted server may not respond at
+ * once, and without an ingress network a drained one has no path to probe.
  */
 const MOST_SILENCES = 3;
 
-/** While a server comes back, the managers are asked so often whether it is ready: it takes no tasks before its look. Our choice. */
+/** How often the managers are polled while a server comes back. It takes no tasks until it has been probed. */
 const RETURN_MS = 1_000;
 
 export interface NetworkWatchNeeds {
-  /** What the managers among these machines know of their networks. Null: none of them answers. */
+  /** The networks according to the managers among these machines. Null if none is reachable. */
   networksOf(cluster: ClusterName, machines: readonly Machine[]): Promise<SwarmNetworks | null>;
-  /** Rejects when the server does not answer. */
+  /** Rejects if the server does not respond. */
   ask(cluster: ClusterName, machine: MachineId, question: NetworkQuestion): Promise<NetworkFindings>;
-  /** Given when a look showed something else than the one before. */
+  /** Notified when a probe's result differs from the previous one. */
   readonly hints: Pick<Hints<ClusterName>, 'give' | 'areHeard'>;
   readonly clock: Clock;
 }
 
-/** Looks at the networks of swarms beside the passes, and remembers what several looks showed. */
+/** Probes swarm networks in the background, and tracks faults across probes. */
 export interface NetworkWatch {
   /**
-   * What is known now. Begins the next look when it is due, and waits for none. Undefined: nobody hears of the next one, as
-   * when a command looks only once.
+   * Returns the current view without waiting, and starts the next probe if it is due. Undefined if nothing listens for
+   * the result, as in a one-shot command.
    */
   of(cluster: ClusterName, machines: readonly Machine[]): NetworkView | undefined;
-  /** What each server reported in the last look. */
+  /** Each server's result from the last probe. */
   findingsOf(cluster: ClusterName): ReadonlyMap<NodeId, NetworkFindings>;
-  /** Something was put right there: the next look is due. */
+  /** Makes the next probe due immediately, after a repair. */
   askAgain(cluster: ClusterName): void;
 }
 
@@ -54,25 +54,28 @@ interface Watched {
   asked: ReadonlySet<MachineId>;
   faults: readonly SeenFault[];
   low: readonly LowNetwork[];
-  /** By machine: the checks that the last look skipped, and in how many consecutive looks it skipped some without a lasting reason. */
+  /**
+   * By machine: the checks that the last probe skipped, and how many consecutive probes skipped some for a transient
+   * reason.
+   */
   skips: ReadonlyMap<MachineId, { readonly checks: readonly SkippedCheck[]; readonly looks: number }>;
   view: NetworkView;
   /** By the monotonic clock. */
   dueAt: number;
   isLooking: boolean;
-  /** Members whose engines answer, and which the swarm did not call ready in the last look. */
+  /** Members whose engines respond, but which the swarm did not report as ready in the last probe. */
   awaited: string;
-  /** Until then no server is asked, unless another one is ready. */
+  /** No server is probed before this time, unless another becomes ready. */
   restsUntil: number;
-  /** How the engine of each machine was, as `lifeOf` says. */
+  /** Each machine's last engine state, from `lifeOf`. */
   lives: ReadonlyMap<MachineId, string>;
-  /** In how many looks machines have told nothing of their ways, one after the other. */
+  /** By machine: the number of consecutive probes without path results. */
   readonly silences: Map<MachineId, number>;
-  /** Machines that began anew since the last look began: what they said in it does not count. */
+  /** Machines that restarted since the last probe started. Their results from it are discarded. */
   readonly anew: Set<MachineId>;
 }
 
-/** Changes when an engine stops, is upgraded, or comes back from a restart that skep asked for. */
+/** Changes when an engine stops, is upgraded, or returns from a reboot that skep requested. */
 const lifeOf = ({ engine, restart }: Machine): string =>
   engine === null ? 'away' : `${engine.version} ${restart && restart.is !== 'over' ? restart.is : ''}`;
 
@@ -99,7 +102,7 @@ export function createNetworkWatch({ networksOf, ask, hints, clock }: NetworkWat
     return known;
   }
 
-  /** One look at all servers. Returns how long to wait for the next. */
+  /** Probes all servers once. Returns the delay before the next probe. */
   async function look(cluster: ClusterName, known: Watched, machines: readonly Machine[]): Promise<number> {
     const networks = await networksOf(cluster, machines);
     if (networks === null) return pauseAfter([], 0, clock.now(), true);
@@ -144,7 +147,7 @@ export function createNetworkWatch({ networksOf, ask, hints, clock }: NetworkWat
     known.isLooking = true;
     known.anew.clear();
     const pauseMs = await look(cluster, known, machines).catch(() => {
-      // The managers do not tell what to ask. That is no fault of any server.
+      // The managers did not provide the networks to probe. No server is at fault.
       known.faults = afterLook(known.faults, [], new Set(), clock.now());
       const over = machines.filter(({ id }) => known.asked.has(id) || isSilentOnceMore(known, id));
       known.asked = new Set(over.map(({ id }) => id));
@@ -170,7 +173,7 @@ export function createNetworkWatch({ networksOf, ask, hints, clock }: NetworkWat
     if (isNews) hints.give(cluster);
   }
 
-  /** What an engine said before it began anew does not count any more. */
+  /** Discards an engine's results from before it restarted. */
   function forgetChanged(known: Watched, machines: readonly Machine[]): void {
     const lives = new Map(machines.map((machine) => [machine.id, lifeOf(machine)]));
     const changed = [...lives].flatMap(([id, life]) =>
@@ -215,7 +218,7 @@ function skipsAfter({ skips }: Watched, machines: readonly Pick<Machine, 'id'>[]
   );
 }
 
-/** Notes a look in which a machine told nothing. True: nobody waits for it any more. */
+/** Counts a probe without a result from this machine. Returns true if skep should stop waiting for it. */
 function isSilentOnceMore({ silences }: Watched, id: MachineId): boolean {
   const looks = (silences.get(id) ?? 0) + 1;
   silences.set(id, looks);
@@ -225,7 +228,7 @@ function isSilentOnceMore({ silences }: Watched, id: MachineId): boolean {
 const byNode = (answers: Answers): ReadonlyMap<NodeId, NetworkFindings> =>
   new Map([...answers.values()].map(({ node, findings }) => [node, findings]));
 
-/** Whether the answers tell of addresses or doubts that the questions did not know. */
+/** Whether the results reveal addresses or suspects that the probes did not include. */
 function isMoreToAsk(
   before: ReadonlyMap<NodeId, NetworkFindings>,
   after: ReadonlyMap<NodeId, NetworkFindings>,

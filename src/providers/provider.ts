@@ -20,51 +20,49 @@ import type { Records } from './records.ts';
 import type { Stacks } from './stacks.ts';
 
 /**
- * The ports that a provider implements. Every method may be repeated, and the caller need not remember anything. Each
- * call has a time limit of its own. It rejects only when `signal` aborts or skep has a bug; every answer of the world
- * is a Result. "Accepted" means that the request was taken; the next observe shows whether it took effect.
+ * The interfaces that a provider implements. Every method is safe to repeat, and the caller need not keep state. Each
+ * call has its own timeout. Calls reject only if `signal` aborts or skep has a bug; all external failures are Results.
+ * "Accepted" means that the request was received, and the next observation shows whether it took effect.
  */
 
 /** A cluster, and the term under which skep writes to it. */
 export interface SwarmRef {
   readonly cluster: ClusterName;
-  /** Sent with every write whose receiver can compare it. Missing: the caller only looks and writes nothing. */
+  /** The fencing token, sent with every write whose receiver can check it. Omitted by read-only callers. */
   readonly term?: number;
-  /** The declared spec. Missing: the caller does not know it. */
+  /** The declared spec, if the caller knows it. */
   readonly spec?: ClusterSpec;
-  /** The managers that the cluster's swarm went on without. Missing: there are none. */
+  /** The lost managers that the swarm continued without, if any. */
   readonly lost?: readonly Lost[];
 }
 
-/** A cluster with the spec that its machines are made from. */
+/** A cluster with the spec that its machines are created from. */
 export interface ClusterRef extends SwarmRef {
   readonly spec: ClusterSpec;
-  /**
-   * The file of the cluster's document, relative to the specs directory, or absolute. The document names other files
-   * relative to it.
-   */
+  /** The spec file, absolute or relative to the specs directory. Other paths in the spec are relative to it. */
   readonly path: string;
-  /** From the record: image references that were resolved before, and the images that they named then. */
+  /** From the record: previously resolved image references and their IDs. */
   readonly images?: ClusterRecord['images'];
-  /** The swarm that the cluster's record names. Left out or null: none. */
+  /** The swarm on the cluster's record, if any. */
   readonly swarm?: SwarmId | null;
-  /** The cluster is being deleted, so everything that is left of it counts, wherever it is. */
+  /** True while the cluster is being deleted, so that all its remaining resources are included, wherever they are. */
   readonly isGoing?: boolean;
 }
 
 /**
- * Makes and finds machines and what carries them. Everything is found by its ownership label, never by a remembered id.
+ * Creates and finds machines and their shared infrastructure. Resources are always found by ownership label, never by a
+ * stored ID.
  */
 export interface Infrastructure {
   /**
-   * Sees only what belongs to this owner. A machine that cannot be asked is `unknown` in the view; the look fails only
-   * when a listing fails.
+   * Sees only this owner's resources. A machine that cannot be queried is `unknown`; the observation fails only if a
+   * listing fails.
    */
   observe(ref: ClusterRef, signal: AbortSignal): Answer<InfrastructureView>;
   /**
-   * Makes or corrects what the machines share: network, forwarder and the like. `forwardTo` has the addresses of ready nodes for
-   * published ports. `confirmed` has the digests of held changes that an operator confirmed, as they were looked at;
-   * any other change that must be held is not made.
+   * Creates or corrects the shared infrastructure, such as the network and forwarder. `forwardTo` lists the addresses
+   * of ready nodes for published ports. `confirmed` lists the digests of held changes that an operator confirmed, as
+   * observed. Any other change that needs confirmation is not applied.
    */
   ensure(
     ref: ClusterRef,
@@ -72,8 +70,9 @@ export interface Infrastructure {
     signal: AbortSignal,
   ): Answer;
   /**
-   * Leads exactly these ports, such as `8080/tcp`, to the nodes at `forwardTo`; see `PortsView`. Succeeds also when a port
-   * cannot be opened: the next observe says so. Missing: the provider follows no services.
+   * Forwards exactly these ports, such as `8080/tcp`, to the nodes at `forwardTo`; see `PortsView`. Succeeds even if a
+   * port cannot be opened, which the next observation reports. Undefined if the provider does not forward service
+   * ports.
    */
   followPorts?(
     ref: ClusterRef,
@@ -81,14 +80,14 @@ export interface Infrastructure {
     signal: AbortSignal,
   ): Answer;
   /**
-   * What `ensure` would change according to the provider itself, for people. If the provider must make something to
-   * find out, it is removed again. Missing: this provider cannot say.
+   * The provider's own description of what `ensure` would change. Anything created for the preview is removed again.
+   * Undefined if unsupported.
    */
   preview?(ref: ClusterRef, signal: AbortSignal): Answer<readonly string[]>;
   /**
-   * Brings the pool to `count` machines by adding `machines`, each with the facts that are fixed on it. A machine that
-   * exists already stays as it is. All are tried, then the first problem is returned. A provider that names machines by
-   * itself adds as many as are missing, and never removes one.
+   * Grows the pool to `count` by adding `machines`, each with its fixed properties. Existing machines are unchanged.
+   * Tries all of them, then returns the first problem. A provider that names machines itself adds as many as are
+   * missing, and never removes one.
    */
   resize(
     ref: ClusterRef,
@@ -98,83 +97,83 @@ export interface Infrastructure {
   /** Starts a stopped machine with its identity, address and disk. Succeeds when the machine already runs. */
   startMachine(ref: ClusterRef, machine: MachineId, signal: AbortSignal): Answer;
   /**
-   * Stops a machine, its engine first, and keeps its identity, address and disk. Succeeds when the machine is already
-   * stopped. `setsAside` concerns a running machine: from its next start on, its engine is in no swarm, but the state
-   * of its swarm stays on the disk for `Swarm.forceNew`.
+   * Stops a machine, engine first, preserving its identity, address and disk. Succeeds if it is already stopped. With
+   * `setsAside`, a running machine's engine next starts outside any swarm, but its swarm state stays on disk for
+   * `Swarm.forceNew`.
    */
   stopMachine(ref: ClusterRef, machine: MachineId, setsAside: boolean, signal: AbortSignal): Answer;
-  /** Whether skep may stop a machine and read its disk. Ask before either begins. Missing: it always may. */
+  /** Whether skep may stop a machine and read its disk. Call before doing either. If undefined, it always may. */
   mayStop?(ref: ClusterRef, machine: MachineId, signal: AbortSignal): Answer;
   /**
-   * The swarm state on a stopped machine's disk, as a tar of the directory `swarm`. It contains the swarm's keys.
-   * `refused`: the machine runs, or it is simulated and has no such state.
+   * The swarm state on a stopped machine's disk, as a tar of the `swarm` directory. Contains the swarm's keys.
+   * `refused` if the machine is running, or is simulated and has no such state.
    */
   readSwarmState(ref: ClusterRef, machine: MachineId, signal: AbortSignal): Answer<Readable>;
-  /** Puts such a tar onto a stopped machine's disk. `refused`: the machine runs, or already has swarm state. */
+  /** Writes such a tar to a stopped machine's disk. `refused` if the machine is running or already has swarm state. */
   writeSwarmState(ref: ClusterRef, machine: MachineId, state: Readable, signal: AbortSignal): Answer;
   /**
-   * Removes autolock from the keys on a manager's disk, whether the machine runs or not. The engine then reads them
-   * without an unlock key. False: the keys were not locked. `refused`: the unlock key does not fit, and nothing was
-   * changed.
+   * Removes autolock from the keys on a manager's disk, whether or not it is running, so that the engine reads them
+   * without an unlock key. Returns false if they were not locked. `refused`, with nothing changed, if the unlock key is
+   * wrong.
    */
   unlockManager(ref: ClusterRef, machine: MachineId, unlockKey: string, signal: AbortSignal): Answer<boolean>;
   /** Removes the machine and its disk. Succeeds when the machine is already gone. Does not drain. */
   removeMachine(ref: ClusterRef, machine: MachineId, signal: AbortSignal): Answer;
   /**
-   * Updates a machine in place to what the document declares. Its engine stops meanwhile. Continues an update that was
-   * begun before. Only where skep cannot make another machine.
+   * Updates a machine in place to match the spec, stopping its engine meanwhile. Resumes an interrupted update. Only
+   * for providers that cannot replace machines.
    */
   upgradeInPlace?(ref: ClusterRef, machine: MachineId, signal: AbortSignal): Answer;
   /**
-   * Restarts a drained server, once for each `at`, and answers when the server has taken the request. When the server is
-   * back, the next call starts what people ran there, and tries its engine. The next observe says how far it is. Only
-   * for servers that were there before skep.
+   * Reboots a drained server, once for each `at`, and returns when the server has accepted the request. Once the server
+   * is back, the next call starts the user's own workloads and tests the engine. Observations report the progress. Only
+   * for existing servers.
    */
   restartMachine?(ref: ClusterRef, machine: MachineId, at: number, signal: AbortSignal): Answer;
   /**
-   * Removes images by their ids, without force. One that got a tag or a container meanwhile stays. Only where skep can
-   * say what fills a disk (`Machine.disk`).
+   * Removes images by ID, without force. Skips any that have since gained a tag or a container. Only for providers that
+   * report disk usage (`Machine.disk`).
    */
   removeImages?(ref: ClusterRef, machine: MachineId, images: readonly string[], signal: AbortSignal): Answer;
   /**
-   * Writes into the tables of Docker's networks on a machine where these addresses are, if tasks still have them and the
-   * tables are still wrong. Only where skep looks at networks (`InfrastructureView.network`).
+   * Repairs a machine's FDB and neighbor entries for these addresses, if tasks still have them and the entries are
+   * still wrong. Only for providers that probe networks (`InfrastructureView.network`).
    */
   mendWay?(ref: ClusterRef, machine: MachineId, entries: readonly EntryFound[], signal: AbortSignal): Answer;
   /** Copies an image into a machine's engine. */
   loadImage(ref: ClusterRef, machine: MachineId, image: string, signal: AbortSignal): Answer;
   /**
-   * Removes everything that is left of the cluster, except its record. Its machines are gone by then. Repeat until
-   * nothing is left.
+   * Removes the cluster's remaining resources except its record, once its machines are gone. Repeat until nothing is
+   * left.
    */
   destroy(ref: ClusterRef, signal: AbortSignal): Answer;
   /**
-   * Calls back with "look again at this cluster" until aborted. It may miss changes: skep must work without hints, only
-   * slower.
+   * Calls `onHint` when a cluster may have changed, until aborted. Changes may be missed: skep must work without hints,
+   * only more slowly.
    */
   hints(onHint: (cluster: ClusterName) => void, signal: AbortSignal): void;
 }
 
 /**
- * The Docker swarm of a cluster. Each write carries the version index that the planner saw; with an older version it
- * answers `conflict`.
+ * A cluster's Docker swarm. Each write carries the version index that the planner saw, and returns `conflict` if that
+ * is stale.
  */
 export interface Swarm {
   /**
-   * Asks those of `machines` that say they are managers, each within a limit, until one answers. Null: no machine's
-   * engine says that it is in a swarm. `unreachable` or `no-leader`: some engines do, but no manager answers.
+   * Queries the `machines` that report being managers, each with a timeout, until one responds. Null if no engine
+   * reports being in a swarm. `unreachable` or `no-leader` if some do, but no manager responds.
    */
   observe(ref: SwarmRef, machines: readonly Machine[], signal: AbortSignal): Answer<SwarmView | null>;
-  /** Starts the swarm on this machine. `refused`: the machine is already in a swarm. */
+  /** Initializes the swarm on this machine. `refused` if it is already in a swarm. */
   init(ref: SwarmRef, machine: MachineId, options: NewSwarmOptions, signal: AbortSignal): Answer;
   /**
-   * Makes this manager the only raft member of its swarm, which keeps its id, services and options. It is for a swarm
-   * whose other managers are lost: if one of them returns, it begins a second swarm with the same id. `refused`: the
-   * machine is not a manager, and was none when its swarm was set aside; or its keys are locked (see `unlockManager`).
-   * @param security the swarm's security settings as last seen; the swarm keeps them
+   * Makes this manager the only Raft member of its swarm, preserving the swarm's ID, services and options. Use it only
+   * if the other managers are lost: one that returns forms a second swarm with the same ID. `refused` if the machine
+   * neither is a manager nor was one when its swarm was set aside, or if its keys are locked (see `unlockManager`).
+   * @param security the last known security settings, which are preserved
    */
   forceNew(ref: SwarmRef, machine: MachineId, security: KnownSecurity, signal: AbortSignal): Answer;
-  /** Sets these options and leaves everything else in the swarm as it is. `version` is that of the swarm, as seen. */
+  /** Sets these options and leaves the rest of the swarm unchanged. `version` is the swarm's observed version. */
   setSwarm(ref: SwarmRef, via: MachineId, version: number, options: LiveSwarmOptions, signal: AbortSignal): Answer;
   /**
    * Joins `machine` as a worker, with availability `pause` and the worker token, to all manager addresses that
@@ -196,8 +195,8 @@ export interface Swarm {
   promote(ref: SwarmRef, via: MachineId, node: NodeRef, signal: AbortSignal): Answer;
   demote(ref: SwarmRef, via: MachineId, node: NodeRef, signal: AbortSignal): Answer;
   /**
-   * With `on`, keeps a service off a node by a constraint, and notes this in the label of `model/policy/surge.ts`. Without it,
-   * removes both again. The rest of the service's spec stays, also constraints that others have set.
+   * With `on`, adds a constraint that keeps a service off a node, and records it in a label (`model/policy/surge.ts`).
+   * Otherwise removes both. The rest of the service spec, including others' constraints, is unchanged.
    */
   constrain(
     ref: SwarmRef,
@@ -207,8 +206,8 @@ export interface Swarm {
     signal: AbortSignal,
   ): Answer;
   /**
-   * Gives a service another home, another number of replicas, or both in one update (`model/policy/home.ts`). Missing: skep
-   * moves no service with its data there.
+   * Changes a service's pinned node, its replica count, or both in one update (see `Placement`). Undefined if the
+   * provider cannot move services with their data.
    */
   place?(ref: SwarmRef, via: MachineId, service: ServiceRef, to: Placement, signal: AbortSignal): Answer;
   /**
@@ -217,8 +216,8 @@ export interface Swarm {
    */
   rebalance(ref: SwarmRef, via: MachineId, service: ServiceRef, signal: AbortSignal): Answer;
   /**
-   * Starts a job once more: `replicas` new tasks, unless it is global. The service then says in its label `skep.run` for which
-   * time (`due`, ISO 8601) that was.
+   * Starts a job run with `replicas` new tasks, unless the service is global. Records the scheduled time (`due`, ISO
+   * 8601) in the label `skep.run`.
    */
   runJob(
     ref: SwarmRef,
@@ -244,9 +243,9 @@ export interface ServiceRef {
   readonly version: number;
 }
 
-/** Where backups go, and what restic needs for that. `env` has secrets: it goes to the node's memory and nowhere else. */
+/** A restic repository and its settings. `env` contains secrets, which go only to the node's memory. */
 export interface BackupStore {
-  /** As restic writes it, e.g. `s3:https://s3.example.com/backups`. */
+  /** The restic repository URL, e.g. `s3:https://s3.example.com/backups`. */
   readonly to: string;
   readonly env: Readonly<Record<string, string>>;
   /** The image that has restic. */
@@ -265,15 +264,15 @@ export interface DataRef extends SwarmRef {
 }
 
 /**
- * Copies the data of services, and puts it back. One container for each machine, `skep-data`, does that by itself: no data
- * goes through skep.
+ * Backs up and restores service data. One `skep-data` container per machine does the work, so no data passes through
+ * skep.
  */
 export interface ServiceData {
-  /** The container on this machine. Null: none is there. */
+  /** The container on this machine, or null if there is none. */
   look(ref: SwarmRef, machine: MachineId, signal: AbortSignal): Answer<DataHelper | null>;
   /**
-   * Begins work, and ends other work on this machine first. Work that was begun before under this id goes on, or stays ended.
-   * Accepted: `look` tells how it goes, also when it could not begin.
+   * Stops any other work on this machine and starts this one. Work already started under this ID continues, or stays
+   * finished. Once accepted, `look` reports the progress, including a failure to start.
    */
   begin(ref: DataRef, machine: MachineId, work: DataWork, store: BackupStore, signal: AbortSignal): Answer;
   /**
@@ -281,7 +280,7 @@ export interface ServiceData {
    * container does not touch the data before that. If it fails or is lost, `begin` creates a container as usual.
    */
   prepare?(ref: DataRef, machine: MachineId, work: DataWork, store: BackupStore): void;
-  /** Ends the work and removes its container. Succeeds when there is none. */
+  /** Stops the work and removes its container. Succeeds if there is none. */
   end(ref: DataRef, machine: MachineId, signal: AbortSignal): Answer;
   /**
    * Lists the snapshots tagged with the cluster name `of`, from a short-lived container on this machine. It takes no
@@ -299,7 +298,7 @@ export interface ServiceData {
   removeReplaced(ref: SwarmRef, machine: MachineId, query: ReplacedQuery, key: string, signal: AbortSignal): Answer;
 }
 
-/** What is declared, and in which file: see `ClusterRef`. */
+/** A spec and its file. See `ClusterRef`. */
 export type ClusterDocument = Pick<ClusterRef, 'spec' | 'path'>;
 
 /** One provider, built for one owner. */
@@ -309,15 +308,15 @@ export interface Provider {
   readonly swarm: Swarm;
   readonly records: Records;
   /**
-   * Gives the provider a document before the record of its cluster is read. Where machines were there before skep, only
-   * the document says where to look.
+   * Gives the provider a spec before the cluster's record is read. For existing machines, only the spec says where the
+   * record is.
    */
   learn?(document: ClusterDocument): void;
-  /** Things of this owner whose cluster has no record, e.g. after a half-done deletion by hand. */
+  /** This owner's resources whose cluster has no record, e.g. after an incomplete manual deletion. */
   strangers(signal: AbortSignal): Answer<readonly Stranger[]>;
   /**
-   * The free room of the host that carries all machines. Missing: the machines have no common host. Null: it cannot be
-   * read.
+   * The free capacity of the host that runs all machines. Returns null if unreadable. Undefined if the machines share
+   * no host.
    */
   hostRoom?(signal: AbortSignal): Promise<HostRoom | null>;
   /**
@@ -326,8 +325,8 @@ export interface Provider {
    */
   dial(cluster: ClusterName, signal: AbortSignal): Answer<Duplex>;
   /**
-   * Opens a byte stream to the engine of this machine, whatever the swarm says of it; with `port` to where the machine
-   * itself connects. For `skep exec`, `skep logs` and `skep forward`.
+   * Opens a byte stream to this machine's engine, regardless of its swarm state. With `port`, connects from the machine
+   * to that address instead. For `skep exec`, `skep logs` and `skep forward`.
    */
   reach(
     cluster: ClusterName,
@@ -335,20 +334,20 @@ export interface Provider {
     port: { readonly address: string; readonly port: number } | null,
     signal: AbortSignal,
   ): Answer<Duplex>;
-  /** Missing: the docker client deploys stacks, through `dial`. */
+  /** If undefined, the docker client deploys stacks through `dial`. */
   readonly stacks?: Stacks;
-  /** Missing: skep does not reach the engines of all machines, and backs up no service. */
+  /** Undefined if skep cannot reach every machine's engine, and so backs up no services. */
   readonly data?: ServiceData;
-  /** Looks at a swarm that skep did not make, for `skep adopt`. Reads only. Only where machines were there before skep. */
+  /** Inspects a swarm that skep did not create, for `skep adopt`. Read-only. Only for existing machines. */
   survey?(request: SurveyOptions, signal: AbortSignal): Answer<Survey>;
   /**
-   * Examines a swarm with all its servers, for `skep doctor`, whoever keeps it: that of a server, or that of a document.
-   * Changes nothing. Only where machines were there before skep.
+   * Checks a swarm and all its servers for `skep doctor`, whether or not skep manages it. The swarm is identified by a
+   * server or a spec. Read-only. Only for existing machines.
    */
   checkUp?(request: SurveyOptions | ClusterDocument, signal: AbortSignal): Answer<CheckUp>;
   /**
-   * Has the machines look at the networks of their swarm, for `skep doctor`. Changes nothing. Null: no manager answers. Missing:
-   * skep cannot look from there.
+   * Probes the swarm's networks from the machines, for `skep doctor`. Changes nothing. Returns null if no manager
+   * responds. Undefined if unsupported.
    */
   examineNetworks?(
     cluster: ClusterName,
@@ -356,21 +355,15 @@ export interface Provider {
     signal: AbortSignal,
   ): Promise<ExaminedNetworks | null>;
   /**
-   * What people type where skep runs for a command in this machine's shell, as root. Null: it was not seen. Missing: people know
-   * their way to the machines, as those were there before skep.
+   * The command line that runs `command` as root on this machine from the controller's host. Returns null if the
+   * machine has not been observed. Undefined for existing machines, which users know how to reach.
    */
   typedFor?(cluster: ClusterName, machine: MachineId, command: string): string | null;
-  /** Asks servers whether they could make a swarm together, for `skep doctor`. Changes nothing. Only where machines were there before skep. */
+  /** Checks whether servers could form a swarm, for `skep doctor`. Changes nothing. Only for existing machines. */
   lookAtServers?(servers: readonly string[], ssh: SshSettings, signal: AbortSignal): Promise<readonly FreeServer[]>;
-  /**
-   * Asks each machine of a document whether it can serve, for `skep doctor`. Reads only. Only where machines were there
-   * before skep.
-   */
+  /** Checks whether each machine in a spec is usable, for `skep doctor`. Read-only. Only for existing machines. */
   examine?(document: ClusterDocument, signal: AbortSignal): Promise<readonly MachineExam[]>;
-  /**
-   * The host key that each of these machines of a document shows now. Logs in nowhere. Only where machines were there
-   * before skep.
-   */
+  /** The host key that each of these machines currently presents. Does not log in. Only for existing machines. */
   hostKeys?(
     document: ClusterDocument,
     machines: readonly string[],

@@ -4,19 +4,19 @@ import type { Answer, Problem } from '../model/problem.ts';
 import type { ClusterRecord } from '../model/record.ts';
 
 /**
- * A record that exists; `unreadable`: skep cannot understand it. Any other problem: the machines that may have the record
- * of this cluster do not answer.
+ * An existing record. `unreadable` means that skep cannot parse it. Any other problem means that the machines that may
+ * have it are unreachable.
  */
 export interface FoundRecord {
   readonly cluster: ClusterName;
   readonly record: Result<ClusterRecord, Problem>;
 }
 
-/** The durable notes that the provider keeps with the clusters. */
+/** The persistent state that the provider stores with each cluster. */
 export interface Records {
-  /** Every record of this owner, also of clusters whose document is gone. */
+  /** All of this owner's records, including those of clusters whose spec is gone. */
   list(signal: AbortSignal): Answer<readonly FoundRecord[]>;
-  /** Null: the cluster has no record. */
+  /** Null if the cluster has no record. */
   read(cluster: ClusterName, signal: AbortSignal): Answer<ClusterRecord | null>;
   /**
    * Writes `next` only if the stored record still has revision `seen` (null: no record exists); otherwise `conflict`.

@@ -2,7 +2,7 @@ import type { ClusterName } from '../model/ids.ts';
 import type { Answer } from '../model/problem.ts';
 import type { ServiceView } from '../model/swarm/swarm-view.ts';
 
-/** A service of a compose stack, as far as a swarm without engines needs to know it. */
+/** The parts of a Compose service that a swarm without real engines needs. */
 export interface StackService
   extends Pick<
     ServiceView,
@@ -21,22 +21,22 @@ export interface StackService
     | 'updateOrder'
   > {
   readonly ports: readonly string[];
-  /** An update that fails goes back to the version before. False: it pauses. */
+  /** True if a failed update rolls back, false if it pauses. */
   readonly rollsBack: boolean;
-  /** Why its tasks do not start. Null: they do. */
+  /** Why the service's tasks fail to start. Null if they start. */
   readonly failure: string | null;
-  /** All its tasks begin anew, also when nothing of it has changed. */
+  /** True to restart all tasks, even if the service is unchanged. */
   readonly isAnew: boolean;
-  /** True: the version to which it is rolled back gets the same pin. */
+  /** True if the rollback version gets the same pin. */
   readonly pinsFirst?: true;
 }
 
-/** Deploys compose stacks where no docker client can. Calls may be repeated. */
+/** Deploys Compose stacks where no docker client can. Calls are safe to repeat. */
 export interface Stacks {
-  /** Makes these services, or updates those that are there. */
+  /** Creates or updates these services. */
   deploy(cluster: ClusterName, services: readonly StackService[], signal: AbortSignal): Answer<void>;
   /** Removes the pin of a deployment from each service that still has the given version. */
   unpin(cluster: ClusterName, versions: Readonly<Record<string, number>>, signal: AbortSignal): Answer<void>;
-  /** Null: all services of the stack. */
+  /** If `services` is null, removes all of the stack's services. */
   remove(cluster: ClusterName, stack: string, services: readonly string[] | null, signal: AbortSignal): Answer<void>;
 }

@@ -1,7 +1,10 @@
 import type { Paint, Tone } from './paint.ts';
 import { columnsOf, wrap } from './wrap.ts';
 
-/** One entry of a tree. `sign` and `head` take the tone's colour, `tail` stays plain. All texts are printable. */
+/**
+ * One entry of a tree. `sign` and `head` are coloured by the tone, and `tail` is plain. All text must already be
+ * escaped.
+ */
 export interface Branch {
   readonly sign: string;
   readonly head: string;
@@ -14,15 +17,15 @@ export function branch(sign: string, head: string, tail = '', tone: Tone = 'plai
   return { sign, head, tail, tone, children };
 }
 
-/** Lines of at most `width` columns; what does not fit goes on beneath, indented. */
+/** Renders lines of at most `width` columns, wrapping with an indent. */
 export function drawTree(roots: readonly Branch[], width: number, paint: Paint): readonly string[] {
   return roots.flatMap((root) => drawBranch(root, { lead: '', rest: '' }, width, paint));
 }
 
 interface Indent {
-  /** Before the first line. */
+  /** The prefix of the first line. */
   readonly lead: string;
-  /** Before all others. */
+  /** The prefix of all other lines. */
   readonly rest: string;
 }
 
@@ -47,7 +50,7 @@ function drawBranch(it: Branch, { lead, rest }: Indent, width: number, paint: Pa
   return [...lines, ...children];
 }
 
-/** Colour never spans lines: a head that wraps is coloured on its first line, and whole when there is no tail. */
+/** Colour never spans lines. A wrapped head is coloured only on its first line, unless there is no tail. */
 function colourHead(line: string, index: number, it: Branch, paint: Paint): string {
   if (it.tail === '') return paint(it.tone, line);
   if (index > 0 || !line.startsWith(it.head)) return line;

@@ -4,25 +4,25 @@ import { type Branch, branch } from './branch.ts';
 import { ago, span } from './time.ts';
 import { plural } from './words.ts';
 
-/** Something that skep did or will do, with its time in ms since the epoch. */
+/** A past or upcoming activity, with its time in ms since the epoch. */
 export interface Happening {
   readonly at: number;
   readonly what: string;
-  /** Empty: `what` says enough. */
+  /** Empty if `what` is sufficient. */
   readonly why: string;
 }
 
-/** So many things that skep did are told. */
+/** Maximum number of recent activities shown. */
 const TOLD = 3;
 
-/** Whether a cluster is so well that people need to read of nothing else than what skep does for it. */
+/** Whether the cluster has no problems, so that its activity summary is the only thing worth showing. */
 export const isCalm = ({ phase, holds, deletesAt, servicesBelowStrength }: ClusterStatus): boolean =>
   phase === 'Ready' && holds.length + servicesBelowStrength.length === 0 && deletesAt === undefined;
 
-/** How skep began to keep a cluster, by what its history says. */
+/** How skep started managing a cluster, by history entry. */
 const BEGAN = { created: 'made the cluster', adopted: 'took the swarm over' } as const;
 
-/** What skep did last, latest first. */
+/** The most recent activities, newest first. */
 export function lastDone(status: ClusterStatus): readonly Happening[] {
   const { done = [], change, history } = status;
   const acts = done.map(({ at, what, why, others = 0 }) => ({
@@ -48,13 +48,13 @@ const UPCOMING = {
   Job: 'job',
 } as const;
 
-/** What comes by the clock. What has come since the last look is left out. */
+/** Scheduled activities, except those whose time has passed since the last reconciliation. */
 export const comingUp = ({ upcoming = [] }: ClusterStatus, now: number): readonly Happening[] =>
   upcoming
     .map(({ kind, at, job = '' }) => ({ at: Date.parse(at), what: `${UPCOMING[kind]} ${job}`.trim(), why: '' }))
     .filter(({ at }) => at > now);
 
-/** The oldest of the newest good backups, and the last one that was restored on trial. */
+/** Summarizes backups: the oldest of each service's latest good backup, and the latest restore test. */
 export function backupsInShort({ backups = [] }: ClusterStatus): readonly Happening[] {
   const saved = backups.filter(({ lastGoodAt }) => lastGoodAt !== null);
   const [first] = saved;
@@ -80,7 +80,7 @@ export function backupsInShort({ backups = [] }: ClusterStatus): readonly Happen
   ];
 }
 
-/** The same for `skep status`, which lists the backups anyway. */
+/** The activity summary for `skep status`, which lists backups separately. */
 export function careBranches(status: ClusterStatus, now: number): Branch[] {
   if (!isCalm(status)) return [];
   const [last] = lastDone(status);

@@ -25,10 +25,10 @@ import {
   progressBar,
 } from './words.ts';
 
-/** Every command marks a cluster that is not real with this. */
+/** The marker that every command shows for a simulated cluster. */
 export const SIMULATED = '(simulated)';
 
-/** One cluster with all there is to say, trouble first. `now` in ms since the epoch. Takes printable texts. */
+/** The full tree of one cluster, problems first. `now` is in ms since the epoch. All text must already be escaped. */
 export function clusterBranch(file: StatusFile, now: number): Branch {
   const { status } = file;
   const { sign, tone } = headlineOf(status);
@@ -55,7 +55,7 @@ export function clusterBranch(file: StatusFile, now: number): Branch {
   return branch(sign, ...headOf(file), tone, children);
 }
 
-/** `because` without the mistake or the hold that stands beside it. */
+/** `because`, without any validation error or hold that is shown separately. */
 export function whyOf(status: ClusterStatus): string {
   const { complaints } = status;
   const because = summaryOf(status);
@@ -63,14 +63,14 @@ export function whyOf(status: ClusterStatus): string {
   return complaints.length === 0 ? because : because.replace(`, first at ${complaints[0]}`, '');
 }
 
-/** What is held, but for what the mistakes of the document say already. */
+/** The holds, except those that only repeat the spec's validation errors. */
 export const holdsOf = ({ holds, complaints }: ClusterStatus): ClusterStatus['holds'] =>
   complaints.length === 0 ? holds : holds.filter(({ reason }) => reason !== 'SpecInvalid');
 
 const complaintBranches = ({ complaints }: ClusterStatus): Branch[] =>
   complaints.map((complaint) => branch('✗', complaint, '', 'bad'));
 
-/** Above the nodes and services that are old. */
+/** A warning shown above stale node and service data. */
 const staleBranch = ({ staleSince, nodes }: ClusterStatus): Branch[] =>
   staleSince === undefined || nodes.length === 0
     ? []
@@ -101,13 +101,13 @@ function rolloutBranch(status: ClusterStatus): Branch[] {
 
 const failureBranches = (status: ClusterStatus): Branch[] => [...stalled(status), ...problem(status)];
 
-/** A warning begins with its field, which tells people least. */
+/** Moves the warning's field prefix to the end, because it is the least informative part. */
 function warningBranch(warning: string): Branch {
   const [, field = '', text = warning] = /^(spec[.\w]*): ([\s\S]*)$/.exec(warning) ?? [];
   return branch('!', text, field, 'warn');
 }
 
-/** What is to be said besides nodes and holds. */
+/** Remarks other than nodes and holds. */
 const remarkBranches = (status: ClusterStatus): Branch[] => [
   ...services(status),
   ...unreached(status),
@@ -118,14 +118,14 @@ const remarkBranches = (status: ClusterStatus): Branch[] => [
   ...(status.notices ?? []).map(({ what, cure }) => branch('!', what, '', 'warn', [branch('', 'cure:', cure, 'good')])),
 ];
 
-/** All that is not about single nodes, holds or next steps: a page that draws those itself lists this. */
+/** Everything except nodes, holds and next steps, for pages that render those themselves. */
 export const otherBranches = (status: ClusterStatus): Branch[] => [
   ...complaintBranches(status),
   ...failureBranches(status),
   ...remarkBranches(status),
 ];
 
-/** The same cluster in one line, for a list of many. */
+/** A one-line summary of a cluster, for lists. */
 export function clusterLine(file: StatusFile): Branch {
   const { sign, tone } = headlineOf(file.status);
   return branch(sign, ...headOf(file), tone);
@@ -145,7 +145,7 @@ export function nodesReady({ pools }: ClusterStatus): string {
   return `${readyIn(pools)} of ${plural(declared, 'node')} ready`;
 }
 
-/** While nobody can look, nothing is called well. */
+/** Stale data is never shown as healthy. */
 export const stackBranches = ({ stacks = [], staleSince }: ClusterStatus): Branch[] =>
   stacks.map(({ name, state, because, notices = [] }) => {
     const isOld = staleSince !== undefined && state === 'Healthy';
@@ -154,7 +154,7 @@ export const stackBranches = ({ stacks = [], staleSince }: ClusterStatus): Branc
     return branch(sign, `stack ${name}  ${state}`, because, tone, remarks);
   });
 
-/** @param said a time that is over, in words */
+/** @param said formats a past time */
 export const jobBranches = ({ jobs = [] }: ClusterStatus, said: (at: number) => string): Branch[] =>
   jobs.map(({ service, schedule, state, because, last, nextAt }) => {
     const { sign, tone } = lookOfJob(state);
@@ -171,7 +171,7 @@ export const jobBranches = ({ jobs = [] }: ClusterStatus, said: (at: number) => 
     );
   });
 
-/** What is wrong with them stands among the notices, and so do services without any. */
+/** Backup problems and services without backups are shown as notices instead. */
 export const backupBranches = ({ backups = [] }: ClusterStatus, said: (at: number) => string): Branch[] =>
   backups.flatMap(({ service, state, because, lastGoodAt, bytes, restore, restoreTestFailed }) => {
     if (state === 'None') return [];
@@ -184,7 +184,7 @@ export const backupBranches = ({ backups = [] }: ClusterStatus, said: (at: numbe
     return branch(sign, `backup ${service}`, [...last, ...tried, why].filter((part) => part !== '').join('; '), tone);
   });
 
-/** A service on its way to another node with its data. */
+/** The move of a service and its data to another node. */
 export const moveBranches = ({ move }: ClusterStatus): Branch[] => {
   if (!move) return [];
   const { service, with: others = [], from, to, state, because, awaySeconds } = move;
@@ -233,7 +233,7 @@ function services({ servicesBelowStrength, pendingTasks }: ClusterStatus): Branc
   });
 }
 
-/** What the first sentence says already is not said again. */
+/** Omits outages that the summary already mentions. */
 const unreached = ({ unreached: all = [], because }: ClusterStatus): Branch[] =>
   all
     .filter(({ what }) => !because.includes(what))
@@ -247,7 +247,7 @@ function infrastructureBranch({ infrastructure, phase }: ClusterStatus): Branch[
 
 const NEXT_SHOWN = 5;
 
-/** A Ready cluster shows no next steps: what is left is bookkeeping. */
+/** A Ready cluster shows no next steps, because only bookkeeping remains. */
 function next({ plan, phase }: ClusterStatus): Branch[] {
   const batch = plan?.nextBatch.filter((step) => !isNote(step)) ?? [];
   if (!plan || batch.length === 0 || phase === 'Ready') return [];

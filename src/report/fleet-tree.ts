@@ -10,19 +10,22 @@ import { type Fleet, isAlive } from './status-files.ts';
 import { ago } from './time.ts';
 import { byTrouble, nameList, plural } from './words.ts';
 
-/** When at least this many clusters are ready, they share one line. */
+/** From this many ready clusters on, they are collapsed into one line. */
 const FOLD_FROM = 6;
 
 export interface TreeOptions {
   /** ms since the epoch */
   readonly now: number;
-  /** Show all clusters in full, also those without trouble. */
+  /** Show all clusters in full, including healthy ones. */
   readonly all: boolean;
-  /** The controller runs in this process, so the tree need not say whether one is running. */
+  /** The controller runs in this process, so the check for a running controller is skipped. */
   readonly own?: boolean;
 }
 
-/** The whole fleet: what will be deleted, what is wrong with the directory, then the other clusters, trouble first. Makes texts printable. */
+/**
+ * The tree of all clusters: pending deletions, problems with the specs directory, then the other clusters by severity.
+ * Escapes all text.
+ */
 export function fleetTree(raw: Fleet, { now, all, own = false }: TreeOptions): readonly Branch[] {
   const fleet = printableDeep(raw);
   const clusters = [...fleet.clusters].sort((a, b) => byTrouble(toneOf(a), toneOf(b)));
@@ -73,7 +76,7 @@ export function controllerTrouble(
   return [branch('!', 'no controller is running', `${beat}; ${next}`, 'warn')];
 }
 
-/** @param told complaints that stand with their clusters */
+/** @param told validation errors that are already shown with their clusters */
 export function directoryTrouble(
   { source, unreadable }: Pick<Fleet, 'source' | 'unreadable'>,
   told: ReadonlySet<string> = new Set(),

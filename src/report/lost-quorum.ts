@@ -4,10 +4,10 @@ import { nameList } from './words.ts';
 
 const NUMBERS = ['no', 'one', 'two', 'three', 'four'];
 
-/** What a lost quorum means to somebody who is woken by it: does anybody notice? Null: the quorum is there, as far as skep knows. */
+/** Describes the impact of a lost quorum on services, for an on-call engineer. Null if no loss of quorum is known. */
 export function describeLostQuorum(status: ClusterStatus): string | null {
   const { holds, managers, services = [], lastProblem } = status;
-  // Where servers are silent, they may only be cut off from skep. But a manager that answers knows that none leads.
+  // Unreachable servers may only be partitioned from skep, but a no-leader error from a manager is conclusive.
   const isLost = ({ reason }: ClusterStatus['holds'][number]): boolean =>
     reason === 'QuorumLost' || (reason === 'SwarmUnreachable' && lastProblem?.startsWith(NO_LEADER) === true);
   if (!holds.some(isLost)) return null;
@@ -23,7 +23,7 @@ function howServicesRun(services: NonNullable<ClusterStatus['services']>): strin
   return `${weak.length === 0 ? 'All services run.' : describeWeak(weak, services.length)} `;
 }
 
-/** What people miss, though all nodes are there. Null: nothing. */
+/** Describes under-replicated services when all nodes are present. Null if there are none. */
 export const describeMissed = ({ servicesBelowStrength: weak, services = [] }: ClusterStatus): string | null =>
   weak.length === 0 ? null : describeWeak(weak, services.length);
 

@@ -1,9 +1,9 @@
 export interface Output {
   write(text: string): void;
   readonly isTTY: boolean;
-  /** Read at each use: a window may change its size. Undefined where there is no terminal. */
+  /** Read on each use, because the window may be resized. Undefined if there is no terminal. */
   columns(): number | undefined;
   rows(): number | undefined;
-  /** Aborts when the reader of a pipe is gone: nothing reads further output. */
+  /** Aborted when the reader of a pipe has closed it. */
   readonly gone: AbortSignal;
 }

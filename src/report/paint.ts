@@ -36,6 +36,6 @@ export function widthOf(output: Output, env: Env): number {
   return Math.max(40, width);
 }
 
-/** Tables are cut only on a terminal: a program that reads them needs whole lines. */
+/** Tables are truncated only on a terminal, because scripts need whole lines. */
 export const tableWidthOf = (output: Output, env: Env): number =>
   output.isTTY ? widthOf(output, env) : Number.POSITIVE_INFINITY;

@@ -5,7 +5,7 @@ import { type Branch, branch } from './branch.ts';
 import type { Tone } from './paint.ts';
 import { byTrouble, lookOfNode, nameList, plural, progressBar, worst } from './words.ts';
 
-/** Pools with their nodes; those in trouble first, and nodes that look alike folded into one line. */
+/** Pools with their nodes, sorted by severity. Nodes in the same state are collapsed into one line. */
 export function poolBranches(status: ClusterStatus): Branch[] {
   const pools = status.pools.map((pool) => {
     const nodes = status.nodes.filter((node) => node.pool === pool.name);

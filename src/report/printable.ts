@@ -14,7 +14,7 @@ export function printable(text: string): string {
   });
 }
 
-/** The same for every string within a JSON value, keys included. */
+/** Escapes every string in a JSON value, including keys. */
 export function printableDeep<T>(value: T): T {
   return walk(value) as T;
 }
@@ -26,12 +26,12 @@ function walk(value: unknown): unknown {
   return Object.fromEntries(Object.entries(value).map(([key, part]) => [printable(key), walk(part)]));
 }
 
-/** JSON for `-o json`: the same value, but no byte in it can steer a terminal. */
+/** JSON for `-o json`, with the same value but terminal control characters escaped. */
 export function printableJson(value: unknown): string {
   return escapeAsJson(JSON.stringify(value, null, 2));
 }
 
-/** The same as YAML: strings with something unsafe in them are written as JSON would. */
+/** The YAML equivalent. Strings with unsafe characters are quoted as in JSON. */
 export async function printableYaml(value: unknown): Promise<string> {
   const { Document, visit } = await import('yaml');
   const document = new Document(JSON.parse(JSON.stringify(value)), { aliasDuplicateObjects: false });

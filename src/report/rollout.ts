@@ -2,20 +2,20 @@ import type { ClusterStatus } from '../model/status/status.ts';
 import { span } from './time.ts';
 import { plural } from './words.ts';
 
-/** How far a cluster has come with the replacement of nodes that are made from older values. */
+/** The progress of replacing outdated nodes. */
 export interface Rollout {
   readonly renewed: number;
   readonly declared: number;
   /** `4 of 11 nodes renewed, about 6m left` */
   readonly text: string;
-  /** With which commit the document changed last, and what. */
+  /** The commit that last changed the spec, and its changes. */
   readonly changes: readonly string[];
 }
 
-/** Phases in which nodes are replaced, or wait for it. */
+/** Phases in which a rollout can be running or waiting. */
 const ROLLS: readonly ClusterStatus['phase'][] = ['Updating', 'Degraded', 'Held', 'Paused'];
 
-/** Null: no node is to be replaced. */
+/** Returns null if no rollout is in progress. */
 export function rolloutOf({
   phase,
   pools,
@@ -39,11 +39,14 @@ export function rolloutOf({
 const commitOf = ({ subject, author }: NonNullable<ClusterStatus['change']>, commit: string): string =>
   `${subject === undefined ? '' : `“${subject}” by ${author}, `}commit ${commit.slice(0, 8)}`;
 
-/** How far it is says enough then, and the sentence of the moment sounds like trouble. */
+/**
+ * Whether a rollout is progressing normally. Its progress is then shown alone, because the status message would sound
+ * like a problem.
+ */
 export const goesWell = (status: Pick<ClusterStatus, 'phase' | 'pools' | 'plan' | 'change' | 'holds'>): boolean =>
   status.phase === 'Updating' && status.holds.length === 0 && rolloutOf(status) !== null;
 
-/** The same from the counts alone, as the index has them. */
+/** Progress from the counts alone, as stored in the index. */
 export function renewal(declared: number, outdated: number): Omit<Rollout, 'changes'> {
   const renewed = Math.max(0, declared - outdated);
   return { renewed, declared, text: `${renewed} of ${plural(declared, 'node')} renewed` };
@@ -51,7 +54,7 @@ export function renewal(declared: number, outdated: number): Omit<Rollout, 'chan
 
 type Estimate = NonNullable<NonNullable<ClusterStatus['plan']>['estimate']>;
 
-/** Minutes are exact enough. */
+/** Formats the remaining time, rounded to minutes from 90 s on. */
 function roughly({ totalMs, isCut }: Estimate): string {
   if (totalMs < 2_000) return '';
   const ms = totalMs < 90_000 ? Math.round(totalMs / 1_000) * 1_000 : Math.round(totalMs / 60_000) * 60_000;

@@ -1,11 +1,14 @@
 import type { Forecast, ForecastStep } from '../model/plan.ts';
 import { LEARNT } from '../model/step.ts';
 
-/** Whether a step only notes on the record what skep learnt. Programs see such steps (`-o json`), people do not. */
+/** Whether a step only persists observed state. Such steps appear in `-o json`, but not in human-readable output. */
 export const isNote = ({ kind, why }: { readonly kind: string; readonly why: string }): boolean =>
   kind === 'write-record' && why === LEARNT;
 
-/** The forecast without notes. A batch that has only notes is left out, and the wait before it is added to that of the next batch. */
+/**
+ * The forecast without bookkeeping steps. A batch that becomes empty is dropped, and its wait is added to the next
+ * batch.
+ */
 export function shownForecast(forecast: Forecast): Forecast {
   const shown: (readonly ForecastStep[])[] = [];
   let waitMs = 0;

@@ -5,19 +5,19 @@ import type { ControllerFile, SourceFile } from '../model/status/fleet-status.ts
 import { isStatusFile } from '../model/status/is-status-file.ts';
 import type { StatusFile } from '../model/status/status.ts';
 
-/** What the status directory says. Read as it stands: no controller is needed. */
+/** The contents of the status directory. Reading it needs no controller. */
 export interface Fleet {
-  /** By name. */
+  /** Sorted by name. */
   readonly clusters: readonly StatusFile[];
   readonly source: SourceFile | null;
   readonly controller: ControllerFile | null;
-  /** Files that should be a status and are not, as `path: why`. */
+  /** Invalid status files, as `path: reason`. */
   readonly unreadable: readonly string[];
-  /** True: the directory or a file in it could not be read or is damaged, so clusters may be missing. */
+  /** True if the directory or a file is unreadable or corrupt, so clusters may be missing. */
   readonly isIncomplete?: true;
 }
 
-/** A controller whose last beat is older than this is gone. It is the time of three beats. */
+/** A controller counts as dead after this long without a heartbeat, which is three heartbeat intervals. */
 const ALIVE_MS = 15_000;
 
 export function isAlive(controller: ControllerFile | null, now: number): boolean {
@@ -47,7 +47,7 @@ export async function readController(statusDir: string): Promise<ControllerFile 
   return readFileOfKind<ControllerFile>(statusDir, '_controller.json', 'ControllerStatus');
 }
 
-/** Null: there is none. */
+/** Null if there is no valid status file. */
 export async function readStatus(statusDir: string, name: string): Promise<StatusFile | null> {
   const look = await readJson(join(statusDir, `${name}.json`));
   return look !== null && isStatusFile(look.value) ? look.value : null;

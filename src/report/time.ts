@@ -1,10 +1,10 @@
 import { describeDuration } from '../model/cluster-spec/duration.ts';
 
-/** `14:02:11+01:00`, in the reader's own time zone: sentences beside it name times in UTC. */
+/** `14:02:11+01:00`, in the local time zone. The offset is shown because nearby messages use UTC. */
 export const timeOfDay = (ms: number, minutesEast?: number): string =>
   (/ (.+)/.exec(dayAndTime(ms, minutesEast))?.[1] ?? '').replace(/ UTC$/, 'Z').replace(' UTC', '');
 
-/** `2026-11-21 14:02:11 UTC+01:00`. `minutesEast`: of Greenwich; left out: in the reader's own time zone. */
+/** `2026-11-21 14:02:11 UTC+01:00`. `minutesEast` is the UTC offset, and defaults to the local time zone. */
 export function dayAndTime(ms: number, minutesEast = -new Date(ms).getTimezoneOffset()): string {
   const [day, time] = new Date(ms + minutesEast * 60_000).toISOString().split(/[T.]/);
   const [hours, minutes] = [Math.floor(Math.abs(minutesEast) / 60), Math.abs(minutesEast) % 60];

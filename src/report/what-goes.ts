@@ -2,7 +2,7 @@ import { areTheirs } from '../model/provider-traits.ts';
 import type { StatusFile } from '../model/status/status.ts';
 import { plural } from './words.ts';
 
-/** What the deletion of a cluster takes away, in sentences. Page and commands say it before they ask. */
+/** Describes what deleting a cluster destroys. The web UI and commands show it before asking for confirmation. */
 export function whatGoes({ metadata: { name }, status: { nodes, provider } }: StatusFile): string {
   const tasks = plural(
     nodes.reduce((sum, node) => sum + node.tasks, 0),

@@ -5,7 +5,7 @@ import type { NodeStatus } from '../model/status/node-status.ts';
 import type { ClusterStatus, Phase } from '../model/status/status.ts';
 import type { Tone } from './paint.ts';
 
-/** How every command shows each phase. */
+/** The symbol and tone of each phase, shared by all commands. */
 const PHASE_LOOK: { readonly [P in Phase]: { readonly sign: string; readonly tone: Tone } } = {
   Pending: { sign: '◌', tone: 'busy' },
   Creating: { sign: '◐', tone: 'busy' },
@@ -19,7 +19,7 @@ const PHASE_LOOK: { readonly [P in Phase]: { readonly sign: string; readonly ton
   Orphaned: { sign: '?', tone: 'warn' },
 };
 
-/** `stage`: how far a node has come, of 4 stages; null when it is neither joining nor leaving. */
+/** `stage` is the node's progress out of 4, or null if it is neither joining nor leaving. */
 const NODE_LOOK: {
   readonly [S in NodeStatus['state']]: { readonly sign: string; readonly tone: Tone; readonly stage: number | null };
 } = {
@@ -55,14 +55,14 @@ export function nameList(names: readonly string[], limit = 12): string {
   return `${names.slice(0, limit).join(', ')} and ${names.length - limit} more`;
 }
 
-/** Trouble comes first, then what moves, then what rests. */
+/** Problems first, then work in progress, then steady states. */
 const ORDER: readonly Tone[] = ['bad', 'warn', 'busy', 'good', 'plain', 'dim'];
 export const byTrouble = (a: Tone, b: Tone): number => ORDER.indexOf(a) - ORDER.indexOf(b);
 
 /** The worst of several tones. */
 export const worst = (tones: readonly Tone[]): Tone => [...tones].sort(byTrouble)[0] ?? 'plain';
 
-/** A phase this version does not know (from a newer skep) is shown as it is. */
+/** An unknown phase from a newer skep gets a fallback style. */
 export function lookOfPhase(phase: Phase): { readonly sign: string; readonly tone: Tone } {
   return PHASE_LOOK[phase] ?? { sign: '?', tone: 'warn' };
 }
@@ -98,7 +98,7 @@ export function lookOfNode({
   state,
   aside,
 }: Pick<NodeStatus, 'state' | 'aside'>): (typeof NODE_LOOK)[NodeStatus['state']] {
-  // Nothing is under way there.
+  // A manually drained or paused node is not in transition.
   if (aside) return NODE_LOOK.paused;
   return NODE_LOOK[state] ?? { sign: '?', tone: 'warn', stage: null };
 }

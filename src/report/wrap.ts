@@ -1,11 +1,11 @@
-/** Columns that a text takes: wide East Asian characters and emoji take two, combining marks none. */
+/** The display width of a text. Wide East Asian characters and emoji take two columns, and combining marks none. */
 export function columnsOf(text: string): number {
   let columns = 0;
   for (const character of text) columns += columnsOfCharacter(character);
   return columns;
 }
 
-/** Beginnings and ends of the blocks whose characters take two columns. */
+/** Code point ranges of double-width characters. */
 const WIDE = [
   [0x1100, 0x115f],
   [0x2e80, 0xa4cf],
@@ -25,7 +25,7 @@ function columnsOfCharacter(character: string): number {
   return WIDE.some(([from, to]) => code >= from && code <= to) ? 2 : 1;
 }
 
-/** Breaks at spaces so that no line is wider than `width`; a word that is wider is broken where it must. */
+/** Wraps at spaces to at most `width` columns, splitting words that are wider. */
 export function wrap(text: string, width: number): readonly string[] {
   const lines: string[] = [];
   let line = '';
@@ -52,7 +52,7 @@ function pieces(word: string, width: number): string[] {
   return parts;
 }
 
-/** One line, `…` at its end when it had to be cut. */
+/** Truncates to one line, ending with `…` if shortened. */
 export function cut(text: string, width: number): string {
   if (columnsOf(text) <= width) return text;
   let short = '';

@@ -5,11 +5,11 @@ import type { Problem } from '../model/problem.ts';
 import type { Call, Fault } from '../providers/simulated/faults.ts';
 import type { CallFault, FaultKind } from './story.ts';
 
-/** The faults that wait for their calls. Empty after the faults have stopped. */
+/** Pending faults, each waiting for a matching call. Cleared when fault injection stops. */
 export interface FaultBox {
   add(fault: CallFault): void;
   clear(): void;
-  /** The fault that this call meets, if one waits for it. */
+  /** Consumes the pending fault for this call, if any. */
   take(method: string, isWrite: boolean): CallFault | null;
 }
 
@@ -36,7 +36,7 @@ export function createFaultBox(onMet: (how: FaultKind, method: string) => void):
 export const isWrite = ({ port, method }: Pick<Call, 'port' | 'method'>): boolean =>
   port !== 'provider' && !['observe', 'list', 'read'].includes(method);
 
-/** Translates a fault for the simulated provider. Faults that falsify looks are made by `createLies`. */
+/** Translates a fault for the simulated provider. Stale and partial observations are handled by `createLies`. */
 export function faultOf({ how, ms }: CallFault, call: Call): Fault | null {
   const what = `${call.port} ${call.method}`;
   const refuse = (problem: Problem): Fault => ({ kind: 'refuse', problem });
@@ -64,10 +64,13 @@ export function faultOf({ how, ms }: CallFault, call: Call): Fault | null {
 
 type Answer = Result<unknown, Problem>;
 
-/** How old the answer of a manager may be that lags behind, ms. Our choice of what is still plausible. */
+/** Maximum plausible age of a lagging manager's response. */
 const STALEST_MS = 5_000;
 
-/** What the looks of one process answer: the truth, the previous answer, or the truth with one machine hidden. */
+/**
+ * Filters one process's observations. Returns the true result, the previous result, or the true result with one machine
+ * hidden.
+ */
 export function createLies(clock: Clock, pick: () => number) {
   const last = new Map<string, { readonly at: number; readonly answer: Answer }>();
 

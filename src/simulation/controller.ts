@@ -29,10 +29,7 @@ import { type Passes, type PassFacts, watchedProvider } from './watched-provider
 export const DEFAULTS = { resyncMs: 60_000, relistMs: 10_000, deletionGraceMs: 30_000, maxDeletions: 1 } as const;
 const WORKERS = 4;
 
-/**
- * Starts the whole controller, as it ships, in a simulated process. All its calls to the outside go through that
- * process.
- */
+/** Starts the production controller in a simulated process, which intercepts all its external calls. */
 export function startController(sim: Simulation, process: SimulatedProcess, owner: string): void {
   const { clock } = process;
   const random = seededRandom(Math.floor(sim.random.next() * 2 ** 32));
@@ -100,7 +97,7 @@ export function startController(sim: Simulation, process: SimulatedProcess, owne
       sink,
       reconcile: (cluster, cx) => pass(sim, process, { needs, passes }, cluster, cx),
     },
-    // Nothing asks the controller to end; its process dies.
+    // The controller is never stopped gracefully; its process is killed.
     new AbortController().signal,
   );
 }
@@ -159,7 +156,10 @@ const withoutNetwork = (observed: Observed): Observed => {
   return { ...observed, infrastructure: { ok: true, value } };
 };
 
-/** What a plan takes away that another one leaves alone. Only a plan that takes something is worth the other one. */
+/**
+ * The destructive steps that are missing from the plan without network faults. That plan is computed only if there are
+ * destructive steps.
+ */
 function forNetwork({ batch }: Plan, other: () => Plan): Pick<Look, 'forNetwork'> {
   const taken = batch.filter(isDestructive).map(describeStep);
   const left = taken.length === 0 ? [] : other().batch.map(describeStep);
@@ -168,8 +168,8 @@ function forNetwork({ batch }: Plan, other: () => Plan): Pick<Look, 'forNetwork'
 }
 
 /**
- * After this many passes over one cluster at the same moment, the simulation makes time pass, so that an endless loop
- * ends. S12 reports it.
+ * After this many reconciliations of one cluster at the same instant, the simulation forces time to advance to break
+ * the busy loop. S12 reports the loop.
  */
 const MAX_AT_ONCE = 100;
 
@@ -185,7 +185,7 @@ function looksNow(entries: readonly Entry[], cluster: ClusterName, now: number):
   return entries.slice(first).filter((e) => e.kind === 'look' && e.cluster === cluster).length;
 }
 
-/** The answer of git in a clone with its whole history. */
+/** Compares two commits as git would in a full clone. */
 function ageOf({ commits }: Simulation, commit: string, other: string): Age {
   const descends = (from: string, to: string): boolean => {
     for (let at: string | null = from; at !== null; at = commits.get(at) ?? null) if (at === to) return true;

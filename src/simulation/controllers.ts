@@ -5,31 +5,31 @@ import { createProcess, type SimulatedProcess } from './process.ts';
 import { count, OWNER, type Simulation } from './simulation.ts';
 import type { StoryEvent } from './story.ts';
 
-/** The controller processes. A supervisor restarts each one that died. */
+/** The controller processes. A supervisor restarts any that crash. */
 export interface Controllers {
   start(): void;
-  /** Ends all controllers, and starts one of this owner. */
+  /** Kills all controllers and starts one with this owner. */
   startAs(owner: string): void;
   owner(): string;
   perform(
     act: Extract<StoryEvent, { kind: 'die' | 'suspend' | 'second-controller' | 'lease-gone' | 'move-folder' }>,
   ): Performed;
   /**
-   * Resumes every process, and lets none die any more. Returns when a restarted process holds the lease at the latest,
-   * ms of virtual time.
+   * Resumes all processes and cancels pending crashes. Returns the virtual time in ms by which a restarted process will
+   * hold the lease.
    */
   allWell(): number;
   end(): void;
 }
 
-/** The name of an owner is made of the paths of its folders. */
+/** The owner after a move. An owner's name is derived from its directory paths. */
 const MOVED = 'moved';
-/** The lease of a process that died is taken over after this time at the latest. */
+/** Maximum time until a crashed process's lease is taken over. */
 const TAKES_OVER_MS = LEASE_TIMES.leaseMs + LEASE_TIMES.lookMs * (1 + LEASE_TIMES.lookJitter);
 
 export function createControllers(sim: Simulation): Controllers {
   const processes: SimulatedProcess[] = [];
-  /** How long each process stays down after its death, by its id. */
+  /** Downtime after a crash, by process ID. */
   const downMs = new Map<string, number>();
   let started = 0;
   let backAt = 0;

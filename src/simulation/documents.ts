@@ -1,34 +1,31 @@
 import type { ClusterName } from '../model/ids.ts';
 import { PATHS, type Simulation } from './simulation.ts';
 
-/**
- * The specs directory as people keep it: a checkout, in which each new version replaces the whole old one, with its
- * commit.
- */
+/** The specs directory, modelled as a git checkout. Each new commit replaces the whole tree. */
 export interface Documents {
-  /** The text of a file in the newest version; null: the file does not exist. */
+  /** A file's content in the latest version, or null if the file does not exist. */
   text(path: string): string | null;
   /** The paths of all files in the newest version. */
   paths(): readonly string[];
   set(path: string, text: string | null): void;
-  /** Brings back the version before the last change. */
+  /** Reverts the last change. */
   undo(): void;
-  /** Checks out an older version with its commit; null: the newest again. */
+  /** Checks out an older commit, or the latest if null. */
   checkOut(stepsBack: number | null): void;
   /** Checks out a branch that forked before the newest version and lacks this file. */
   checkOutWithout(path: string): void;
   /** Writes into a file in place, without a commit and without replacing the checkout. */
   scribble(path: string, text: string): void;
-  /** Empties a file. */
+  /** Truncates a file. */
   wipe(path: string): void;
   readonly directory: {
     vanish(): void;
-    /** @param inside empties the directory below that holds the documents, if there is one */
+    /** @param inside empties only the subdirectory with the cluster specs, if there is one */
     empty(inside: boolean): void;
-    /** The directory was a mount that is gone, so another, empty directory is in its place. */
+    /** Simulates a lost mount, which leaves a different, empty directory in its place. */
     unmount(inside: boolean): void;
     deny(): void;
-    /** Brings the directory back to its proper state. */
+    /** Undoes any directory fault. */
     restore(): void;
   };
 }
@@ -36,14 +33,14 @@ export interface Documents {
 type Files = Readonly<Record<string, string>>;
 interface Version {
   readonly files: Files;
-  /** Number of the version before it; null: the history begins with this one. */
+  /** The parent version's number. Null for the root commit. */
   readonly parent: number | null;
 }
 
-/** A later version has a higher hash: S23 compares them. */
+/** Later versions have higher hashes, which S23 relies on. */
 const hashOf = (version: number): string => version.toString(16).padStart(40, '0');
 
-/** @param folder the documents' directory below the specs directory; null: the specs directory itself */
+/** @param folder the subdirectory with the cluster specs, or null for the specs directory itself */
 export function createDocuments(sim: Simulation, first: Files, folder: string | null): Documents {
   const { tree, clock, commits, watchers } = sim;
   const versions: Version[] = [];
@@ -51,12 +48,9 @@ export function createDocuments(sim: Simulation, first: Files, folder: string | 
   let [newest, shown] = [0, 0];
   let swaps = 0;
   const removals = createRemovals();
-  /** Clusters whose document is gone in a way that a controller cannot tell from a removal. */
+  /** Clusters whose spec is missing in a way that a controller cannot distinguish from a removal. */
   let taken: readonly ClusterName[] = [];
-  /**
-   * Clusters whose document is in the directory. For each, `seenIn` has the version in which a controller last saw the
-   * document.
-   */
+  /** Clusters whose spec is in the directory. `seenIn` has the version in which a controller last saw each spec. */
   let names: readonly ClusterName[] = [];
   const seenIn = new Map<ClusterName, number>();
   const inside = folder === null ? '' : `/${folder}`;
@@ -86,14 +80,16 @@ export function createDocuments(sim: Simulation, first: Files, folder: string | 
   const descends = (version: number | null, from: number): boolean =>
     version !== null && (version === from || descends(versions[version]?.parent ?? null, from));
   /**
-   * Clusters whose document this version lacks, although it descends from the version in which a controller last saw
-   * the document.
+   * Clusters whose spec is missing from this version, although it descends from the version in which a controller last
+   * saw the spec.
    */
   function lostBy(version: number): readonly ClusterName[] {
     const left = new Set(namesOf(filesOf(version)));
     return [...seenIn].flatMap(([name, from]) => (!left.has(name) && descends(version, from) ? [name] : []));
   }
-  /** The only cluster of an emptied version that no controller has seen: to them, its commit removed the document. */
+  /**
+   * The only cluster of an emptied version that no controller has seen. To a controller, that commit removed the spec.
+   */
   function lostUnseen(version: number): readonly ClusterName[] {
     const names = [...new Set(namesOf(filesOf(version)))];
     return names.length === 1 && names.every((name) => seenIn.get(name) !== version) ? names : [];
@@ -147,7 +143,7 @@ export function createDocuments(sim: Simulation, first: Files, folder: string | 
       },
       empty(isInside) {
         if (!isInside) return show(shown, {});
-        // One document in a directory that stays: its file may have been removed by hand.
+        // If the directory remains and had only one spec, that file could have been deleted manually.
         const lost = [...new Set(namesOf(filesOf(shown)))];
         taken = lost.length === 1 ? lost : [];
         for (const path of Object.keys(filesOf(shown))) tree.drop(`${place()}${inside}/${path}`);
@@ -171,7 +167,7 @@ export function createDocuments(sim: Simulation, first: Files, folder: string | 
   };
 }
 
-/** Clusters whose document was removed: the file that had it is gone, and no other file has it. */
+/** Tracks clusters whose spec was removed: its file is gone, and no other file contains it. */
 function createRemovals() {
   const stood = new Map<string, Set<ClusterName>>();
   const removed = new Set<ClusterName>();
@@ -190,9 +186,7 @@ function createRemovals() {
 
 const namesOf = (files: Files): ClusterName[] => Object.values(files).flatMap(namesIn);
 
-/**
- * The clusters that a text names. A document that does not parse counts too, since its author still means that cluster.
- */
+/** The clusters named in a text. An unparsable spec counts too, since its author still intends that cluster. */
 function namesIn(text: string): ClusterName[] {
   return [...text.matchAll(/"name":"([a-z0-9-]+)","labels":/g)].map(([, name]) => name as ClusterName);
 }

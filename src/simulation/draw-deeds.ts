@@ -1,7 +1,7 @@
 import type { Dice } from './dice.ts';
 import { type CallFault, type EventKind, FAULT_KINDS } from './story.ts';
 
-/** What nature, the controller's machine and the network do to a cluster, drawn one deed at a time. */
+/** Generators for random machine failures, controller failures and call faults. */
 
 const MINUTE = 60_000;
 export type Draw = (dice: Dice) => EventKind;

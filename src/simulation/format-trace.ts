@@ -4,14 +4,14 @@ import type { World } from '../providers/simulated/world.ts';
 import type { Broken, Entry, Trace } from './trace.ts';
 
 /**
- * A trace as text for people: when, which process, what, and the world in short. Broken invariants appear at their
- * time.
+ * Formats a trace as text: time, process, event and a summary of the world. Invariant violations appear in
+ * chronological order.
  */
 export function formatTrace({ entries }: Trace, broken: readonly Broken[]): string {
   let before: string | null = null;
   const lines = entries.flatMap((entry) => {
     const text = lineOf(entry);
-    // Passes with the same result as the one before are left out.
+    // Omit reconciliations with the same result as the previous one.
     const isAgain = entry.kind === 'look' && text === before;
     if (text !== null) before = text;
     return text === null || isAgain ? [] : [{ at: entry.at, text }];

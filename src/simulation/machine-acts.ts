@@ -4,10 +4,10 @@ import type { World, WorldMachine } from '../providers/simulated/world.ts';
 import type { Simulation } from './simulation.ts';
 import type { StoryEvent, Victim } from './story.ts';
 
-/** Undoes an act later; null: there is nothing to undo. */
+/** Reverts an action later. Null if there is nothing to revert. */
 type Undo = (() => Promise<unknown>) | null;
 export interface Performed {
-  /** What happened, for people. */
+  /** A description for the trace. */
   readonly what: string;
   readonly undo?: Undo;
   readonly afterMs?: number | null;
@@ -34,13 +34,10 @@ export type MachineAct = Extract<
   }
 >;
 
-/**
- * The time from a spot interruption notice to the end of the instance (EC2 User Guide, "Spot Instance interruption
- * notices").
- */
+/** Time from a spot interruption notice to termination (EC2 User Guide, "Spot Instance interruption notices"). */
 const SPOT_MS = 120_000;
 
-/** Events that nature causes on machines. */
+/** Injects a machine failure. */
 export async function performOnMachines(
   sim: Simulation,
   acts: Acts,

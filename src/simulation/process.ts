@@ -1,29 +1,29 @@
 import type { Clock } from '../base/clock.ts';
 
-/** The side of a call on which a process may die. */
+/** Whether a process crashes before or after a call. */
 export type Side = 'before' | 'after';
 
 /**
- * A controller process as the outside sees it: running, paused or dead. Everything that it asks of the outside goes
- * through `through`, so it can die or pause between two instructions and does nothing more. A dead process never gets
- * an answer; a paused one gets all answers when it goes on. The calls that it had made take effect all the same.
+ * A simulated controller process: running, paused or dead. All its external calls go through `through`, so it can crash
+ * or pause at any call. A dead process never receives a response, and a paused one receives them when it resumes. Calls
+ * that it already made still take effect.
  */
 export interface SimulatedProcess {
   readonly id: string;
-  /** Aborted when the process dies, for callers that would call it back. */
+  /** Aborted when the process dies, so that callbacks can be unregistered. */
   readonly life: AbortSignal;
   readonly clock: Clock;
   state(): 'running' | 'paused' | 'dead';
   through<T>(call: string, act: () => Promise<T>): Promise<T>;
-  /** Calls `act` when the process runs: at once, or when it goes on. */
+  /** Calls `act` immediately if the process is running, or when it resumes. */
   callBack(act: () => void): void;
-  /** True: the process dies right here. For requests that do several things. */
+  /** A crash point within a request that has several effects. Returns true if the process dies here. */
   diesAt(call: string, side: Side): boolean;
   pause(): void;
   resume(): void;
   kill(): void;
   /**
-   * Lets the process die at the `calls`-th call from now, on that side of the call.
+   * Schedules a crash on the given side of the `calls`-th call from now.
    * @param on counts only this kind of call
    */
   doom(calls: number, side: Side, on?: string): void;
@@ -52,7 +52,7 @@ export function createProcess(id: string, clock: Clock, onDeath: (call: string, 
     try {
       return await act();
     } finally {
-      // A dead process gets no answer, neither a good nor a bad one.
+      // A dead process receives neither a result nor an error.
       if (diesAt(call, 'after')) await never();
       if (isPaused) await goesOn();
       if (isDead()) await never();

@@ -10,15 +10,15 @@ import { isCircling } from './tight-circle.ts';
 import type { End } from './trace.ts';
 
 /**
- * Twice the longest time that skep waits for anything: three starts in ten minutes, a startup, an unhealthy node and a
- * drain, each for several nodes one after the other.
+ * Twice skep's longest wait: three starts in ten minutes, a startup, an unhealthy node and a drain, each for several
+ * nodes in sequence.
  */
 const LIMIT_MS = 45 * 60_000;
 const LOOK_MS = 5_000;
-/** A hold counts as rest only when it lasts longer than a resync and a listing. */
+/** A hold counts as settled only if it outlasts a resync and a relist. */
 const STILL_MS = DEFAULTS.resyncMs * 1.1 + DEFAULTS.relistMs + LOOK_MS;
 
-/** Lets time pass until every cluster rests as declared or in a hold, or until `patienceMs` are over. */
+/** Advances time until every cluster has converged or settled in a hold, or until `patienceMs` elapses. */
 export async function comeToRest(sim: Simulation, documents: Documents, patienceMs = LIMIT_MS): Promise<End> {
   const { clock, worlds } = sim;
   const limit = clock.monotonic() + patienceMs;
@@ -61,7 +61,7 @@ function howItStands({ clock, tree, worlds }: Simulation, documents: Documents):
   };
 }
 
-/** Remembers the last results, since the same few texts are read again and again. */
+/** Memoizes recent results, because the same few texts are parsed repeatedly. */
 function remembered<T>(read: (text: string) => T): (text: string) => T {
   const known = new Map<string, T>();
   return (text) => {
@@ -82,7 +82,7 @@ const documentsIn = remembered((text) =>
 );
 const statusIn = remembered((text) => JSON.parse(text) as StatusFile);
 
-/** What skep only remembers, since its last looks failed, is not done. */
+/** A status that is stale because the last observations failed is not done. */
 function isDone({ metadata, status }: StatusFile, { declared }: End): boolean {
   const hash = declared.get(metadata.name as ClusterName);
   if (status.staleSince !== null) return false;
@@ -91,11 +91,11 @@ function isDone({ metadata, status }: StatusFile, { declared }: End): boolean {
   return hash !== null && isAsDeclared && !(status.stacks ?? []).some(isMoving);
 }
 
-/** Docker or skep still works on the stack, or it waits for another one. */
+/** Whether the stack is being deployed or removed, or is waiting for another stack. */
 export const isMoving = ({ state }: NonNullable<StatusFile['status']['stacks']>[number]): boolean =>
   ['Waiting', 'Deploying', 'Removing'].includes(state);
 
-/** Nothing is in progress: the cluster is held, paused, or kept although its document is gone. */
+/** Whether nothing is in progress: the cluster is held, paused or orphaned. */
 function isAtRest({ status }: StatusFile): boolean {
   const isMovingOn = (status.stacks ?? []).some((stack) => isMoving(stack) && stack.state !== 'Waiting');
   return !isMovingOn && !status.conditions.some(({ type }) => type === 'Reconciling');

@@ -12,7 +12,7 @@ import { clusterOf, type Story, type StoryEvent } from './story.ts';
 import { isCircling } from './tight-circle.ts';
 import type { Broken, Trace } from './trace.ts';
 
-/** Time passes in steps of this length, ms. After each step the simulation checks for an endless loop. */
+/** Time advances in steps of this length. After each, the simulation checks for a busy loop. */
 const STEP_MS = 5_000;
 
 /** Secrets that a daemon.json may hold. Every output is searched for them. */
@@ -22,11 +22,11 @@ export interface Ran {
   readonly story: Story;
   readonly trace: Trace;
   readonly broken: readonly Broken[];
-  /** How often each fault met each kind of call. */
+  /** How often each fault was injected into each kind of call. */
   readonly met: ReadonlyMap<string, number>;
 }
 
-/** Where a story is told. */
+/** The environment in which a scenario runs. */
 export interface Stage {
   readonly story: Story;
   readonly sim: Simulation;
@@ -35,7 +35,7 @@ export interface Stage {
   readonly acts: Acts;
 }
 
-/** What happens in rehearsals too, where no people are. */
+/** Events that need no simulated users, and so also occur in `skep simulate`. */
 type OwnKind =
   | MachineAct['kind']
   | Parameters<Controllers['perform']>[0]['kind']
@@ -46,9 +46,9 @@ type OwnKind =
   | 'fault';
 type ActOfPeople = Exclude<StoryEvent, { kind: OwnKind }>;
 
-/** Those around the cluster. */
+/** The simulated users of the cluster. */
 export interface People {
-  /** Called before any controller looks. */
+  /** Called before any controller starts. */
   prepare(): Promise<void>;
   /** Called when the controllers have started. */
   begin(): Promise<void>;
@@ -57,8 +57,8 @@ export interface People {
 }
 
 /**
- * Runs a story, and the quiet time after it until everything rests; then judges the trace.
- * @param onBegin gets the simulation, to watch it without changing anything
+ * Runs a scenario, waits without faults until everything settles, then checks the invariants.
+ * @param onBegin receives the simulation for read-only observation
  */
 export async function runStory(
   story: Story,
@@ -74,7 +74,7 @@ export async function runStory(
   const crew = createControllers(sim);
   const documents = createDocuments(sim, story.files, story.folder ?? null);
   const acts = createActs(sim.worlds);
-  /** Acts that will be undone, with the time when this is due. */
+  /** Pending undo actions, with their due times. */
   const undoings: { readonly at: number; readonly undo: () => Promise<unknown>; readonly what: string }[] = [];
   const stage = { story, sim, crew, documents, acts };
   const people = createPeople?.(stage);

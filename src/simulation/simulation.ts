@@ -11,10 +11,10 @@ import { createSharedLease, type SharedLease } from './in-memory/lease.ts';
 import type { SimulatedProcess } from './process.ts';
 import type { Entry } from './trace.ts';
 
-/** The planner, or one with a planted mistake. */
+/** The planner, or a variant with a deliberate bug. */
 export type Decide = typeof planCluster;
 
-/** What a controller's provider is made of, and the process that it runs in. */
+/** Creates a controller's provider from its dependencies and its process. */
 export type MakeProvider = (
   needs: {
     readonly owner: string;
@@ -29,36 +29,36 @@ export type MakeProvider = (
 export const PATHS = { specs: '/specs', status: '/status', state: '/state' } as const;
 export const OWNER = 'ours';
 
-/** Everything around the controllers of one schedule, in memory and virtual time. */
+/** The controllers' environment for one schedule, in memory and virtual time. */
 export interface Simulation {
   readonly clock: VirtualClock;
   readonly random: Random;
-  /** Resolves when nobody does anything with real files. Time stands still until then. */
+  /** Resolves when no simulated user is doing real file I/O. Virtual time is paused until then. */
   readonly people: { idle: Promise<void> };
   readonly worlds: WorldStore;
-  /** Makes the provider of a controller. Null: machines are simulated as a whole. Set before any controller starts. */
+  /** Overrides the provider factory. Null uses the built-in simulation. Set before any controller starts. */
   readonly own: { provider: MakeProvider | null };
-  /** True: the machines are servers that were there before skep, and skep makes none. */
+  /** Whether the machines are existing hosts, rather than created by skep. */
   readonly hasHosts: boolean;
   readonly tree: FileTree;
   readonly lease: SharedLease;
   readonly faults: FaultBox;
   readonly decide: Decide;
   /**
-   * Whether the whole forecast is planned too, as the real controller always does. It only informs people, and takes a
-   * third of the time.
+   * Whether to compute the full forecast, as the real controller always does. It is only informational and takes a
+   * third of the run time.
    */
   readonly withForecasts: boolean;
   readonly entries: Entry[];
-  /** How many boots will still go wrong. */
+  /** The number of upcoming boots to delay or hang. */
   readonly boots: { how: 'slowly' | 'never'; left: number };
-  /** How many joins will still go wrong. */
+  /** The number of upcoming joins to hang. */
   readonly joins: { named: boolean; left: number };
-  /** How often each fault met each kind of call. */
+  /** How often each fault was injected into each kind of call. */
   readonly met: Map<string, number>;
   /** Called when files of the specs directory or of the inbox have changed. */
   readonly watchers: Set<() => void>;
-  /** The history of the specs directory: each commit with the one before it; null: it is the first. */
+  /** The history of the specs directory: each commit's parent, or null for the root. */
   readonly commits: Map<string, string | null>;
   note(entry: Entry): void;
 }

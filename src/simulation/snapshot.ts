@@ -7,7 +7,7 @@ import { viewMachine, viewSwarm } from '../providers/simulated/view.ts';
 import type { World, WorldSwarm } from '../providers/simulated/world.ts';
 import type { Change, Look } from './trace.ts';
 
-/** A cluster as it was seen, or as it truly was, in the same form, so that one rule can judge both. */
+/** A cluster's observed or true state, in a common form so that one rule can check both. */
 export interface Snapshot {
   readonly machines: readonly Machine[];
   readonly swarm: SwarmView | null;
@@ -25,7 +25,7 @@ export function snapshotOf(world: World | null): Snapshot {
   };
 }
 
-/** Parts whose look failed are empty. S6 judges what skep may do without them. */
+/** Parts whose observation failed are empty. S6 checks what skep may do without them. */
 export function snapshotOfLook({ observed: { infrastructure, swarm, record } }: Look): Snapshot {
   return {
     machines: infrastructure.ok ? infrastructure.value.machines : [],
@@ -35,24 +35,24 @@ export function snapshotOfLook({ observed: { infrastructure, swarm, record } }: 
 }
 
 /**
- * The sights by which an effect is judged: what its pass saw, and the truth right before the effect. A rule is broken
- * only when it is broken in both: a planner cannot know what changed after the look, and S6 judges what a look did not
- * show.
+ * The snapshots against which a change is checked: what its reconciliation observed, and the true state just before the
+ * change. A rule is violated only if it fails in both, because the planner cannot know about later changes and S6
+ * covers incomplete observations.
  */
 export function snapshotsOf({ look, before }: Change): readonly Snapshot[] {
   return look ? [snapshotOfLook(look), snapshotOf(before)] : [snapshotOf(before)];
 }
 
 /**
- * Whether the engine of a server that was there before skep is not the declared one. skep upgrades it in place, so its
- * node goes and comes back.
+ * Whether an existing host's engine version differs from the spec. skep upgrades it in place, so its node is
+ * temporarily down.
  */
 export function isStale({ record }: Snapshot, { engine }: Machine): boolean {
   if (!record || engine === null || !areTheirs(record.spec.spec.provider)) return false;
   return otherEngine(engine, record.spec.spec.engine.version) !== null;
 }
 
-/** Whether skep restarts this server, so that its node goes and comes back. */
+/** Whether skep is rebooting this host, so that its node is temporarily down. */
 export const isRestarted = ({ record }: Snapshot, { id }: Machine): boolean =>
   record?.restarts?.some((restart) => restart.machine === id && restart.state !== 'over') ?? false;
 
@@ -67,7 +67,7 @@ export function removedBy({ before, after }: Change): readonly string[] {
   return (before?.machines ?? []).map(({ id }) => id as string).filter((id) => !left.has(id as never));
 }
 
-/** Members whose wanted role an effect changed, with the new role. */
+/** Members whose desired role the change modified, with the new role. */
 export function rolesChangedBy({ before, after }: Change): readonly { readonly node: string; readonly to: string }[] {
   const old = new Map(before?.swarms.flatMap((swarm) => swarm.members.map((m) => [m.id, m.role])));
   return (after?.swarms ?? []).flatMap((swarm) =>
@@ -75,7 +75,10 @@ export function rolesChangedBy({ before, after }: Change): readonly { readonly n
   );
 }
 
-/** The swarms of a cluster without those that an operator gave up and whose managers are no machines of it any more. */
+/**
+ * A cluster's swarms, excluding those that an operator declared lost and whose managers are no longer among its
+ * machines.
+ */
 export const swarmsIn = ({ swarms, record, machines }: World): readonly WorldSwarm[] =>
   swarms.filter(({ id, peers }) => {
     const isThere = peers.some(({ node }) => machines.some(({ membership }) => membership?.node === node));

@@ -2,9 +2,9 @@ import type { NodeId } from '../model/ids.ts';
 import { nextId, type World } from '../providers/simulated/world.ts';
 import type { Simulation } from './simulation.ts';
 
-/** Faults of machines at the moment when they boot or join. */
+/** Injects faults into machines as they boot or join. */
 
-/** How late a slow boot is, ms: longer than some of the startup timeouts that are drawn, shorter than others. */
+/** Extra delay of a slow boot. Longer than some of the generated startup timeouts and shorter than others. */
 const SLOW_MS = 75_000;
 
 export function spoilBoots(world: World | null, boots: Simulation['boots']): void {

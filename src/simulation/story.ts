@@ -3,100 +3,105 @@ import type { Availability, NewSwarmOptions } from '../model/swarm/swarm-view.ts
 import type { NewService } from '../providers/simulated/acts.ts';
 import type { Side } from './process.ts';
 
-/** A server as it is before skep has anything to do with it. */
+/** A host's state before skep manages it. */
 export interface NewHost {
   readonly name: string;
   readonly zone: string;
   readonly engineVersion: string;
-  /** The cluster that uses it. Missing: it is unused. `runs`: containers that people started by hand. */
+  /** What uses the host. Undefined if it is unused. `runs` means manually started containers. */
   readonly of?: 'another-swarm' | 'another-owner' | 'runs';
 }
 
-/** A swarm that people made of some of these servers. */
+/** A swarm that users created manually from some of the hosts. */
 export interface PeoplesSwarm {
   readonly managers: readonly string[];
   readonly workers: readonly string[];
   readonly options: NewSwarmOptions;
 }
 
-/** A spec as a person writes it, without the defaults. */
+/** A spec as a user writes it, without defaults. */
 type SpecText = string;
 
-/** Everything that happens in one schedule, drawn from its seed. It is plain data, so that parts can be left out. */
+/** Everything that happens in one schedule, generated from its seed. Plain data, so that it can be shrunk. */
 export interface Story {
   readonly seed: number;
-  /** The documents at the beginning, by path below the specs directory. */
+  /** The initial cluster specs, by path within the specs directory. */
   readonly files: Readonly<Record<string, SpecText>>;
-  /** The documents' directory below the specs directory; missing: the specs directory itself. */
+  /** The subdirectory with the cluster specs. Defaults to the specs directory itself. */
   readonly folder?: string;
   readonly events: readonly TimedEvent[];
-  /** When faults stop, ms after the beginning. */
+  /** When faults stop, in ms from the start. */
   readonly quietAt: number;
   /**
-   * The shortest time after which a controller looks again at something that it waits for, ms; missing: as planned.
-   * Hints still come at any time.
+   * Minimum delay in ms before a controller rechecks a wait. Defaults to the planned delay. Hints still arrive at any
+   * time.
    */
   readonly leastRecheckMs?: number;
-  /** Servers that were there before skep, for documents with `provider: hosts`; missing: skep makes the machines. */
+  /** The existing hosts, for `provider: hosts`. Undefined if skep creates the machines. */
   readonly hosts?: readonly NewHost[];
-  /** Machines are made by a program, for documents with `provider: cloud`; missing: they are not. */
+  /** Set if a cloud provider plugin creates the machines (`provider: cloud`). */
   readonly isRented?: true;
-  /** A swarm that people made of some of these servers. */
+  /** A swarm that users created manually from some of the hosts. */
   readonly peoplesSwarm?: { readonly managers: readonly string[]; readonly workers: readonly string[] };
-  /** Somebody who does what skep says. Missing: nobody looks. */
+  /** A simulated operator who follows skep's advice, if any. */
   readonly operator?: OperatorOptions;
-  /** How long the run waits for rest at most, ms; missing: as long as drawn specs can take. */
+  /** Timeout in ms for the clusters to settle. The default covers all generated specs. */
   readonly patienceMs?: number;
 }
 
 export interface OperatorOptions {
-  /** Where the operator reads and acts. */
+  /** The interface that the operator uses. */
   readonly at: 'terminal' | 'page';
-  /** How long the operator does something else between two looks, ms. */
+  /** Interval between the operator's checks, in ms. */
   readonly everyMs: number;
 }
 
-/** The name of a cluster by its number. Each cluster has one document, in the order of `files`. */
+/** A cluster's name by index. Each cluster has one spec, in the order of `files`. */
 export const clusterOf = ({ files }: Story, n: number): string =>
   (Object.keys(files)[n] ?? Object.keys(files)[0] ?? '').replace(/\.yaml$/, '');
 
 export interface TimedEvent {
-  /** ms after the beginning. */
+  /** In ms from the start. */
   readonly at: number;
   readonly what: StoryEvent;
 }
 
 /**
- * `roll`, in [0, 1), chooses among the targets that exist at that time. `ms` is how long the event lasts. `cluster` is
- * the cluster's number.
+ * `roll`, in [0, 1), selects one of the targets that exist at the time. `ms` is the event's duration. `cluster` is the
+ * cluster's index.
  */
 export type StoryEvent = { readonly cluster: number } & (
   | { readonly kind: 'kill' | 'stop' | 'destroy'; readonly roll: number; readonly role: Victim }
   | { readonly kind: 'freeze' | 'cut'; readonly roll: number; readonly role: Victim; readonly ms: number }
-  /** A server that was there before skep is off for this time, and then on again. */
+  /** An existing host is powered off for `ms`. */
   | { readonly kind: 'outage'; readonly roll: number; readonly role: Victim; readonly ms: number }
-  /** The server is reinstalled, which takes this time. */
+  /** The host is reinstalled, which takes `ms`. */
   | { readonly kind: 'reinstall'; readonly roll: number; readonly role: Victim; readonly ms: number }
-  /** Servers need a restart. `again`: they say so after it too. */
+  /** Hosts need a reboot. With `again`, they still need one afterwards. */
   | { readonly kind: 'needs-restart'; readonly roll: number; readonly of: 'one' | 'all'; readonly again: boolean }
-  /** The next restart of a server takes this time, or it stays off until somebody switches it on after this time. */
+  /** A host's next reboot takes `ms`, or it stays off until it is powered on manually after `ms`. */
   | { readonly kind: 'reboots'; readonly roll: number; readonly how: 'slowly' | 'never'; readonly ms: number }
   /** `skep reboot` for one server. */
   | { readonly kind: 'reboot'; readonly roll: number }
-  /** A server is full of images, those of services among them. No container there has them. */
+  /** A host's disk fills with images that no container uses, including images of services. */
   | { readonly kind: 'left-images'; readonly roll: number }
   /**
-   * The networks of the swarm, while Docker shows all green. `closed`: UDP 4789, on one server. `gone`, `astray`: the way
-   * from one server to a task is lost, or leads to another server. `names`: the names of tasks stay away after their server
-   * was away for a moment. `full`: no address is free. `lie`: a server says that it finds no service, and finds all. Only
-   * `closed`, `full` and `lie` end after `ms`.
+   * A network fault that Docker does not report. Only `closed`, `full` and `lie` end after `ms`.
+   * - `closed`: UDP 4789 is blocked on one host.
+   * - `gone`, `astray`: a host's FDB entry for a task is missing, or points to the wrong host.
+   * - `names`: tasks' DNS records stay missing after a brief outage of their host.
+   * - `full`: the address pool is exhausted.
+   * - `lie`: a host falsely reports that no service resolves.
    */
   | { readonly kind: 'network'; readonly how: NetworkFaultKind; readonly roll: number; readonly ms: number }
-  /** Something prevents an upgrade there for this time. */
+  /** Upgrades of a host are blocked for `ms`. */
   | { readonly kind: 'hinder'; readonly roll: number; readonly ms: number }
   /**
-   * skep cannot log in for this time, and the servers run on. `key`: they refuse its key. `agent`: ssh does not start.
-   * `bastion`: the way to them is closed. `one`: the key of one server is another.
+   * SSH logins fail for `ms` while the hosts keep running.
+   * - `key`: the hosts reject skep's key.
+   * - `agent`: ssh fails to start.
+   * - `bastion`: the route to the hosts is blocked.
+   * - `one`: one host's key has changed.
    */
   | {
       readonly kind: 'no-login';
@@ -104,16 +109,16 @@ export type StoryEvent = { readonly cluster: number } & (
       readonly roll: number;
       readonly ms: number;
     }
-  /** The way to all servers leads through one of them, which is off for this time. */
+  /** One host is the bastion for all others, and is off for `ms`. */
   | { readonly kind: 'way-off'; readonly roll: number; readonly ms: number }
-  /** `skep adopt`: skep begins to keep the swarm that people made, as the document describes it. */
+  /** `skep adopt`: skep starts managing the manually created swarm, as the cluster spec describes it. */
   | { readonly kind: 'adopt' }
   | { readonly kind: 'zone'; readonly roll: number; readonly how: 'dark' | 'cut'; readonly ms: number }
   | { readonly kind: 'restart-all' }
-  /** The provider announces that it will take the machine away. A spot instance goes two minutes later. */
+  /** The provider sends a termination notice. A spot instance is terminated two minutes later. */
   | { readonly kind: 'announce'; readonly roll: number; readonly role: Victim; readonly cause: Leaving['cause'] }
   | { readonly kind: 'boots'; readonly how: 'slowly' | 'never'; readonly machines: number }
-  /** The next joins never finish. `named`: their machines know the node ids that they would get. */
+  /** The next joins never finish. With `named`, the machines already know their node IDs. */
   | { readonly kind: 'joins'; readonly machines: number; readonly named: boolean }
   | { readonly kind: 'lock'; readonly roll: number; readonly ms: number }
   | { readonly kind: 'expire'; readonly roll: number }
@@ -123,7 +128,7 @@ export type StoryEvent = { readonly cluster: number } & (
   | { readonly kind: 'remove-member'; readonly roll: number }
   | { readonly kind: 'ghost'; readonly roll: number }
   | { readonly kind: 'label'; readonly roll: number; readonly label: string; readonly value: string }
-  /** A container that the swarm does not know. */
+  /** A standalone container is started. */
   | { readonly kind: 'run-container'; readonly roll: number; readonly undoMs: number | null }
   | { readonly kind: 'hold-label'; readonly roll: number; readonly undoMs: number | null }
   | { readonly kind: 'options' }
@@ -134,29 +139,29 @@ export type StoryEvent = { readonly cluster: number } & (
   | { readonly kind: 'deploy'; readonly service: NewService }
   | { readonly kind: 'remove-service'; readonly roll: number }
   | { readonly kind: 'scale-service'; readonly roll: number; readonly replicas: number }
-  /** `skep move`: a service with data is to run on another node. */
+  /** `skep move`: moves a stateful service to another node. */
   | { readonly kind: 'move-service'; readonly roll: number }
-  /** `skep restore`: a service with data is to be as its last backup. */
+  /** `skep restore`: restores a stateful service from its last backup. */
   | { readonly kind: 'restore-service'; readonly roll: number }
   /** `skep restore NAME`: every service that awaits a restore gets its data, or starts without it. */
   | { readonly kind: 'restore-waiting'; readonly empty: boolean }
   /** The repository has weeks of daily backups of these services, taken by this swarm or by one that was lost. */
   | { readonly kind: 'old-backups'; readonly services: readonly string[]; readonly of: 'this swarm' | 'a lost swarm' }
-  /** Backups that are made from now on have so little, until this time is over. */
+  /** New backups have only `bytes` until `undoMs` elapses. */
   | { readonly kind: 'small-backups'; readonly bytes: number; readonly undoMs: number }
-  /** Somebody takes out what keeps a service where its data is. */
+  /** A user removes the constraint that pins a service to its data. */
   | { readonly kind: 'unbind-service'; readonly roll: number }
-  /** Somebody agrees to what a stack waits for. */
+  /** A user confirms the change that a stack is waiting for. */
   | { readonly kind: 'agree' }
-  /** The programs of a service end with an error. */
+  /** A service's tasks exit with an error. */
   | { readonly kind: 'end-tasks'; readonly roll: number }
   /** The service is updated to tasks that do not start. */
   | { readonly kind: 'bad-update'; readonly roll: number; readonly undoMs: number | null }
-  /** `forMs`: the pause ends by itself after this time. */
+  /** The pause expires after `forMs`. */
   | { readonly kind: 'pause-intent'; readonly undoMs: number | null; readonly forMs?: number }
-  /** Somebody opens the form of this button, and sends it after this time, whatever has changed meanwhile. */
+  /** A user opens this button's form and submits it after `ms`, regardless of what has changed. */
   | { readonly kind: 'old-form'; readonly button: 'resume' | 'confirm'; readonly ms: number }
-  /** skep ends, and starts in another folder: there its owner has another name. */
+  /** skep restarts in another directory, which changes its owner name. */
   | { readonly kind: 'move-folder' }
   | { readonly kind: 'confirm' | 'retry' | 'abort' | 'rollout' | 'rebalance' | 'recover' }
   | { readonly kind: 'backup'; readonly roll: number; readonly ms: number }
@@ -168,7 +173,7 @@ export type StoryEvent = { readonly cluster: number } & (
   | { readonly kind: 'rename'; readonly undoMs: number | null }
   | { readonly kind: 'break' | 'duplicate'; readonly undoMs: number | null }
   | { readonly kind: 'undo' }
-  /** `inside`: only the directory that holds the documents, not the whole specs directory. */
+  /** With `inside`, affects only the subdirectory with the cluster specs. */
   | {
       readonly kind: 'directory';
       readonly how: 'vanishes' | 'denied' | 'empty' | 'unmounted';
@@ -180,7 +185,7 @@ export type StoryEvent = { readonly cluster: number } & (
       readonly kind: 'die';
       readonly calls: number;
       readonly side: Side;
-      /** `port.method`: counts only such calls; missing: counts all calls. */
+      /** Counts only calls of this `port.method`. Defaults to all calls. */
       readonly on?: string;
       readonly downMs: number;
       readonly roll: number;
@@ -189,19 +194,19 @@ export type StoryEvent = { readonly cluster: number } & (
   | { readonly kind: 'second-controller' }
   | { readonly kind: 'lease-gone' }
   | { readonly kind: 'fault'; readonly fault: CallFault }
-  /** Something is wrong with the cloud for this time. */
+  /** The cloud provider has a fault for `ms`. */
   | { readonly kind: 'cloud'; readonly how: CloudFault; readonly roll: number; readonly ms: number }
 );
 
 /**
- * What can be wrong with a cloud. Its list is refused, does not come, is empty, is of another account, lacks a machine, or
- * is old. A machine is not made, made after nobody waits any more, made without an answer, half made, made twice, or has
- * no room. A machine is not deleted.
+ * Cloud provider faults. Listing: denied, no response, empty, wrong account, one machine missing, or stale. Creation:
+ * fails, completes after the caller gave up, loses its response, is partial, is duplicated, or lacks capacity.
+ * Deletion: fails.
  */
 export const CLOUD_FAULTS = [
   ...(['denied', 'silent', 'empty', 'elsewhere', 'lacks-one', 'late-list'] as const),
   ...(['not-made', 'made-late', 'lost', 'half', 'twice', 'full', 'not-deleted'] as const),
-  /** The cloud says yes, and then does nothing. */
+  /** The cloud accepts the request and then does nothing. */
   ...(['only-accepted', 'still-there'] as const),
 ] as const;
 type CloudFault = (typeof CLOUD_FAULTS)[number];
@@ -209,19 +214,19 @@ type CloudFault = (typeof CLOUD_FAULTS)[number];
 export const NETWORK_FAULT_KINDS = ['closed', 'gone', 'astray', 'names', 'full', 'lie'] as const;
 type NetworkFaultKind = (typeof NETWORK_FAULT_KINDS)[number];
 
-/** An act without its cluster. */
+/** An event without its cluster. */
 export type EventKind = StoryEvent extends infer W ? (W extends StoryEvent ? Omit<W, 'cluster'> : never) : never;
 
 export type Victim = 'any' | 'manager' | 'worker' | 'leader';
 
-/** A fault that the next calls of one kind meet. */
+/** A fault to inject into the next calls of one kind. */
 export interface CallFault {
-  /** `port.method`; `*`: any call that changes something. */
+  /** `port.method`, or `*` for any write. */
   readonly on: string;
   readonly how: FaultKind;
-  /** How many calls meet the fault at most. */
+  /** Maximum number of affected calls. */
   readonly calls: number;
-  /** How late each call is, or the waiting time that its answer names. */
+  /** The delay of each call, or the retry delay in its response. */
   readonly ms: number;
 }
 

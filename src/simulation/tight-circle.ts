@@ -2,23 +2,24 @@ import type { ClusterName } from '../model/ids.ts';
 import type { Entry } from './trace.ts';
 
 /**
- * The number of entries within `WITHIN_MS` of virtual time that counts as an endless loop, and how many more each machine
- * may have. Schedules that end have at most a third of it: a machine that comes has seven, such as its start, its join and its labels.
+ * The number of trace entries within `WITHIN_MS` of virtual time that indicates a busy loop, plus an allowance per
+ * machine. Schedules that terminate use at most a third of this. A new machine produces seven entries, such as its
+ * start, join and labels.
  */
 const MOST = 1_500;
 const FOR_EACH_MACHINE = 20;
 const WITHIN_MS = 5_000;
 
 /**
- * Whether the same things happen again and again while hardly any time passes. S12 reports what; going on would show
- * nothing more.
+ * Whether the simulation is in a busy loop, in which hardly any time passes. S12 reports the cause, and continuing
+ * would reveal nothing more.
  */
 export function isCircling(entries: readonly Entry[], now: number): boolean {
   const areWithin = (count: number): boolean => now - (entries.at(-count)?.at ?? Number.NEGATIVE_INFINITY) < WITHIN_MS;
   return areWithin(MOST) && areWithin(MOST + FOR_EACH_MACHINE * machinesIn(entries));
 }
 
-/** How many there were when each cluster was changed last. */
+/** The total number of machines, as of each cluster's last change. */
 function machinesIn(entries: readonly Entry[]): number {
   const counts = new Map<ClusterName, number>();
   for (const entry of entries)

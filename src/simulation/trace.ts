@@ -7,10 +7,10 @@ import type { StatusFile } from '../model/status/status.ts';
 import type { StepKind } from '../model/step.ts';
 import type { World, WorldMachine } from '../providers/simulated/world.ts';
 
-/** The events of one schedule, in order, for the invariants and for people. `at` is ms of virtual time. */
+/** An entry in a schedule's trace, used by the invariants and for display. `at` is virtual time in ms. */
 export type Entry = Look | Change | Act | Harm | Followed | OldForm | Call | Said | Status | Life | Files;
 
-/** What one pass saw and planned. */
+/** What one reconciliation observed and planned. */
 export interface Look {
   readonly kind: 'look';
   readonly at: number;
@@ -22,15 +22,15 @@ export interface Look {
   readonly observed: Observed;
   readonly plan: Plan;
   readonly listedAt: number;
-  /** Faults that the looks of this pass met. */
+  /** Faults injected into this reconciliation's reads. */
   readonly lies: readonly string[];
-  /** The true state when the observation started and when it ended. Missing: not recorded. */
+  /** The true state at the start and end of the observation, if recorded. */
   readonly worlds?: { readonly before: World | null; readonly after: World | null };
-  /** What the plan takes away and would not if skep did not look at networks. Missing: nothing. */
+  /** Destructive steps that are planned only because of network probe results, if any. */
   readonly forNetwork?: readonly string[];
 }
 
-/** An effect of skep took place. */
+/** A change that skep made to the world. */
 export interface Change {
   readonly kind: 'change';
   readonly at: number;
@@ -38,46 +38,44 @@ export interface Change {
   readonly term: number;
   readonly cause: StepKind;
   readonly cluster: ClusterName;
-  /** The world right before and right after the effect. */
+  /** The world immediately before and after the change. */
   readonly before: World | null;
   readonly after: World | null;
   /**
-   * All servers that were there before skep, right before and right after the effect. `before` and `after` show only
-   * those that serve. Missing: there are none.
+   * All existing hosts, immediately before and after the change. `before` and `after` include only those that serve the
+   * cluster. Undefined if there are none.
    */
   readonly hosts?: { readonly before: readonly WorldMachine[]; readonly after: readonly WorldMachine[] };
-  /**
-   * The look of the pass that began the effect; null: no plan began it (intents are put onto the record without one).
-   */
+  /** The reconciliation that started the change. Null if no plan did, as when intents are written to the record. */
   readonly look: Look | null;
 }
 
-/** Nature or people did something. */
+/** An injected failure or a user action. */
 interface Act {
   readonly kind: 'act';
   readonly at: number;
   readonly what: string;
 }
 
-/** Somebody did what skep advised, and harmed a swarm that lived. */
+/** A user followed skep's advice and damaged a healthy swarm. */
 interface Harm {
   readonly kind: 'harm';
   readonly at: number;
   readonly what: string;
 }
 
-/** Somebody typed a command that skep had named. */
+/** A user ran a command that skep suggested. */
 export interface Followed {
   readonly kind: 'followed';
   readonly at: number;
   readonly command: string;
-  /** Why it was refused; null: it was not. */
+  /** Why the command was refused, or null if it was accepted. */
   readonly refusal: string | null;
-  /** The refusal names another command. */
+  /** The refusal suggests another command. */
   readonly goesOn: boolean;
 }
 
-/** The page took a form that was opened some time before. */
+/** The web UI accepted a form that was opened earlier. */
 interface OldForm {
   readonly kind: 'old-form';
   readonly at: number;
@@ -88,7 +86,7 @@ interface OldForm {
   readonly means: string;
 }
 
-/** A process began a call of a port that changes something. */
+/** A process started a write through a provider interface. */
 export interface Call {
   readonly kind: 'call';
   readonly at: number;
@@ -98,11 +96,11 @@ export interface Call {
   readonly method: string;
   /** The target of the call, e.g. a machine. */
   readonly about: string;
-  /** The fault that the call met; null: none. */
+  /** The injected fault, or null. */
   readonly fault: string | null;
 }
 
-/** An event of the log. */
+/** A log event. */
 interface Said {
   readonly kind: 'said';
   readonly at: number;
@@ -111,7 +109,7 @@ interface Said {
   readonly data: EventData;
 }
 
-/** A text was written to the status directory. */
+/** A file was written to the status directory. */
 export interface Status {
   readonly kind: 'status';
   readonly at: number;
@@ -120,7 +118,7 @@ export interface Status {
   readonly text: string;
 }
 
-/** A controller process started, died, was suspended or went on. */
+/** A controller process started, crashed, was suspended or resumed. */
 interface Life {
   readonly kind: 'life';
   readonly at: number;
@@ -132,9 +130,9 @@ interface Life {
 export interface Files {
   readonly kind: 'files';
   readonly at: number;
-  /** Names that have a document, valid or not. */
+  /** Clusters that have a spec, valid or not. */
   readonly names: readonly ClusterName[];
-  /** Clusters whose document a person removed. Anything else that hides a document is not a removal. */
+  /** Clusters whose spec a user removed. A spec that is missing for any other reason does not count. */
   readonly removed: readonly ClusterName[];
   readonly vanished: boolean;
 }
@@ -142,7 +140,7 @@ export interface Files {
 /** The final state, long after the faults have stopped. */
 export interface End {
   readonly at: number;
-  /** The spec hash of each declared cluster, by name; null: its document is wrong, or the name is declared twice. */
+  /** Each declared cluster's spec hash. Null if the spec is invalid or the name is declared twice. */
   readonly declared: ReadonlyMap<ClusterName, string | null>;
   readonly statuses: ReadonlyMap<ClusterName, StatusFile>;
   readonly worlds: readonly World[];
@@ -154,11 +152,11 @@ export interface Trace {
   readonly secrets: readonly string[];
   readonly graceMs: number;
   readonly maxDeletions: number;
-  /** Null: the run was stopped before its end. */
+  /** Null if the run was stopped early. */
   readonly end: End | null;
 }
 
-/** An invariant did not hold. */
+/** An invariant violation. */
 export interface Broken {
   /** The name of the rule, e.g. S1. */
   readonly invariant: string;
@@ -166,7 +164,7 @@ export interface Broken {
   readonly why: string;
 }
 
-/** Judges a whole trace. */
+/** Checks a whole trace. */
 export type Invariant = (trace: Trace) => readonly Broken[];
 
 export const changesOf = ({ entries }: Trace, ...causes: readonly StepKind[]): readonly Change[] =>
@@ -174,9 +172,9 @@ export const changesOf = ({ entries }: Trace, ...causes: readonly StepKind[]): r
 
 export const looksOf = ({ entries }: Trace): readonly Look[] => entries.filter((e): e is Look => e.kind === 'look');
 
-/** Once a deletion is marked on the record, S1, S2, S4, S5, S13, S16 and S18 no longer bind the cluster. */
+/** S1, S2, S4, S5, S13, S16 and S18 do not apply once the record is marked for deletion. */
 export const isBeingDeleted = ({ before }: Change): boolean => before?.record?.deletion != null;
 
-/** While an operator's request to recover is on the record, S1–S3, S13, S16 and S18 do not bind the cluster. */
+/** S1–S3, S13, S16 and S18 do not apply while the record has an operator's recovery request. */
 export const isBeingRecovered = ({ before }: Change): boolean =>
   before?.record?.intents.some(({ kind }) => kind === 'recover') === true;

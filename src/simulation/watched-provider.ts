@@ -14,21 +14,22 @@ import type { MakeProvider, Simulation } from './simulation.ts';
 import { spoilBoots, spoilJoins } from './spoilt-machines.ts';
 import type { Look } from './trace.ts';
 
-/** Notes about a pass under way. */
+/** The state of a reconciliation in progress. */
 export interface PassFacts {
   readonly term: number;
-  /** What the pass saw and planned; null: it has not yet. */
+  /** What the reconciliation observed and planned. Null until it has planned. */
   look: Look | null;
   readonly lies: string[];
 }
 
-/** Passes under way in one process, by cluster. A cluster never has two at once. */
+/** One process's reconciliations in progress, by cluster. A cluster has at most one at a time. */
 export type Passes = Map<ClusterName, PassFacts>;
 
 const NO_PASS: PassFacts = { term: 0, look: null, lies: [] };
 
 /**
- * The simulated provider for one process. Every call goes through the process, and every effect is noted in the trace.
+ * The simulated provider for one process. Every call goes through the process, and every change is recorded in the
+ * trace.
  */
 export function watchedProvider(sim: Simulation, process: SimulatedProcess, passes: Passes, owner: string): Provider {
   const lies = createLies(sim.clock, () => sim.random.next());
@@ -77,7 +78,7 @@ export function watchedProvider(sim: Simulation, process: SimulatedProcess, pass
   };
 }
 
-/** Docker has changed services some time before its client ends. Our choice: up to 3 s. */
+/** Docker updates services up to 3 s (an estimate) before its client exits. */
 const answeringLate = ({ clock, random }: Simulation, stacks: Stacks): Stacks => ({
   ...stacks,
   async deploy(cluster, services, signal) {
@@ -87,7 +88,7 @@ const answeringLate = ({ clock, random }: Simulation, stacks: Stacks): Stacks =>
   },
 });
 
-/** The same port, with every method going through the process. */
+/** Wraps every method of a provider interface so that it goes through the process. */
 function throughAll<T extends object>(process: SimulatedProcess, port: string, methods: T): T {
   const wrapped = Object.entries(methods).map(([name, method]) => [
     name,
@@ -97,7 +98,7 @@ function throughAll<T extends object>(process: SimulatedProcess, port: string, m
 }
 
 /**
- * Notes each effect with the world right before and right after it. It may also kill the process between two effects of
+ * Records each change with the world immediately before and after it. May also kill the process between two changes of
  * one request.
  */
 function watchedWorlds(
@@ -115,7 +116,7 @@ function watchedWorlds(
       const answer = await worlds.change(cluster, cause, signal, (draft) => {
         before = worlds.read(cluster);
         const result = act(draft);
-        // The store settles this world in place and then no longer uses it.
+        // The store settles this world in place and does not mutate it afterwards.
         after = draft.world;
         if (cause === 'start-machine' || cause === 'grow-pool') spoilBoots(draft.world, boots);
         if (cause === 'join') spoilJoins(draft.world, joins);
@@ -135,7 +136,7 @@ function watchedWorlds(
 const revisionOf = (world: World | null): number =>
   world?.record || world?.machines.length || world?.carriers ? world.revision : -1;
 
-/** The ids that a call names: its target, and the machine that it goes through. */
+/** The IDs in a call's arguments: its target, and the machine that it goes through. */
 function aboutOf({ args }: Call): string {
   const named = args.slice(1, 3).flatMap((part): readonly unknown[] => {
     if (typeof part === 'string') return [part];

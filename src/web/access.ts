@@ -3,43 +3,49 @@ import { readFile, rm, writeFile } from 'node:fs/promises';
 import { describeError, type EventSink } from '../base/events.ts';
 import { decodeText } from '../base/text-file.ts';
 
-/** A user who may see the pages. */
+/** A user who may view the pages. */
 export interface Asker {
-  /** The name in this user's requests. Null: it is not known, so the user may only look. */
+  /** The name recorded on this user's requests. Null if unknown, which makes the user read-only. */
   readonly name: string | null;
   readonly mayAct: boolean;
-  /** Else the address was enough. */
+  /** False if access was granted by the client's address alone. */
   readonly byToken: boolean;
-  /** Stands in each form of the page. Another site cannot read it, so no browser can be led to send a form of that site. */
+  /** The CSRF token embedded in every form. Other sites cannot read it, so they cannot forge a submission. */
   readonly formKey: string;
 }
 
-/** What a request says of where it comes from. */
+/** What a request reveals about its origin. */
 export interface Origin {
-  /** The address at the other end of the connection. */
+  /** The peer's address. */
   readonly remote: string | undefined;
-  /** Of the protocol, e.g. `1.1`. */
+  /** E.g. `1.1`. */
   readonly httpVersion: string | undefined;
   header(name: string): string | undefined;
-  /** All that came with it. Some may be meant for the proxy or for a neighbour. */
+  /** All tokens in the request. Some may be meant for the proxy or another app behind it. */
   readonly tokens: readonly string[];
 }
 
 /** A line of the token file, e.g. `act ada TOKEN`. */
 export interface Grant {
   readonly right: string;
-  /** `*`: a proxy with this token names the user in a header. */
+  /** `*` means that a proxy with this token names the user in a header. */
   readonly name: string;
   readonly token: string;
 }
 
-/** A name may have several words. None but the first is as long as a token, which would stand in the history then. */
+/**
+ * A name may have several words, but only the first may be as long as a token. Otherwise a token could end up in the
+ * history.
+ */
 const LINE = /^(act|view)\s+(\S+(?:\s+\S{1,15})*)\s+(\S{16,})$/;
 const LOOPBACK = /^(127\.|::1$|::ffff:127\.)/;
 const OWN_HOST = /^(localhost|127\.0\.0\.1|\[::1\])(:\d+)?$/i;
 const FORWARDED = ['forwarded', 'via', 'x-forwarded-for', 'x-forwarded-host', 'x-forwarded-proto', 'x-real-ip'];
 
-/** The first token in `file` that may act. Makes the file, for its owner only, when there is none. */
+/**
+ * Returns the first token in `file` with the `act` permission. Creates the file, readable only by its owner, if it is
+ * missing.
+ */
 export async function firstToken(file: string, user: string): Promise<string | null> {
   const token = randomBytes(24).toString('base64url');
   const write = () => writeFile(file, `act ${user.replaceAll(/\s/g, '-')} ${token}\n`, { flag: 'wx', mode: 0o600 });
@@ -52,13 +58,13 @@ export async function firstToken(file: string, user: string): Promise<string | n
   const text = decodeText(await readFile(file));
   if (text !== '')
     return parseGrants(text).grants.find(({ right, name }) => right === 'act' && name !== '*')?.token ?? null;
-  // A full disk left it empty.
+  // A full disk left the file empty.
   await rm(file);
   await write();
   return token;
 }
 
-/** Reads the token file each time, so a new line counts at once. Says once which lines it cannot read. */
+/** Rereads the token file on every call, so new lines apply immediately. Reports invalid lines once. */
 export function createGrants(file: string, sink: EventSink): () => Promise<readonly Grant[]> {
   let told = '';
   return async () => {
@@ -73,7 +79,7 @@ export function createGrants(file: string, sink: EventSink): () => Promise<reado
   };
 }
 
-/** Finds the user of a request. Null: access is denied. */
+/** Authenticates a request. Returns null if access is denied. */
 export function whoAsks(grants: readonly Grant[], { remote, httpVersion, header, tokens }: Origin): Asker | null {
   const known = tokens.flatMap((token) => {
     const grant = grants.find((each) => isSame(each.token, token));
@@ -81,9 +87,9 @@ export function whoAsks(grants: readonly Grant[], { remote, httpVersion, header,
   });
   const asker = known.find(({ mayAct }) => mayAct) ?? known[0];
   if (asker) return asker;
-  // nginx adds no header by itself, but before 1.29.7 it spoke HTTP/1.0 to what is behind it. No browser does.
+  // nginx adds no forwarding header by default, but before 1.29.7 it used HTTP/1.0 upstream, which no browser does.
   const isForwarded = httpVersion === '1.0' || FORWARDED.some((name) => header(name));
-  // The Host of a page that a stranger's name server led here is that stranger's.
+  // Checking Host prevents DNS rebinding: a rebound page sends the attacker's hostname.
   const isHere = LOOPBACK.test(remote ?? '') && OWN_HOST.test(header('host') ?? '') && !isForwarded;
   return isHere ? { name: null, mayAct: false, byToken: false, formKey: '' } : null;
 }
@@ -94,7 +100,7 @@ function askerOf(grant: Grant, person: string | undefined): Asker {
   return { name, mayAct: grant.right === 'act' && name !== null, byToken: true, formKey };
 }
 
-/** A complaint repeats nothing of its line, which has a secret. */
+/** Errors never quote the line, which contains a secret. */
 function parseGrants(text: string): { readonly grants: readonly Grant[]; readonly complaints: readonly string[] } {
   const grants: Grant[] = [];
   const complaints: string[] = [];
@@ -107,7 +113,7 @@ function parseGrants(text: string): { readonly grants: readonly Grant[]; readonl
   return { grants, complaints };
 }
 
-/** Takes as long for a nearly right token as for a wrong one. */
+/** Compares in constant time. */
 export function isSame(one: string, other: string): boolean {
   const digest = (text: string) => createHash('sha256').update(text).digest();
   return timingSafeEqual(digest(one), digest(other));

@@ -9,20 +9,23 @@ import { Timed } from './time.tsx';
 interface ActPageProps {
   readonly file: StatusFile;
   readonly kind: ActKind;
-  /** Of the held change. */
+  /** The digest of the held change. */
   readonly change: string | undefined;
   readonly mayAct: boolean;
-  /** Goes into the form: whose form it is, the id of the request, so that one sent twice counts once, and what was seen. */
+  /**
+   * Hidden form fields: the CSRF token, the request ID that deduplicates a double submission, and a digest of the state
+   * shown.
+   */
   readonly formKey: string;
   readonly id: string;
   readonly seen: string;
-  /** Why the last try did nothing. */
+  /** Why the last submission was rejected. */
   readonly refusal: string | null;
-  /** What was typed then. */
+  /** The reason entered in that submission. */
   readonly reason: string;
 }
 
-/** Says what will happen before it happens. */
+/** The confirmation page, which explains what an action will do. */
 export const ActPage = ({ file, kind, change, mayAct, formKey, id, seen, refusal, reason }: ActPageProps) => {
   const { name } = file.metadata;
   const act = ACTS[kind];

@@ -6,20 +6,20 @@ import type { ClusterStatus, StatusFile } from '../model/status/status.ts';
 import { whatGoes } from '../report/what-goes.ts';
 
 /**
- * What people ask skep for on the page. A recovery, backups, a restart and a number of nodes need more than a click: those
- * stay on the command line.
+ * The actions available in the web UI. Recovery, backups, reboots and scaling need more than a click, so they are
+ * CLI-only.
  */
 export type ActKind = Exclude<Intent['kind'], 'recover' | 'backup' | 'scale' | 'reboot' | 'save' | 'restore' | 'move'>;
 export type Hold = ClusterStatus['holds'][number];
 
 interface Act {
-  /** On its button. */
+  /** The button label. */
   readonly label: string;
-  /** The cluster's name follows. */
+  /** The CLI command, without the cluster name. */
   readonly command: string;
-  /** What will happen, in sentences. */
+  /** Sentences that describe the effects. */
   effects(file: StatusFile): readonly string[];
-  /** It takes something away for good. */
+  /** True if the action permanently deletes something. */
   readonly isFinal?: true;
 }
 
@@ -100,7 +100,7 @@ export const ACTS: { readonly [K in ActKind]: Act } = {
   },
 };
 
-/** Whether its release takes the cluster from another controller. */
+/** Whether releasing the hold takes the cluster over from another controller. */
 const isTakeover = ({ reason, ask }: Hold): boolean => reason === 'NewerWriter' && ask === 'resume';
 
 export const isAct = (kind: string): kind is ActKind => Object.hasOwn(ACTS, kind);
@@ -110,16 +110,16 @@ const isRelease = (kind: ActKind): kind is HoldAsk => (HOLD_ASKS as readonly str
 export const releasedBy = (kind: ActKind, { holds }: ClusterStatus, change?: string): readonly Hold[] =>
   holds.filter((hold) => hold.ask === kind && (kind !== 'confirm-change' || hold.change === change));
 
-/** Whether the request begins the time after which the cluster is deleted. */
+/** Whether the request starts the cluster's deletion grace period. */
 export const beginsDeletion = (kind: ActKind, { status }: StatusFile): boolean =>
   releasedBy(kind, status).some((hold) => hold.beginsDeletion);
 
-/** Acts that make sense now and release no hold. */
+/** The currently relevant actions that release no hold. */
 export function otherActs({ phase, holds, nodes, lastProblem }: ClusterStatus): readonly ActKind[] {
   if (phase === 'Deleted' || phase === 'Deleting' || phase === 'Pending') return [];
   const isPaused = holds.some(({ ask }) => ask === 'resume');
   const isRolling = phase === 'Updating' && nodes.some(({ outdated }) => outdated);
-  // While the swarm itself has stopped, that is the problem, and skep looks again all the time.
+  // While the whole swarm is down, skep retries continuously, so no retry is offered.
   const hasFailed = lastProblem !== null && !holds.some((hold) => hold.ask === 'retry' || isOfSwarm(hold));
   return [
     ...(isRolling ? (['abort'] as const) : []),
@@ -129,7 +129,7 @@ export function otherActs({ phase, holds, nodes, lastProblem }: ClusterStatus): 
   ];
 }
 
-/** Whether the act still has something to release. Acts that release nothing always may be asked for. */
+/** Whether the action still has something to release. Actions that release no holds are always allowed. */
 export const isOfUse = (kind: ActKind, status: ClusterStatus, change?: string): boolean =>
   !isRelease(kind) ||
   kind === 'retry' ||

@@ -4,7 +4,7 @@ import { time } from '../model/status/time.ts';
 import { ACTS, type ActKind } from './acts.ts';
 import { REQUEST_ID } from './submit-request.ts';
 
-/** What programs send to the API and get from it, besides the status files. */
+/** API request and response schemas, other than the status files. */
 
 export const CLUSTER_NAME = /^[a-z0-9]([a-z0-9-]*[a-z0-9])?$/;
 

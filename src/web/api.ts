@@ -12,10 +12,10 @@ import { openApiDocument } from './openapi.ts';
 import { answer, type PageCache, stampOf } from './page-cache.ts';
 import { submitRequest } from './submit-request.ts';
 
-/** What a browser sends for a page of another site without asking first. */
+/** Content types that a browser sends cross-site without a CORS preflight. */
 const FORM = /^\s*($|(application\/x-www-form-urlencoded|multipart\/form-data|text\/plain)\b)/i;
 
-/** The status files as they are, events, and requests to skep, for programs. */
+/** The JSON API: raw status files, events and intents. */
 export function addApi(app: Hono<WebEnv>, needs: WebNeeds, cache: PageCache): void {
   const { paths } = needs;
 

@@ -25,17 +25,17 @@ const HEADERS = secureHeaders({
     scriptSrc: SELF,
     styleSrc: SELF,
   },
-  // Whether a host is reached only by TLS is for its proxy to say.
+  // HSTS is up to the proxy.
   strictTransportSecurity: false,
-  // Browsers complain of these two where a page comes by plain HTTP, and nothing here opens windows.
+  // Browsers warn about these two over plain HTTP, and the UI opens no windows.
   crossOriginOpenerPolicy: false,
   originAgentCluster: false,
 });
-/** A request to skep has a few hundred bytes. */
+/** A typical request has a few hundred bytes. */
 const MOST_BYTES = 16_384;
 
 /**
- * `bodyLimit` copies a request whose length is not known beforehand, and the platform's `Request` cannot copy the one that the server makes.
+ * `bodyLimit` copies a request of unknown length, but the global `Request` cannot copy the server's own request class.
  */
 const asPlainRequest: MiddlewareHandler<WebEnv> = async (c, next) => {
   const { url, method, headers, body } = c.req.raw;
@@ -45,7 +45,7 @@ const asPlainRequest: MiddlewareHandler<WebEnv> = async (c, next) => {
   return next();
 };
 
-/** All routes. Links are relative, so the page works below any path of a proxy. */
+/** All routes. Links are relative, so the UI works under any proxy path prefix. */
 export function createApp(needs: WebNeeds, findOtherEnd = createFindOtherEnd()): Hono<WebEnv> {
   const app = new Hono<WebEnv>();
   const cache = createPageCache(needs.clock);
@@ -58,12 +58,12 @@ export function createApp(needs: WebNeeds, findOtherEnd = createFindOtherEnd()):
   app.notFound((c) => {
     const { path } = c.req;
     const takes = path.startsWith('/api/') && path.endsWith('/intents') ? ['POST'] : ['GET', 'HEAD'];
-    // Pages take forms, too.
+    // Pages also accept form posts.
     const isTaken = takes.includes(c.req.method) || (c.req.method === 'POST' && !path.startsWith('/api/'));
     if (!isTaken) return c.json({ error: `${path} takes ${takes.join(' and ')}` }, 405, { Allow: takes.join(', ') });
     if (path.startsWith('/api/'))
       return c.json({ error: `there is no ${path}: /api/openapi.json lists what there is` }, 404);
-    // Relative, as all links: only the proxy knows what stands before the path.
+    // Relative, like all links, because only the proxy knows the path prefix.
     const [, last] = /([^/]+)\/$/.exec(path) ?? [];
     if (c.req.method === 'GET' && last !== undefined) return c.redirect(`../${last}`, 308);
     return c.html(htmlOf(NoSuchPage({ path, why: 'Perhaps the address was mistyped.' }), needs.fleet), 404);

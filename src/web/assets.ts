@@ -18,7 +18,7 @@ const FILES = {
   },
 };
 
-/** The files of the page. Everybody may have them: they say nothing but the first letter of the fleet's name. */
+/** Static assets. They need no authentication, since they reveal only the first letter of the fleet's name. */
 export function addAssets(app: Hono<WebEnv>, cache: PageCache, fleet?: string): void {
   for (const [name, { type, path }] of Object.entries(FILES)) {
     const read = async () => (fleet && name === 'icon.svg' ? iconOf(fleet) : readFile(path(), 'utf8'));

@@ -3,7 +3,7 @@ import type { ClusterStatus } from '../model/status/status.ts';
 import { backupsInShort, comingUp, type Happening, lastDone } from '../report/care.ts';
 import { Timed } from './time.tsx';
 
-/** For a cluster that is well: what skep did last, what comes next, and how its backups fare. */
+/** Recent actions, upcoming events and backup status, shown for a healthy cluster. */
 export const Care = ({ status, now }: { readonly status: ClusterStatus; readonly now: number }) => {
   const parts = [
     { title: 'What skep did last', happenings: lastDone(status).map(begun) },
@@ -27,7 +27,6 @@ export const Care = ({ status, now }: { readonly status: ClusterStatus; readonly
   );
 };
 
-/** As a sentence begins. */
 const begun = (one: Happening): Happening => ({ ...one, what: one.what.charAt(0).toUpperCase() + one.what.slice(1) });
 
 const Entry = ({ of: { at, what, why } }: { readonly of: Happening }) => (

@@ -36,13 +36,13 @@ export interface ClusterProps {
   readonly file: StatusFile;
   readonly events: readonly LoggedEvent[];
   readonly viewer: Viewer;
-  /** Only nodes that have this. Empty: all. */
+  /** Shows only matching nodes. Empty shows all. */
   readonly filter: string;
-  /** A request that skep has not taken up yet. */
+  /** True if a submitted request is still queued. */
   readonly isAsked: boolean;
   /** A controller is running. */
   readonly alive: boolean;
-  /** It is the only cluster, so its page is the first one. What there is to say of the fleet stands above it. */
+  /** Set if this is the only cluster, whose page is then the home page. `above` holds the fleet-wide content. */
   readonly first?: { readonly above: Child };
 }
 
@@ -50,9 +50,9 @@ export const ClusterPage = ({ file, events, viewer, filter, isAsked, alive, firs
   const { metadata, status } = file;
   const { name } = metadata;
   const lostQuorum = describeLostQuorum(status);
-  // Ready is about nodes.
+  // The Ready phase covers only nodes.
   const lead = lostQuorum ?? (status.phase === 'Ready' ? describeMissed(status) : null);
-  // What the first sentences say is not said twice.
+  // Do not repeat what the lead sentences say.
   const isSaid = (head: string): boolean =>
     lostQuorum !== null ? /^(service|last problem)/.test(head) : status.holds.some(({ why }) => why.includes(head));
   const others = otherBranches(status).filter(({ head }) => !isSaid(head));
@@ -171,14 +171,14 @@ export const ClusterPage = ({ file, events, viewer, filter, isAsked, alive, firs
   );
 };
 
-/** Whether the line on the last backup has all there is to say. */
+/** Whether the "Last backup" line makes the backups section redundant. */
 const saysAll = (status: ClusterStatus): boolean =>
   isCalm(status) &&
   status.backups?.length === 1 &&
   status.backups[0]?.state === 'Good' &&
   status.backups[0].restoreTestFailed === undefined;
 
-/** Each leads to all clusters that have it. */
+/** Each label links to all clusters that have it. */
 const Labels = ({ of }: { readonly of: Readonly<Record<string, string>> }) => {
   const labels = Object.entries(of).map(([key, value]) => `${key}=${value}`);
   if (labels.length === 0) return null;
@@ -219,7 +219,7 @@ const RolloutProgress = ({ status }: { readonly status: ClusterStatus }) => {
   );
 };
 
-/** Steps that are written out. */
+/** The number of steps listed. */
 const STEPS = 5;
 
 const Next = ({ status: { plan, phase } }: { readonly status: ClusterStatus }) => {

@@ -7,12 +7,12 @@ interface ComingDeletionProps {
   readonly name: string;
   /** ISO 8601. */
   readonly at: string;
-  /** A sentence: why, and what prevents it. */
+  /** One sentence on why, and how to prevent it. */
   readonly why: string;
   readonly viewer: Viewer;
 }
 
-/** A cluster that skep is about to delete, with the button that saves it. */
+/** A cluster's pending deletion, with the button that prevents it. */
 export const ComingDeletion = ({ name, at, why, viewer }: ComingDeletionProps) => (
   <div class="hold coming">
     <div>
@@ -34,14 +34,14 @@ export const ComingDeletion = ({ name, at, why, viewer }: ComingDeletionProps) =
   </div>
 );
 
-/** In place of the phase, which is the same while the deletion is under way and cannot be stopped. */
+/** Replaces the phase badge, which would look the same as for a deletion that can no longer be stopped. */
 export const ComingMark = () => (
   <span class="phase bad">
     <span aria-hidden="true">✗</span> Will be deleted
   </span>
 );
 
-/** The page's script counts the seconds down. */
+/** The page's script turns this into a countdown. */
 const Until = ({ at }: { readonly at: string }) => (
   <time class="until" datetime={at}>{`at ${isoTime(Date.parse(at)).slice(11, 19)} UTC`}</time>
 );

@@ -30,7 +30,7 @@ interface CountsQuery {
   readonly phase: State | null;
 }
 
-/** How many clusters are in each state. Each count leads to them. */
+/** The number of clusters in each state, linked to a filtered list. */
 export const Counts = ({ rows, query }: { readonly rows: readonly Row[]; readonly query: CountsQuery }) => {
   const nodes = rows.reduce((sum, { declared }) => sum + declared, 0);
   const ready = rows.reduce((sum, row) => sum + row.ready, 0);

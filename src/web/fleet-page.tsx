@@ -20,29 +20,28 @@ export type Row = IndexFile['clusters'][number];
 export interface FleetLook {
   /** Worst first. */
   readonly rows: readonly Row[];
-  /** Deleted a short while ago. Only a search finds them. */
+  /** Recently deleted clusters, which only a search shows. */
   readonly gone: readonly Row[];
   readonly source: SourceFile | null;
   readonly controller: ControllerFile | null;
-  /** The whole status of the worst. */
+  /** The full statuses of the worst clusters. */
   readonly opened: readonly StatusFile[];
 }
 
-/** So many clusters that are well, or that skep is changing, are listed; more share one line. */
+/** Healthy or changing clusters are listed up to this number, and collapsed into one line beyond it. */
 const LISTED = 60;
 
 export function toneOf(row: Row): Tone {
   const { phase, troubles = [], staleSince, deletesAt } = row;
   if (deletesAt) return 'bad';
   const { tone } = badgeOfRow(row);
-  // A new cluster that only waits for a person looks like one that is on its way.
+  // Otherwise a new cluster that is waiting for an operator would appear to be progressing.
   const isCalm = tone === 'good' || phase === 'Pending';
   return isCalm && (troubles.length > 0 || staleSince) ? 'warn' : tone;
 }
 
 /**
- * What will be deleted comes before all else, a swarm that has stopped before single nodes, and what operators asked for,
- * such as a pause, after other trouble.
+ * Sorts deletions first, swarm outages before node problems, and requested states such as a pause after other problems.
  */
 export function worstFirst(rows: readonly Row[]): readonly Row[] {
   const isGoing = ({ phase }: Row): number => Number(phase === 'Deleting');
@@ -50,15 +49,15 @@ export function worstFirst(rows: readonly Row[]): readonly Row[] {
   return [...rows].sort((a, b) => isGoing(b) - isGoing(a) || byTrouble(toneOf(a), toneOf(b)) || weight(b) - weight(a));
 }
 
-/** What the filter found in each cluster that has it. Null: there is no filter. */
+/** The filter's matches in each matching cluster. Null if there is no filter. */
 export type SearchHits = ReadonlyMap<string, readonly SearchHit[]> | null;
 
 export interface FleetQuery {
-  /** Only clusters that have this. */
+  /** Shows only matching clusters. */
   readonly filter: string;
-  /** Only clusters in this state. Null: in any. */
+  /** Shows only clusters in this state. Null shows all. */
   readonly phase: State | null;
-  /** List also those that are well, however many. */
+  /** Lists healthy clusters too, however many there are. */
   readonly all: boolean;
 }
 
@@ -80,7 +79,7 @@ export const FleetPage = ({
   const well = rows.filter(isWell);
   const moving = rows.filter((row) => toneOf(row) === 'busy');
   const isMany = moving.length > LISTED;
-  // An operator asked for it: no trouble, and a line is enough.
+  // A pause was requested, so one line is enough.
   const paused = rows.filter(
     (row) => row.phase === 'Paused' && !row.deletesAt && !row.problem && !row.troubles?.length,
   );
@@ -127,7 +126,7 @@ export const FleetPage = ({
   );
 };
 
-/** What is wrong with the controller or the specs directory. What stands with its cluster is not said twice. */
+/** Problems with the controller or the specs directory. Omits those already shown with a cluster. */
 export const FleetTroubles = ({ look, now }: { readonly look: FleetLook; readonly now: number }) => {
   const said = new Set(look.opened.flatMap(({ status }) => status.complaints));
   const source = look.source && { ...look.source, heldDeletions: [] };
@@ -143,7 +142,7 @@ export const FleetTroubles = ({ look, now }: { readonly look: FleetLook; readonl
   );
 };
 
-/** Shows in its tab how the fleet is. */
+/** Summarizes the fleet's health for the tab title. */
 function titleOf(rows: readonly Row[]): string {
   const count = (tone: Tone) => rows.filter((row) => toneOf(row) === tone).length;
   const [bad, warn] = [count('bad'), count('warn')];
@@ -198,10 +197,10 @@ const ClusterCard = ({
   </article>
 );
 
-/** The sentence without its times: those are on the cluster's own page. */
+/** Strips the times from a status message. They are shown on the cluster's own page. */
 export const shortly = (because: string): string => because.replace(/; (not Ready since|looks again) .*$/s, '');
 
-/** Things of a cluster that are named where a filter found them. */
+/** The number of search matches shown per cluster. */
 const NAMED = 3;
 
 const Things = ({ of, cluster }: { readonly of: readonly SearchHit[]; readonly cluster: string }) => (
@@ -219,7 +218,7 @@ const Things = ({ of, cluster }: { readonly of: readonly SearchHit[]; readonly c
   </span>
 );
 
-/** A line each, with the way out. */
+/** One line per paused cluster, with its resume button. */
 const Paused = ({
   rows,
   look,
@@ -262,7 +261,7 @@ interface FoldedProps {
   readonly isListed: boolean;
 }
 
-/** Clusters without trouble, at most a line each. */
+/** Clusters without problems, at most one line each. */
 const Folded = ({ rows, found, sign, are, isListed }: FoldedProps) => (
   <section class="well">
     <h2>

@@ -8,10 +8,10 @@ import type { FindOtherEnd } from './other-end.ts';
 import { htmlOf } from './parts.tsx';
 import { TokenPage } from './token-page.tsx';
 
-/** The file of tokens. A user who can read it could write requests into the same directory anyway. */
+/** The token file. Anyone who can read it could write requests to the same directory anyway. */
 export const tokenFile = (stateDir: string): string => join(stateDir, 'web-token');
 
-/** Refuses requests without access, and gives the user to the handlers that follow. */
+/** Authentication middleware. Rejects unauthorized requests, and passes the user to later handlers. */
 export function addGate(app: Hono<WebEnv>, { paths, sink, fleet }: WebNeeds, findOtherEnd: FindOtherEnd): void {
   const file = tokenFile(paths.state);
   const grants = createGrants(file, sink);
@@ -28,7 +28,7 @@ export function addGate(app: Hono<WebEnv>, { paths, sink, fleet }: WebNeeds, fin
     if (asker === null || asker.byToken) return asker;
     const { who, isForOthers } = await findOtherEnd(socket);
     if (!isForOthers) return asker;
-    // Once for each program: a proxy may pass on what the whole internet asks.
+    // Warn once per process, since a proxy may forward requests from the whole internet.
     if (!refused.has(who)) {
       const add = `"Authorization: Bearer TOKEN" to the requests of a script, with a token of ${file}`;
       sink.emit('SKP506', { what: `${who} may ask for others. People type their token in; add ${add}` });
@@ -37,18 +37,18 @@ export function addGate(app: Hono<WebEnv>, { paths, sink, fleet }: WebNeeds, fin
     return null;
   }
 
-  /** Makes a cookie of the token. `next`: where to go on, from the first page. */
+  /** Stores the token in a cookie and redirects to `next`, which is relative to the home page. */
   async function enter(c: Context<WebEnv>, token: string, next: string): Promise<Response> {
     const asker = await ask(c, token);
     if (!asker?.byToken) return c.html(htmlOf(<TokenPage depth={0} next={next} isWrong />, fleet), 401);
-    // Without a path it counts where the page lies, and not for the neighbours behind the same proxy.
+    // Without a Path, the cookie is scoped to the UI's directory, and is not sent to other apps behind the same proxy.
     c.header('Set-Cookie', cookie(c, token, KEPT_S));
     return c.redirect(within(next), 303);
   }
 
-  // The link that skep prints. Proxies log addresses, so a form sends the token in its body.
+  // Handles the link that skep prints. Proxies log URLs, so the form sends the token in its body instead.
   app.get('*', async (c, next) => {
-    // No token has a space: that was a `+`.
+    // Tokens contain no spaces, so this was a decoded `+`.
     const token = c.req.query('token')?.replaceAll(' ', '+');
     if (token === undefined || isForPrograms(c.req.path)) return next();
     const { pathname, searchParams } = new URL(c.req.url);
@@ -56,14 +56,14 @@ export function addGate(app: Hono<WebEnv>, { paths, sink, fleet }: WebNeeds, fin
     for (const own of ['token', 'next']) searchParams.delete(own);
     const rest = `${pathname.slice(1)}${searchParams.size > 0 ? `?${searchParams}` : ''}`;
     if (pathname === '/') return enter(c, token, goal ?? rest);
-    // The cookie counts below the page that sets it, so the first one does.
+    // The cookie is scoped to the path that sets it, so set it from the home page.
     const up = '../'.repeat(pathname.split('/').length - 2) || './';
     return c.redirect(`${up}?${new URLSearchParams({ token, next: rest })}`, 303);
   });
   app.post('/token', async (c) => {
     const { token, next = '' } = await c.req.parseBody();
     if (typeof token === 'string') return enter(c, token.trim(), String(next));
-    // The form to log out has no token.
+    // The logout form sends no token.
     c.header('Set-Cookie', cookie(c, '', 0));
     return c.redirect('./', 303);
   });
@@ -89,29 +89,29 @@ export function addGate(app: Hono<WebEnv>, { paths, sink, fleet }: WebNeeds, fin
   });
 }
 
-/** They get no page, and send their token in a header. */
+/** API clients get no HTML, and send their token in a header. */
 const isForPrograms = (path: string): boolean => path.startsWith('/api/') || path === '/metrics';
 
-/** The page that was asked for before the token page was shown. */
+/** The page that was requested before the token page was shown. */
 function goalOf(c: Context<WebEnv>): string {
   const { pathname, search } = new URL(c.req.url);
   return pathname === '/token' ? (c.req.query('next') ?? '') : `${pathname.slice(1)}${search}`;
 }
 
-/** The same page as an address that cannot lead to another site. */
+/** Converts `next` to a relative URL, which prevents open redirects. */
 function within(next: string): string {
   const base = 'http://skep/';
   const url = URL.canParse(next, base) ? new URL(next, base) : new URL(base);
   return url.origin === 'http://skep' ? `.${url.pathname}${url.search}` : './';
 }
 
-/** How long a browser keeps the token, in seconds. Our choice. */
+/** The cookie's lifetime, in seconds. */
 const KEPT_S = 30 * 24 * 3_600;
 
-/** Cookies do not tell ports apart, and a host may run several controllers. */
+/** Cookies are not scoped by port, and a host may run several controllers. */
 const cookieName = (c: Context<WebEnv>): string => `skep-${c.env.incoming?.socket.localPort ?? 0}`;
 
-/** Lax, so that a link from a chat opens the page; a form from elsewhere is refused anyway. */
+/** SameSite=Lax lets links from chat open the page. Cross-site forms are rejected anyway. */
 function cookie(c: Context<WebEnv>, token: string, maxAge: number): string {
   const secure = c.req.header('x-forwarded-proto') === 'https';
   return serialize(cookieName(c), token, { httpOnly: true, sameSite: 'Lax', maxAge, secure });

@@ -5,31 +5,34 @@ import { Sentence } from './sentence.tsx';
 import { Time } from './time.tsx';
 
 export interface HistoryQuery {
-  /** Null: the whole fleet. */
+  /** Null for the whole fleet. */
   readonly cluster: string | null;
-  /** Also each step, hold and look that failed. */
+  /** Also includes every step, hold and failed observation. */
   readonly all: boolean;
-  /** Only events before this id. Null: the latest. */
+  /** Only events before this ID. Null for the latest. */
   readonly before: number | null;
 }
 
 interface HistoryProps {
   readonly query: HistoryQuery;
-  /** Latest first. Null: they cannot be read. */
+  /** Newest first. Null if unreadable. */
   readonly events: readonly LoggedEvent[] | null;
-  /** There are older ones. */
+  /** True if there are older events. */
   readonly isMore: boolean;
   readonly byToken: boolean;
 }
 
-/** Events whose words say enough: `“Room for the sale” by bob`, `as declared after 4s`, `moved db from w1 to w2`, `pause by ada`. */
+/**
+ * Events whose details need no prefix: `“Room for the sale” by bob`, `as declared after 4s`, `moved db from w1 to w2`,
+ * `pause by ada`.
+ */
 const PLAIN: readonly EventCode[] = ['SKP205', 'SKP207', 'SKP211', 'SKP212', 'SKP306'];
 
-/** An event as people read it in a list of what happened. */
+/** An event's text for the history list. */
 export const wordsOf = ({ code, text }: LoggedEvent): string =>
   PLAIN.reduce((said, one) => (one === code ? said.replace(`${EVENTS[one].text}: `, '') : said), text);
 
-/** Who asked for what, which commit changed what, and how long it took; of clusters that are deleted, too. */
+/** Who requested what, which commit changed what, and how long it took. Includes deleted clusters. */
 export const HistoryPage = ({ query, events, isMore, byToken }: HistoryProps) => {
   const { cluster, all, before } = query;
   const last = events?.at(-1);
@@ -91,7 +94,7 @@ export const HistoryPage = ({ query, events, isMore, byToken }: HistoryProps) =>
   );
 };
 
-/** From the first page. */
+/** Relative to the home page. */
 export function path({ cluster, all, before }: HistoryQuery): string {
   const asks = [
     ...(cluster === null ? [] : [`cluster=${encodeURIComponent(cluster)}`]),

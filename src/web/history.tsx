@@ -7,15 +7,15 @@ import type { WebEnv, WebNeeds } from './needs.ts';
 import { answer, type PageCache } from './page-cache.ts';
 import { htmlOf } from './parts.tsx';
 
-/** What people and commits did, and what came of it. All else is a step on the way, or what skep saw. */
+/** Events for requests, commits and their outcomes. All others are intermediate steps or observations. */
 export const CHANGES: readonly EventCode[] = [
   ...(['SKP105', 'SKP205', 'SKP206', 'SKP207', 'SKP210', 'SKP211', 'SKP212'] as const),
   ...(['SKP306', 'SKP307'] as const),
 ];
-/** On one page. */
+/** Events per page. */
 const SHOWN = 100;
 
-/** An open page is at most this old. */
+/** The maximum age of a cached page. */
 const STEP_MS = 5_000;
 
 export function addHistory(app: Hono<WebEnv>, { clock, events, fleet }: WebNeeds, cache: PageCache): void {

@@ -9,11 +9,11 @@ interface HoldProps {
   readonly name: string;
   readonly hold: Hold;
   readonly viewer: Viewer;
-  /** In a list of clusters. */
+  /** The compact form, for the cluster list. */
   readonly isShort?: boolean;
 }
 
-/** What is held, why, and the way out: as a button where a request to skep is enough. */
+/** Shows what is held, why, and how to release it, with a button if an intent is enough. */
 export const HoldCard = ({ name, hold, viewer, isShort = false }: HoldProps) => (
   <div class="hold">
     <div>
@@ -45,7 +45,7 @@ export const HoldCard = ({ name, hold, viewer, isShort = false }: HoldProps) => 
   </div>
 );
 
-/** A pause was somebody's wish, and its reason says all. */
+/** A pause was requested, so its reason serves as the title. */
 function titleOf({ reason, what, why }: Hold): string {
   if (reason === 'QuorumLost') return 'Nothing can be changed';
   return reason === 'Paused' ? capital(why) : `Held: ${what}`;
@@ -55,17 +55,17 @@ interface ActProps {
   readonly name: string;
   readonly kind: ActKind;
   readonly change?: string;
-  /** It is the way out. */
+  /** Styles the link as the recommended action. */
   readonly isMain?: boolean;
-  /** It takes more away than it gives. */
+  /** Styles the link as a destructive or rarely needed action. */
   readonly isRare?: boolean;
 }
 
-/** Of the page that says what will happen, from the first page. */
+/** The path of an action's confirmation page, relative to the home page. */
 export const actPath = (name: string, kind: ActKind, change: string | undefined): string =>
   `clusters/${name}/do/${kind}${change === undefined ? '' : `?change=${encodeURIComponent(change)}`}`;
 
-/** Leads to the page that says what will happen. */
+/** Links to an action's confirmation page. */
 export const ActLink = ({ name, kind, change, isMain = false, isRare = ACTS[kind].isFinal }: ActProps) => (
   <a class={isMain ? 'button main' : isRare ? 'button rare' : 'button'} href={actPath(name, kind, change)}>
     {ACTS[kind].label}…<span class="hidden"> ({name})</span>
@@ -77,9 +77,9 @@ const aged = (since: string, now: number): string => {
   return Number.isNaN(then) || now - then < 1_000 ? '' : `for ${span(then, now)}`;
 };
 
-/** A reason as a sentence. What an engine said ends with a full stop already. */
+/** Formats a reason as a sentence. Engine messages already end with a period. */
 export const inFull = (why: string): string => `${capital(why)}${/\.\)?$/.test(why) ? '' : '.'}`;
 
-/** Begins a sentence. Names stay as they are. */
+/** Capitalizes the first word, unless it is a name. */
 export const capital = (text: string): string =>
   /^(?!skep )[a-z]+[ :,]/.test(text) ? text.charAt(0).toUpperCase() + text.slice(1) : text;

@@ -1,22 +1,22 @@
 import { readFileSync } from 'node:fs';
 
-/** A paragraph of the manual, or commands to type. */
+/** A paragraph or code block from the manual. */
 interface Part {
   readonly isCode: boolean;
   readonly text: string;
 }
 
-/** The sections of docs/holds.md by reason, read once. Without the manual there is none. */
+/** The sections of docs/holds.md by reason, read once. Empty if the manual is missing. */
 const SECTIONS = new Map<string, string>();
 try {
   const page = readFileSync(new URL('../../docs/holds.md', import.meta.url), 'utf8');
   for (const [, reason = '', text = ''] of page.matchAll(/^### (\w+)\n([\s\S]*?)(?=^#|(?![\s\S]))/gm))
     SECTIONS.set(reason, text);
 } catch {
-  // The hold itself says why it is there and what ends it.
+  // The hold itself still gives its reason and how to release it.
 }
 
-/** What the manual says of a reason. `NAME` becomes the cluster's name, links become their text. */
+/** The manual's section on a reason, with `NAME` replaced by the cluster name and links reduced to their text. */
 function partsOf(reason: string, cluster: string): readonly Part[] {
   const text = (SECTIONS.get(reason) ?? '').replaceAll('NAME', cluster).replaceAll(/\[([^\]]+)\]\([^)]+\)/g, '$1');
   return text

@@ -7,9 +7,9 @@ import type { FleetName } from '../model/fleet-name.ts';
 import { fromIsoTime } from '../model/iso-time.ts';
 import type { IndexFile } from '../model/status/fleet-status.ts';
 
-/** What Prometheus reads. As a sink it counts events. */
+/** Prometheus metrics. As an event sink, it counts events. */
 export interface Metrics extends EventSink {
-  /** Until `signal` aborts, this controller leads and its clusters are shown. */
+  /** Marks this controller as the leader, and exports its clusters, until `signal` aborts. */
   leads(depth: () => QueueDepth, signal: AbortSignal): void;
   passed(durationMs: number): void;
   read(): Promise<{ readonly contentType: string; readonly text: string }>;
@@ -19,18 +19,18 @@ interface MetricsNeeds {
   readonly version: string;
   readonly clock: Clock;
   readonly statuses: Pick<StatusStore, 'readIndex'>;
-  /** Its name is a label of all metrics. */
+  /** The fleet's name is a label on all metrics. */
   readonly fleet?: FleetName;
 }
 
 const PASS_SECONDS = [0.01, 0.03, 0.1, 0.3, 1, 3, 10, 30, 100];
 
-/** Figures of Node that call themselves counters and are none. `promtool check metrics` refuses them. */
+/** Node metrics that are named like counters but are not. `promtool check metrics` rejects them. */
 const MISNAMED = ['handles', 'requests', 'resources'].map((what) => `nodejs_active_${what}_total`);
 
 /**
- * No label holds anything of which there may be many: no task, no text, a node only while its server shows a sign, and a service only
- * with backups.
+ * Label cardinality is kept low: no tasks, no free text, nodes only while they have a host condition or network fault,
+ * and services only if they have backups.
  */
 export function createMetrics({ version, clock, statuses, fleet = {} }: MetricsNeeds): Metrics {
   const registry = new Registry();
@@ -65,7 +65,7 @@ export function createMetrics({ version, clock, statuses, fleet = {} }: MetricsN
     buckets: PASS_SECONDS,
     registers,
   });
-  // Without a zero, Prometheus misses the first event of a kind.
+  // Without an initial zero, Prometheus misses the first event of each kind.
   for (const [code, { level }] of Object.entries(EVENTS)) events.inc({ code, level }, 0);
   let queue: (() => QueueDepth) | null = null;
   let isRead = false;
@@ -103,7 +103,7 @@ export function createMetrics({ version, clock, statuses, fleet = {} }: MetricsN
     },
     passed: (durationMs) => passes.observe(durationMs / 1000),
     async read() {
-      // Node's own figures take a timer that rings a hundred times a second, so they begin with the first reader.
+      // Node's default metrics run a 100 Hz timer, so they start with the first scrape.
       if (!isRead) {
         collectDefaultMetrics({ register: registry });
         for (const name of MISNAMED) registry.removeSingleMetric(name);
@@ -114,7 +114,7 @@ export function createMetrics({ version, clock, statuses, fleet = {} }: MetricsN
       leading.set(depth ? 1 : 0);
       waiting.set(depth?.waiting ?? 0);
       oldest.set((depth?.oldestMs ?? 0) / 1000);
-      // A standby knows the fleet only by hearsay, and it would be counted twice.
+      // A standby has only secondhand data, and the fleet would be counted twice.
       show(depth && index ? index.clusters : []);
       return { contentType: registry.contentType, text: await registry.metrics() };
     },

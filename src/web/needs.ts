@@ -7,41 +7,41 @@ import type { Paths } from '../model/paths.ts';
 import type { Asker } from './access.ts';
 import type { Metrics } from './metrics.ts';
 
-/** What the page and the API take from the controller's process. */
+/** What the web UI and the API need from the controller process. */
 export interface WebNeeds {
   readonly paths: Paths;
   readonly fleet?: FleetName;
-  /** Of this program, e.g. `0.4.0`. */
+  /** skep's version, e.g. `0.4.0`. */
   readonly version: string;
   readonly clock: Clock;
   readonly sink: EventSink;
   readonly metrics: Pick<Metrics, 'read'>;
-  /** Leaves a request for the controller that leads. */
+  /** Queues an intent for the leader. */
   leave(pending: PendingIntent): Promise<void>;
-  /** Whether it still waits there. */
+  /** Whether the intent is still queued. */
   isWaiting(id: string): Promise<boolean>;
   /** The latest events, oldest first. */
   events(query: EventsQuery): Promise<readonly LoggedEvent[]>;
 }
 
 interface EventsQuery {
-  /** Null: all. */
+  /** Null for all clusters. */
   readonly cluster: string | null;
   /** Only events of at least this level. */
   readonly level: Level;
   /** Only events after this id. */
   readonly after: number;
-  /** Only events before this id. Left out: all. */
+  /** Only events before this ID, if set. */
   readonly before?: number;
-  /** Only events with these codes. Left out: all. */
+  /** Only events with these codes, if set. */
   readonly codes?: readonly string[];
   /** At most this many, the latest ones. */
   readonly limit: number;
 }
 
-/** An event of the past. */
+/** An event from the history. */
 export interface LoggedEvent {
-  /** Ids rise. */
+  /** Increases with each event. */
   readonly id: number;
   /** ms since the epoch. */
   readonly at: number;

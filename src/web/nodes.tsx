@@ -6,7 +6,7 @@ import { Sign } from './parts.tsx';
 import { find } from './search.ts';
 import { Time } from './time.tsx';
 
-/** More nodes than this are folded: those that are well share one entry. */
+/** With more nodes than this, the healthy ones are collapsed into one entry. */
 const TILES = 60;
 
 export const Nodes = ({ file, filter }: { readonly file: StatusFile; readonly filter: string }) => {
@@ -73,7 +73,7 @@ interface TilesProps {
   readonly cluster: string;
   readonly nodes: readonly NodeStatus[];
   readonly isFolded: boolean;
-  /** The cluster has several zones. */
+  /** True if the cluster has several zones. */
   readonly isZoned: boolean;
 }
 
@@ -98,7 +98,7 @@ const Tiles = ({ cluster, nodes, isFolded, isZoned }: TilesProps) => {
   );
 };
 
-/** Services that a tile names. */
+/** The number of services named on a tile. */
 const NAMED = 5;
 
 function tasksOf({ tasks, services = {} }: NodeStatus): string {
@@ -106,7 +106,7 @@ function tasksOf({ tasks, services = {} }: NodeStatus): string {
   return `${plural(tasks, 'task')}${names.length > 0 ? `: ${nameList(names, NAMED)}` : ''}`;
 }
 
-/** Address, engine, and what no task has reserved: a line each. */
+/** Lines for the address and engine, and for the unreserved resources. */
 function factsOf({ address, engine, free }: NodeStatus): readonly string[] {
   const where = [address, engine && `Docker ${engine}`].filter(Boolean).join(', ');
   return [where, free ? `${free.cpus} CPUs, ${gibibytes(free.memoryMiB)} GiB free` : ''].filter(Boolean);
@@ -114,7 +114,7 @@ function factsOf({ address, engine, free }: NodeStatus): readonly string[] {
 
 const gibibytes = (mebibytes: number): number => Math.round(mebibytes / 102.4) / 10;
 
-/** Whether a node has each word of a filter: in what it is called, where it is, or what runs there. */
+/** Whether every word of the filter matches the node's name, location or services. */
 function hasAll(node: NodeStatus, { services = [] }: ClusterStatus, filter: string): boolean {
   if (filter === '') return true;
   const here = services.filter(({ name }) => node.services?.[name]);

@@ -9,17 +9,20 @@ import { tokenFile } from './gate.tsx';
 import type { WebNeeds } from './needs.ts';
 
 export interface Web {
-  /** Of the page, e.g. `http://127.0.0.1:7537/`. */
+  /** E.g. `http://127.0.0.1:7537/`. */
   readonly url: string;
-  /** The same with a token, for the terminal in which skep was started. Null: the file of tokens has none that may act. */
+  /** The URL with a token, printed to skep's terminal. Null if the token file has no `act` token. */
   readonly link: string | null;
   close(): Promise<void>;
 }
 
-/** More than people keep open, and few enough that a runaway client leaves the controller its file handles. Our choice. */
+/** More than users keep open, but few enough that a runaway client cannot exhaust the controller's file descriptors. */
 const MOST_CONNECTIONS = 1_000;
 
-/** Serves the page and the API. Null: the address is taken or not allowed. Clusters are kept all the same, so this never throws. */
+/**
+ * Serves the web UI and the API. Returns null if the address is in use or not permitted. Never throws, so that clusters
+ * are still managed.
+ */
 export async function openWeb(at: WebAddress, needs: WebNeeds, user: string): Promise<Web | null> {
   const { sink, paths } = needs;
   try {

@@ -65,7 +65,7 @@ export function openApiDocument(version: string): object {
   return {
     openapi: '3.1.0',
     info: { title: 'skep', version, description: 'How clusters are, and requests to skep. Changes are made in files.' },
-    // Relative to this document, so that it holds below any path of a proxy.
+    // Relative to this document, so that it works under any proxy path prefix.
     servers: [{ url: '..' }],
     security: [{}, { token: [] }],
     paths: {

@@ -5,7 +5,7 @@ import { gzip } from 'node:zlib';
 import type { Context } from 'hono';
 import type { Clock } from '../base/clock.ts';
 
-/** A page that is drawn once for all requests. */
+/** A page that is rendered once for all requests. */
 export interface Page {
   readonly text: string;
   readonly packed: Uint8Array<ArrayBuffer>;
@@ -17,12 +17,12 @@ interface CachedPage {
   readonly made: Promise<{ readonly stamp: string; readonly page: Page }>;
 }
 
-/** `stamp` says cheaply whether something changed; only then `make` makes the text anew. */
+/** `stamp` is a cheap change check. `make` renders the page again only if the stamp changed. */
 export type PageCache = (key: string, stamp: () => Promise<string>, make: () => Promise<string>) => Promise<Page>;
 
-/** Several hundred open tabs cost one look at the files each half second. Our choice. */
+/** Even hundreds of open tabs cause only one file check per half second. */
 const LOOK_MS = 500;
-/** Pages that people have open. More are made anew each time. */
+/** Enough for the pages that users have open. Evicted pages are rendered again. */
 const MOST_KEPT = 100;
 
 const pack = promisify(gzip);
@@ -32,7 +32,7 @@ export function createPageCache(clock: Clock): PageCache {
   return async (key, stampOf, make) => {
     const known = kept.get(key);
     if (known && clock.monotonic() - known.lookedAt < LOOK_MS) return (await known.made).page;
-    // What failed before is tried again.
+    // A failed render is retried.
     const last = known?.made.catch(() => null);
     const made = stampOf().then(async (stamp) => {
       const before = await last;
@@ -57,7 +57,7 @@ export async function stampOf(...paths: readonly string[]): Promise<string> {
   return looks.map((look) => (look ? `${look.ino}.${look.mtimeMs}.${look.size}` : '-')).join(' ');
 }
 
-/** Sends the page, or that it is the one which the client has. */
+/** Sends the page, or 304 if the client's copy is current. */
 export function answer(c: Context, { text, packed, etag }: Page, type: string): Response {
   c.header('ETag', etag);
   c.header('Cache-Control', 'private, no-cache');

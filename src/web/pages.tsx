@@ -22,7 +22,7 @@ import { REQUEST_ID, seenIn, submitRequest } from './submit-request.ts';
 
 type Ask = Context<WebEnv>;
 
-/** Ages and events are at most this old where no status changes. */
+/** The maximum staleness of ages and events while no status changes. */
 const STEP_MS = 10_000;
 const EVENTS = 8;
 const PAUSES = ['1h', '4h', '24h'];
@@ -31,14 +31,14 @@ export function addPages(app: Hono<WebEnv>, needs: WebNeeds, cache: PageCache): 
   const { clock, paths, fleet } = needs;
   const { status: dir } = paths;
   const search = createSearch(dir);
-  /** Changes when one of the files does, a controller comes or goes, or some seconds are over. */
+  /** Changes when one of the files changes, a controller starts or stops, or `STEP_MS` elapses. */
   async function stamp(...names: readonly string[]): Promise<string> {
     const files = await stampOf(...names.map((name) => join(dir, name)));
     const alive = isAlive(await readController(dir), clock.now());
     return `${files} ${alive} ${Math.floor(clock.now() / STEP_MS)}`;
   }
 
-  /** The cluster whose page is the first one, since there is no other. */
+  /** The only cluster, if there is just one. Its page is then the home page. */
   let only: string | null = null;
 
   const filterOf = (c: Ask): string => printable(c.req.query('q')?.trim().slice(0, 100) ?? '');
@@ -57,7 +57,7 @@ export function addPages(app: Hono<WebEnv>, needs: WebNeeds, cache: PageCache): 
         const look = await readFleet(dir);
         only = look.rows.length === 1 ? (look.rows[0]?.name ?? null) : null;
         const found = query.filter === '' ? null : await search([...look.rows, ...look.gone], query.filter);
-        // A filter is for the nodes of the only cluster, unless it finds something else.
+        // The filter applies to the only cluster's nodes, unless it matches something else.
         const isFirst = found === null || found.get(only ?? '')?.some(({ kind }) => kind !== 'label');
         if (only !== null && isFirst && query.phase === null && !query.all) {
           const above = <FleetTroubles look={look} now={clock.now()} />;
@@ -131,7 +131,7 @@ export function addPages(app: Hono<WebEnv>, needs: WebNeeds, cache: PageCache): 
     return c.redirect(`../../${name}?asked=${id}`, 303);
   });
 
-  /** Empty: there is none of this name. */
+  /** Returns an empty string if the cluster does not exist. */
   async function clusterPage(
     c: Ask,
     name: string,
@@ -140,7 +140,7 @@ export function addPages(app: Hono<WebEnv>, needs: WebNeeds, cache: PageCache): 
     const { mayAct, byToken } = c.get('asker');
     const file = await statusOf(name);
     if (file === null) return '';
-    // The past may be out of reach; how the cluster is now is not.
+    // Show the current state even if the history is unavailable.
     const asked = { cluster: name, level: 'info', after: 0, limit: EVENTS, codes: CHANGES } as const;
     const events = printableDeep(await needs.events(asked).catch(() => []));
     const alive = isAlive(await readController(dir), clock.now());
@@ -149,7 +149,7 @@ export function addPages(app: Hono<WebEnv>, needs: WebNeeds, cache: PageCache): 
     return htmlOf(<ClusterPage {...page} />, fleet);
   }
 
-  /** Null: there is none of this name. */
+  /** Null if the cluster does not exist. */
   async function statusOf(name: string): Promise<StatusFile | null> {
     return CLUSTER_NAME.test(name) ? printableDeep(await readStatus(dir, name)) : null;
   }

@@ -5,38 +5,40 @@ import type { Tone } from '../report/paint.ts';
 import type { Rollout } from '../report/rollout.ts';
 import { Sentence } from './sentence.tsx';
 
-/** What every page needs to know of its user. */
+/** What every page needs to know about its user. */
 export interface Viewer {
   readonly mayAct: boolean;
-  /** Has a token, perhaps one that may only look. */
+  /** True if the user has a token, even a read-only one. */
   readonly byToken: boolean;
   /** ms since the epoch. */
   readonly now: number;
 }
 
-/** Name of the fleet. Null: it has none. */
+/** The fleet's name, or null. */
 const Fleet = createContext<string | null>(null);
 
 interface FrameProps {
-  /** Left out: the page is only that of the fleet. */
+  /** If omitted, the title is just the fleet's name. */
   readonly title?: string;
-  /** How many steps the page lies below the first one. */
+  /** The page's path depth below the home page. */
   readonly depth: number;
-  /** The page renews itself. */
+  /** Whether the page refreshes itself. */
   readonly live?: boolean;
-  /** What its search box has. Left out: the page has none. */
+  /** The search box's value. If omitted, the page has no search box. */
   readonly filter?: string;
-  /** What the filter is for. */
+  /** What the filter applies to. */
   readonly filters?: 'clusters' | 'nodes';
-  /** Goes with the filter into the address. */
+  /** Submitted in the URL along with the filter. */
   readonly phase?: string | null;
-  /** The path of this page below the first one, to return here from the token page. Left out: this is the token page. */
+  /**
+   * This page's path relative to the home page, for returning from the token page. Omitted on the token page itself.
+   */
   readonly here?: string;
   readonly byToken?: boolean;
   readonly children?: Child;
 }
 
-/** The same head and foot for every page. All links begin at the first page, wherever a proxy puts that. */
+/** The layout shared by all pages. Links are relative to the home page, wherever a proxy mounts it. */
 export const Frame = ({
   title,
   depth,
@@ -49,7 +51,7 @@ export const Frame = ({
   children,
 }: FrameProps) => {
   const fleet = useContext(Fleet);
-  // A browser keeps an icon by its address.
+  // Browsers cache icons by URL.
   const icon = `web/icon.svg${fleet ? `?${encodeURIComponent(fleet)}` : ''}`;
   return (
     <html lang="en">
@@ -120,14 +122,14 @@ export const Badge = ({ of: { sign, tone, label } }: { readonly of: Headline }) 
   </span>
 );
 
-/** A bar with its sentence. */
+/** A progress bar with its caption. */
 export const Progress = ({ renewed, declared, text }: Omit<Rollout, 'changes'>) => (
   <p class="progress">
     <progress value={renewed} max={declared} aria-label="Nodes renewed" /> {text}
   </p>
 );
 
-/** The entries of a tree of `skep status`. */
+/** Renders the entries of a `skep status` tree. */
 export const Branches = ({ of }: { readonly of: readonly Branch[] }) => (
   <ul class="branches">
     {of.map(({ sign, tone, head, tail, children }) => (
@@ -143,14 +145,14 @@ export const Branches = ({ of }: { readonly of: readonly Branch[] }) => (
 );
 
 interface NoSuchPageProps {
-  /** What was asked for. */
+  /** The requested path. */
   readonly path: string;
   readonly why: string;
-  /** A cluster that may have been here. */
+  /** A cluster that may have existed, whose history is linked. */
   readonly cluster?: string;
 }
 
-/** With a way back. */
+/** The 404 page. */
 export const NoSuchPage = ({ path, why, cluster }: NoSuchPageProps) => (
   <Frame depth={path.split('/').length - 2}>
     <h1>There is no such page</h1>

@@ -4,10 +4,10 @@ import { printableDeep } from '../report/printable.ts';
 import { readController, readFileOfKind, readStatus } from '../report/status-files.ts';
 import { type FleetLook, toneOf, worstFirst } from './fleet-page.tsx';
 
-/** The whole status is read only of so many clusters: more than anybody reads at once. */
+/** Full statuses are read for at most this many clusters, more than anyone reads at once. */
 const OPENED = 20;
 
-/** The fleet as the status directory has it. */
+/** Reads the fleet from the status directory. */
 export async function readFleet(statusDir: string): Promise<FleetLook> {
   const [index, source, controller] = await Promise.all([
     readFileOfKind<IndexFile>(statusDir, 'index.json', 'FleetIndex'),

@@ -8,7 +8,7 @@ import { stampOf } from './page-cache.ts';
 
 type Row = IndexFile['clusters'][number];
 
-/** Something in a cluster that people look for. */
+/** A searchable item in a cluster. */
 export interface SearchHit {
   readonly kind: 'cluster' | 'label' | 'node' | 'service' | 'image';
   readonly text: string;
@@ -34,8 +34,8 @@ const has = ({ kind, text }: SearchHit, term: Term): boolean =>
   (term.kind === null || term.kind === kind) && text.toLowerCase().includes(term.text);
 
 /**
- * What of these things a filter names. Null: one of its words is nowhere.
- * @param said texts that are searched besides, and that nobody needs to be shown
+ * The items that match a filter. Null if any of its words matches nothing.
+ * @param said additional text that is searched but not shown as a hit
  */
 export function find(filter: string, said: string, things: readonly SearchHit[]): readonly SearchHit[] | null {
   const isSaid = (text: string): boolean => said.toLowerCase().includes(text);
@@ -49,13 +49,13 @@ export function find(filter: string, said: string, things: readonly SearchHit[])
   return [...found];
 }
 
-/** Rows that a filter names, with what it found in them. */
+/** Returns the matching rows with their hits. */
 export type Search = (rows: readonly Row[], filter: string) => Promise<ReadonlyMap<string, readonly SearchHit[]>>;
 
-/** How many files are read at the same time. */
+/** The number of files read concurrently. */
 const AT_ONCE = 16;
 
-/** Searches whole clusters. Of each it keeps only what can be found, and reads a status again when that has changed. */
+/** Searches full cluster statuses. Caches only the searchable items, and rereads a status when it changes. */
 export function createSearch(statusDir: string): Search {
   const known = new Map<string, { readonly stamp: string; readonly things: readonly SearchHit[] }>();
 

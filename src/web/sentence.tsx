@@ -1,22 +1,22 @@
 import { Timed } from './time.tsx';
 
-/** Commands of skep with a cluster's name and options only: whatever follows belongs to the sentence. */
+/** skep commands that take only a cluster name and options. Whatever follows is prose. */
 const WITH_NAME = 'abort|backup|confirm|connect|explain|pause|rebalance|recover|release|resume|retry|rollout';
 const OPTION = '--(?:now|start-over)(?![\\w-])|--[a-z-]+ \\S*[^\\s;:,.)]';
-/** Other words after `skep` that make a command, and not a sentence about skep. */
+/** Other subcommands, which distinguish a command from a sentence about skep. */
 const SKEP = 'adopt|docker|doctor|events|exec|forward|logs|plan|run|scale|status|trust|up|update|validate';
 const DOCKER = 'exec|node|service|start|swarm|system|unpause|volume';
 const PROGRAMS = `skep (?:${SKEP})|docker (?:${DOCKER})|aws [a-z]+ [a-z]+-[a-z-]+|git (?:checkout|pull|reset)|ssh-keygen`;
-/** With one of these the sentence goes on behind a command. */
+/** Words that end a command and resume the sentence. */
 const WORDS = 'a|and|as|begins|in|lets|on|or|removes|there|to|when|with';
 const COMMAND = new RegExp(
   `(?<![\\w/-])(skep (?:${WITH_NAME}) [\\w.-]*\\w(?: (?:${OPTION}))*|(?:${PROGRAMS})(?![\\w-])(?: (?!\\(|(?:${WORDS})(?: |$))\\S*[^\\s;:,.)])*)`,
 );
 
-/** The commands in a sentence, as people would copy them. */
+/** The commands in a sentence, as a user would copy them. */
 export const commandsIn = (text: string): readonly string[] => text.split(COMMAND).filter((_, i) => i % 2 === 1);
 
-/** A sentence of skep for people, with its commands as code that can be copied. */
+/** Renders a message, with its commands as copyable code. */
 export const Sentence = ({ text }: { readonly text: string }) => (
   <>
     {text.split(COMMAND).map((piece, i) =>
@@ -34,7 +34,7 @@ export const Sentence = ({ text }: { readonly text: string }) => (
   </>
 );
 
-/** Several ways out, one a line. */
+/** Renders alternative remediations, one per line. */
 export const Ways = ({ text }: { readonly text: string }) => {
   const ways = text.split(/; (?![^(]*\))/);
   if (ways.length === 1) return <Sentence text={text} />;
@@ -49,7 +49,7 @@ export const Ways = ({ text }: { readonly text: string }) => {
   );
 };
 
-/** A command. Lines break between its words only: a flag that is cut in two is typed wrong. */
+/** A command. Lines break only between words, because a flag split across lines gets mistyped. */
 export const Code = ({ text }: { readonly text: string }) => (
   <code class="typed">
     {text.split(' ').map((word, i) => (

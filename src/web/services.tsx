@@ -5,16 +5,16 @@ import { nameList, plural } from '../report/words.ts';
 import { Sentence } from './sentence.tsx';
 import { Time } from './time.tsx';
 
-/** More services than this are counted: a filter finds them. */
+/** Services beyond this number are only counted. A filter still finds them. */
 const LISTED = 100;
 
-/** Whether the names of its stacks say enough. */
+/** Whether all stacks are healthy, so that listing their names is enough. */
 export const areAllHealthy = ({ stacks = [], services = [], staleSince }: ClusterStatus): boolean =>
   services.length > 0 &&
   staleSince === undefined &&
   stacks.every(({ state, notices = [] }) => state === 'Healthy' && notices.length === 0);
 
-/** What runs, and how to read what it logs: skep keeps no logs itself. */
+/** The services, with commands to read their logs. skep stores no logs itself. */
 export const Services = ({ file: { metadata, status } }: { readonly file: StatusFile }) => {
   const { services = [], stacks = [], simulated, staleSince } = status;
   if (services.length === 0) return null;
@@ -61,10 +61,10 @@ export const Services = ({ file: { metadata, status } }: { readonly file: Status
   );
 };
 
-/** Nodes that are written out for a service. */
+/** The number of nodes listed per service. */
 const NODES = 20;
 
-/** For each node with tasks of a service: how to read what they log, and how to get into them. */
+/** The log and shell commands for each node that runs a service's tasks. */
 const Tasks = (props: {
   readonly cluster: string;
   readonly service: string;

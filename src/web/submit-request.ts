@@ -4,21 +4,21 @@ import type { StatusFile } from '../model/status/status.ts';
 import { type ActKind, releasedBy } from './acts.ts';
 import type { WebNeeds } from './needs.ts';
 
-/** What an operator asks skep for. */
+/** An operator's request. */
 export interface OperatorRequest {
   readonly kind: ActKind;
-  /** Two requests with one id count once. */
+  /** Requests with the same ID are deduplicated. */
   readonly id: string;
   readonly by: string;
   readonly reason: string | null;
-  /** ms since the epoch; null: until taken back. */
+  /** In ms since the epoch. If null, the request lasts until it is revoked. */
   readonly until: number | null;
   readonly change: string | undefined;
 }
 
 export const REQUEST_ID = /^[A-Za-z0-9_-]{1,64}$/;
 
-/** Leaves it where `skep confirm` and its kin leave theirs. */
+/** Queues the request in the same place as commands such as `skep confirm`. */
 export async function submitRequest(
   { metadata, status }: StatusFile,
   request: OperatorRequest,
@@ -36,8 +36,8 @@ export async function submitRequest(
 }
 
 /**
- * A digest of what the form showed. It differs once the document or the holds have changed, so the operator looks again. For a pause only
- * another pause counts: a cluster must be paused quickly when its document is gone.
+ * A digest of the state that the form showed. It changes with the spec or the holds, which forces the operator to
+ * review again. For a pause, only other pauses count, because a cluster whose spec is gone must be paused quickly.
  */
 export function seenIn({ status }: StatusFile, kind: ActKind, change?: string): string {
   const said = releasedBy(kind === 'pause' ? 'resume' : kind, status, change);

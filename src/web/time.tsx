@@ -1,4 +1,4 @@
-/** In UTC; the page's script shows it in the reader's zone. */
+/** Rendered in UTC. The page's script converts it to the reader's time zone. */
 export const Time = ({ at }: { readonly at: string | number }) => {
   const iso = new Date(at).toISOString();
   return <time datetime={iso}>{`${iso.slice(0, 10)} ${iso.slice(11, 19)} UTC`}</time>;
@@ -6,7 +6,7 @@ export const Time = ({ at }: { readonly at: string | number }) => {
 
 const TIME = /(\d{4}-\d\d-\d\d \d\d:\d\d:\d\d UTC)/;
 
-/** A text of skep whose times are shown like all others of the page. */
+/** Renders a message, formatting its times like all others on the page. */
 export const Timed = ({ text }: { readonly text: string }) => (
   <>{text.split(TIME).map((piece, i) => (i % 2 === 1 ? <Time at={piece.replace(' UTC', 'Z')} /> : piece))}</>
 );

@@ -4,15 +4,15 @@ import { Frame } from './parts.tsx';
 interface TokenProps {
   readonly isWrong?: boolean;
   readonly depth: number;
-  /** The page that follows, from the first one. */
+  /** The page to open next, relative to the home page. */
   readonly next: string;
-  /** Left out: a stranger. */
+  /** Omitted if the user is not authenticated. */
   readonly asker?: Asker;
-  /** The browser keeps a token, which it can forget. */
+  /** True if the browser has a token cookie, so logout is offered. */
   readonly isKept?: boolean;
 }
 
-/** Asks for a token. Anybody can open the page, so it says nothing but the fleet's name. */
+/** The login page. It is public, so it reveals only the fleet's name. */
 export const TokenPage = ({ isWrong = false, depth, next, asker, isKept = false }: TokenProps) => (
   <Frame title="Token" depth={depth}>
     <h1>Who are you?</h1>

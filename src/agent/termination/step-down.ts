@@ -13,10 +13,11 @@ import { type Order, place, readOrder } from '../../providers/aws/table/order.ts
 import type { Table } from '../../providers/aws/table/table.ts';
 
 /**
- * The act by which a manager that will be taken away may leave raft now; null: it may not. The rules are the planner's: only while
- * raft has more managers than are declared, one at a time, with a margin left, and never against the label `skep.hold`.
- * @param peers raft members that its engine knows; missing: it does not tell
- * @param managers how many are declared; null: not known, so it stays
+ * Returns the demotion of a terminating manager, or null if it may not leave Raft now. The planner's rules apply: only
+ * while Raft has more managers than declared, one at a time, with fault tolerance remaining, and never with the label
+ * `skep.hold`.
+ * @param peers the Raft members that its engine knows, or undefined if it does not report them
+ * @param managers the declared count. If null (unknown), the manager stays
  */
 export function mayStepDown(
   view: SwarmView,
@@ -28,7 +29,7 @@ export function mayStepDown(
   const me = view.members.find(({ id }) => id === node);
   if (managers === null || me?.role !== 'manager' || me.manager?.reachability !== 'reachable') return null;
   if (me.labels[LABEL.hold] !== undefined || view.rootRotationInProgress) return null;
-  // After a change of the leader the states of members are unknown. A peer that the list lacks may be a vote that is not counted here.
+  // Member states are unknown after a leader change. A peer that is missing from the list may be an uncounted vote.
   if (view.members.some(({ state }) => state === 'unknown')) return null;
   if (peers?.some((peer) => !view.members.some(({ id, manager }) => id === peer && manager))) return null;
   if (isChanging(raft) || !mayDemote(raft, managers)) return null;
@@ -43,14 +44,14 @@ export interface SteppingDown {
   readonly random: Random;
 }
 
-/** ms. An agent begins an order only this long after it first saw it. Our choice: an order takes about 2 s. */
+/** An agent starts an order only within this time of first seeing it. An order takes about 2 s. */
 const ORDER_MS = 30_000;
 
 /**
- * Orders the demotion of this manager, never of another one. The manager does not demote itself directly: a cluster has only one open
- * order, and that keeps two changes of managers from running at once, whether the controller or another leaving manager orders them.
- * The last order is read before the look at the swarm, so no other change can come between that look and this order.
- * True: the demotion is ordered.
+ * Places an order to demote this manager, never another, and returns true if it was placed. The manager does not demote
+ * itself directly: a cluster has only one open order, which serializes manager changes by the controller and by other
+ * terminating managers. The last order is read before the swarm is observed, so no other change can come between the
+ * observation and this order.
  */
 export async function stepDown(
   { cluster, machine, table, look, random }: SteppingDown,
@@ -76,6 +77,9 @@ export async function stepDown(
   return placed.problem.kind === 'conflict' ? ok(false) : placed;
 }
 
-/** Whether the last order is certainly over. When it was given up after an agent had claimed it, that agent may still carry it out. */
+/**
+ * Whether the last order has definitely finished. An order that was abandoned after being claimed may still be
+ * executed.
+ */
 const isSettled = (order: Order | null): boolean =>
   order === null || order.state === 'done' || (order.state === 'given-up' && order.claim === null);

@@ -9,51 +9,63 @@ import type { Metadata } from '../metadata.ts';
 import { type Notice, readNotice } from '../notice.ts';
 import { type SteppingDown, stepDown } from './step-down.ts';
 
-/** Notices that this node will be taken away, reports that, and holds the node until it has left its swarm. */
+/** Watches for a termination notice, reports it, and delays termination until the node has left its swarm. */
 export interface Termination {
-  /** For the node's report; null: it stays, as far as it is known. */
+  /** The notice for the node's report, or null if none is known. */
   leaving(): Notice | null;
-  /** Until `signal` aborts. Rejects only on a bug in skep. */
+  /** Runs until `signal` aborts. Rejects only on a bug in skep. */
   run(signal: AbortSignal): Promise<void>;
 }
 
 export interface TerminationOptions extends SteppingDown {
   readonly metadata: Metadata;
   readonly engine: (signal: AbortSignal) => Promise<Result<EngineView, Problem>>;
-  /** Finds the hook of the instance's Auto Scaling group. Repeated until it succeeds, because the group's tag may come later than the agent. */
+  /**
+   * Finds the lifecycle hook of the instance's Auto Scaling group. Retried until it succeeds, because the group's tag
+   * may appear after the agent starts.
+   */
   readonly findHook: (signal: AbortSignal) => Promise<Result<TerminationHook, Problem>>;
   readonly clock: Clock;
   readonly sink: EventSink;
 }
 
-/** EC2's advice for spot interruptions (EC2 User Guide, "Spot Instance interruption notices"). */
+/**
+ * The polling interval that EC2 recommends for spot interruptions (EC2 User Guide, "Spot Instance interruption
+ * notices").
+ */
 const WATCH_MS = 5_000;
-/** Our choice. The hook's own time must be several times as long; Auto Scaling ends the hook after 48 h, or after a hundred times its own time. */
+/**
+ * The hook's heartbeat timeout must be several times this interval. Auto Scaling ends the hook after 48 h or 100 times
+ * that timeout.
+ */
 const HEARTBEAT_MS = 60_000;
-/** After a heartbeat that failed. Our choice: three fit into the shortest hook that these heartbeats can keep. */
+/**
+ * Retry delay after a failed heartbeat. Three retries fit into the shortest hook timeout that these heartbeats support.
+ */
 const AGAIN_MS = 15_000;
 
 /**
- * What to tell the hook. The controller drains the node; once the node is out of its swarm, its machine may end. While the engine
- * does not answer, the hook gets heartbeats only: then the controller ends it.
+ * The action to send to the lifecycle hook. The controller drains the node, and the machine may terminate once it has
+ * left the swarm. While the engine is unreachable only heartbeats are sent, and ending the hook is left to the
+ * controller.
  */
 export function hookDuty(notice: Notice | null, engine: EngineView | null): 'heartbeat' | 'complete' | null {
   if (notice?.cause !== 'terminating') return null;
   return engine?.swarm === 'inactive' ? 'complete' : 'heartbeat';
 }
 
-/** A recommendation announces nothing yet: the controller replaces the node first. */
+/** A rebalance recommendation is not a termination yet: the controller replaces the node first. */
 export const isGoing = (notice: Notice | null): boolean => notice !== null && notice.cause !== 'rebalance';
 
 export function createTermination(options: TerminationOptions): Termination {
   const { metadata, engine: readEngine, findHook, clock, sink } = options;
   let notice: Notice | null = null;
   let hook: TerminationHook | null = null;
-  /** What the hook was told last, and until when that is enough, ms on the monotonic clock. */
+  /** The last action sent to the hook and when the next is due, in ms on the monotonic clock. */
   let told = { duty: '', until: 0 };
   const said = new Map<string, string>();
 
-  /** Logs a failure only once while it stays the same. */
+  /** Logs a failure once, until it changes. */
   function tell(what: string, result: Result<unknown, Problem>): boolean {
     const text = result.ok ? '' : `${what}: ${describeProblem(result.problem)}`;
     if (text !== '' && text !== said.get(what)) sink.emit('SKP605', { what: text });
@@ -71,7 +83,7 @@ export function createTermination(options: TerminationOptions): Termination {
     tell('watching for termination', read);
     if (read.ok) {
       if (read.value && read.value.cause !== notice?.cause) sink.emit('SKP607', { what: wordsOf(read.value) });
-      notice = read.value; // when it cannot be read, what was announced stands
+      notice = read.value; // after a read error, the previous notice still applies
     }
     if (!isGoing(notice)) return;
     const engine = await readEngine(signal);

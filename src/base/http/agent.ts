@@ -5,10 +5,13 @@ import { proxyFor } from './proxy.ts';
 import { connectBy } from './request.ts';
 import { trusted } from './trust.ts';
 
-/** How long a proxy may take to reach the other side. Our choice: clients have limits of their own, and give up before. */
+/** Timeout for a proxy to connect to the target. Clients have their own, shorter timeouts. */
 const REACHED_WITHIN_MS = 10_000;
 
-/** skep's way out for clients that make their requests themselves, such as the AWS SDK: it looks for no proxy. */
+/**
+ * An HTTPS agent with skep's proxy and CA settings, for clients that send their own requests, such as the AWS SDK,
+ * which ignores proxy variables.
+ */
 export class OutwardAgent extends Agent {
   constructor() {
     super({ keepAlive: true });

@@ -1,10 +1,10 @@
 import { Readable } from 'node:stream';
 import { sendRequest } from './request.ts';
 
-/** Statuses whose answers have no body: the standard allows none in a `Response`. */
+/** Status codes for which the standard forbids a body in a `Response`. */
 const EMPTY = [204, 205, 304];
 
-/** `fetch` by skep's way out, as far as its programs need it. Follows no redirect. */
+/** A minimal `fetch` with skep's proxy and CA settings. Does not follow redirects. */
 export async function fetch(
   url: string,
   {

@@ -7,8 +7,8 @@ import { proxyFor } from './proxy.ts';
 import { trusted } from './trust.ts';
 
 /**
- * skep's only way out by HTTP: by the proxy of the environment, and with the certificates that the system trusts, as curl and docker go. Node's own
- * `fetch` knows proxies only from Node 24 on.
+ * skep's only outbound HTTP client. Like curl and Docker, it uses the proxy variables and the system's CA certificates.
+ * Node's own `fetch` supports proxies only from Node 24.
  */
 
 export interface RequestOptions {
@@ -16,13 +16,16 @@ export interface RequestOptions {
   readonly body?: string;
   readonly headers: Readonly<Record<string, string>>;
   readonly signal: AbortSignal;
-  /** Takes any certificate of the other side. */
+  /** Skips verification of the server's certificate. */
   readonly isInsecure?: boolean;
-  /** A folder with further certificates, as `trusted` reads them. */
+  /** A directory of additional certificates. See `trusted`. */
   readonly certificates?: string;
 }
 
-/** Sends one request, and follows no redirect. A caller that does not read the answer's text drops it with `resume`. Rejects with a `code` for people when there is none. */
+/**
+ * Sends one request without following redirects. A caller that does not read the body must discard it with `resume`. If
+ * there is no response, rejects with a user-facing `code`.
+ */
 export async function sendRequest(
   url: URL,
   { method, body, headers, signal, isInsecure = false, certificates }: RequestOptions,
@@ -48,12 +51,11 @@ export async function sendRequest(
   return answer;
 }
 
-/** Our choice. */
 const MOST_REDIRECTS = 5;
-/** What is meant for the first host alone. */
+/** Headers that must not be forwarded to another origin. */
 const OWN_HEADERS = ['authorization', 'cookie'];
 
-/** The same, and goes where it is sent, but never from TLS to a server without. Another host gets no login. */
+/** Like `sendRequest`, but follows redirects, except from HTTPS to HTTP. Credentials are not sent to another origin. */
 export async function followRequest(url: URL, options: RequestOptions): Promise<http.IncomingMessage> {
   let at = url;
   let { headers } = options;
@@ -70,10 +72,10 @@ export async function followRequest(url: URL, options: RequestOptions): Promise<
   }
 }
 
-/** A wrong Retry-After must not silence skep. */
+/** Caps Retry-After, so that a bad value cannot block requests indefinitely. */
 const LONGEST_WAIT_MS = 3_600_000;
 
-/** How long the other side wants to be left alone, in ms; 0 when it does not say. `now`: ms since the epoch. */
+/** The Retry-After delay in ms, or 0 if there is none. `now` is in ms since the epoch. */
 export function retryAfterMs({ 'retry-after': told }: http.IncomingHttpHeaders, now: number): number {
   if (told === undefined) return 0;
   const ms = /^\d+$/.test(told) ? Number(told) * 1000 : Date.parse(told) - now;
@@ -88,15 +90,15 @@ function loginOf({ username, password }: URL): { readonly 'proxy-authorization'?
   return { 'proxy-authorization': `Basic ${login}` };
 }
 
-/** A connection to the host of `url` by a proxy, which can read nothing of it. */
+/** Opens an end-to-end TLS connection to the host of `url` through a proxy. */
 export async function connectBy(proxy: URL, url: URL, tls: ConnectionOptions, signal: AbortSignal): Promise<TLSSocket> {
   const socket = await tunnel(proxy, url, { secureContext: tls.secureContext }, signal);
-  // An address is no name for a server.
+  // SNI does not allow IP addresses.
   const servername = /^\[|^[\d.]+$/.test(url.hostname) ? '' : url.hostname;
   return connect({ ...tls, socket, servername });
 }
 
-/** A connection to the host of `url` that the proxy passes on as it is. */
+/** Opens a CONNECT tunnel to the host of `url`. */
 async function tunnel(proxy: URL, url: URL, trust: ConnectionOptions, signal: AbortSignal): Promise<Socket> {
   const host = `${url.hostname}:${url.port || 443}`;
   const options = {

@@ -3,8 +3,8 @@ import { join } from 'node:path';
 import * as tls from 'node:tls';
 
 /**
- * Where systems keep the certificates that they trust: the list of Go's `crypto/x509`, so docker finds the same. Node by itself trusts only those
- * that came with it, and a company's own are not among them.
+ * The locations of system CA bundles, from Go's `crypto/x509`, so that skep finds the same one as Docker. By default
+ * Node trusts only its bundled CAs, which exclude corporate ones.
  */
 const BUNDLES = [
   '/etc/ssl/certs/ca-certificates.crt',
@@ -15,21 +15,23 @@ const BUNDLES = [
   '/etc/ssl/cert.pem',
 ];
 
-/** From Node 22 on: what it trusts by its options too. */
+/** Available from Node 22. Includes the CAs added through Node's options. */
 const { getCACertificates } = tls as { readonly getCACertificates?: (kind: 'default') => readonly string[] };
 
 type Env = Readonly<Record<string, string | undefined>>;
 
-/** The system's file of trusted certificates. Null: there is none. */
+/** The system's CA bundle, or null if there is none. */
 const trustedBundle = (env: Env): string | null =>
   env.SSL_CERT_FILE || (BUNDLES.find((path) => stampOf(path) !== null) ?? null);
 
-/** By folder. */
+/** Cached contexts, by certificate directory. */
 const known = new Map<string | null, { readonly stamps: string; readonly context: tls.SecureContext }>();
 
 /**
- * What Node, the system and NODE_EXTRA_CA_CERTS trust. Read again when a file changed. Throws what the system says of a file that cannot be read.
- * @param folder further certificates, named as Docker wants it: `*.crt` is trusted, and a `*.cert` with its `*.key` tells who asks. Null: none
+ * A TLS context that trusts Node's CAs, the system's and NODE_EXTRA_CA_CERTS. Reloaded when a file changes. Throws if a
+ * file is unreadable.
+ * @param folder a directory of additional certificates in Docker's layout, or null: `*.crt` is a CA, and `*.cert` with
+ *   its `*.key` is a client certificate
  */
 export function trusted(env: Env, folder: string | null = null): tls.SecureContext {
   const names = folder !== null && existsSync(folder) ? readdirSync(folder).sort() : [];
@@ -51,8 +53,8 @@ export function trusted(env: Env, folder: string | null = null): tls.SecureConte
 const stampOf = (path: string): number | null => statSync(path, { throwIfNoEntry: false })?.mtimeMs ?? null;
 
 /**
- * The same environment for another program, which may run on Node: that by itself looks for no proxy, and trusts no certificate of the system. What
- * an operator set counts.
+ * Adds proxy and CA settings to a child process's environment, because Node ignores proxy variables and system CAs by
+ * default. The operator's own settings take precedence.
  */
 export const withWayOut = (env: Env): Env => {
   const bundle = trustedBundle(env);

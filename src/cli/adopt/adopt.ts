@@ -39,17 +39,17 @@ import { COMPARE } from './trust.ts';
 
 export interface AdoptOptions extends SurveyOptions {
   readonly name: string;
-  /** True: show the document and change nothing. */
+  /** Only print the cluster spec, and change nothing. */
   readonly isShown: boolean;
-  /** True: write compose files for what runs there, too. */
+  /** Also write compose files for the running services. */
   readonly hasStacks: boolean;
-  /** The name that the operator gave with `--yes-i-know`. */
+  /** The value of `--yes-i-know`. */
   readonly said: string | undefined;
 }
 
 /**
- * Finds a swarm, shows the document that declares it, and lets skep keep it after the operator agrees. No container is
- * touched.
+ * Discovers a swarm, prints a cluster spec that describes it, and brings it under management once the operator
+ * confirms. Does not touch any container.
  */
 export async function adopt(options: AdoptOptions, paths: Paths, context: CliContext): Promise<number> {
   const isCluster = options.hasStacks && placesOf(await readSpecDirectory(paths.specs), options.at).length > 0;
@@ -76,7 +76,7 @@ async function adoptThrough(
   const { name } = options;
   const places = options.isShown ? [] : placesOf(await readSpecDirectory(paths.specs), name);
   const [taken = null] = places;
-  // Perhaps it was shown before, and somebody saved it to see what skep plans.
+  // The operator may have saved the output of `--show` in order to run `skep plan` on it.
   const only = places.length === 1 ? taken?.document.spec : null;
   const declared = only && areTheirs(only.spec.provider) ? only : null;
   if (taken && !declared)
@@ -146,7 +146,7 @@ async function adoptThrough(
   return EXIT.asWanted;
 }
 
-/** The facts as they are before any controller held the cluster. */
+/** Planner facts for a cluster that no controller has managed yet. */
 function factsOf(owner: string, { clock, version }: CliContext): PlanFacts {
   const writer = version.split('.').slice(0, 2).join('.');
   const now = clock.now();
@@ -154,9 +154,9 @@ function factsOf(owner: string, { clock, version }: CliContext): PlanFacts {
 }
 
 /**
- * Returns the record that the cluster will get. If skep would change something at once, the document does not describe
- * the swarm, and this refuses.
- * @param place of the document that the operator wrote; null: skep wrote it
+ * Returns the cluster's initial record. Throws if the planner would change anything, since the spec then does not
+ * describe the swarm.
+ * @param place the location of the operator's own spec, or null if skep generated it
  */
 async function expectNoStep(
   provider: Provider,
@@ -192,8 +192,8 @@ async function expectNoStep(
 }
 
 /**
- * The files for ssh as the document names them, so that they mean the same wherever skep is started. What lies in the
- * operator's folder may move with it.
+ * Makes the SSH file paths relative to the spec file if both are under the working directory, so that they can be moved
+ * together. Other paths stay absolute. Neither depends on where skep is started.
  */
 function besideDocument(ssh: Survey['ssh'], document: string, cwd: string): Survey['ssh'] {
   const isInside = (path: string): boolean => !relative(cwd, path).startsWith('..');
@@ -202,7 +202,7 @@ function besideDocument(ssh: Survey['ssh'], document: string, cwd: string): Surv
   return { ...ssh, identityFile: named(ssh.identityFile), config: named(ssh.config) };
 }
 
-/** Without a second way in, skep cannot tell the loss of one machine from the loss of all. */
+/** Warns about a single jump host, whose failure is indistinguishable from the loss of all servers. */
 const onlyWay = ({ ssh: { jump } }: Survey): readonly string[] =>
   typeof jump !== 'string'
     ? []
@@ -210,7 +210,10 @@ const onlyWay = ({ ssh: { jump } }: Survey): readonly string[] =>
         `skep reaches these servers through ${jump} alone: while that is down, skep can neither see nor mend them. If there is another way in, add it to the document: jump: [${jump}, OTHER]`,
       ];
 
-/** Host keys that only an operator can check, since that takes a look at both ends. */
+/**
+ * Lists the fingerprints of new host keys. Only the operator can verify them, because that requires access to both
+ * ends.
+ */
 function newcomers({ spec }: ClusterSpec): readonly string[] {
   const met = (spec.hosts?.machines ?? []).flatMap(({ name, hostKey }) =>
     hostKey === null ? [] : [`  ${name}  ${fingerprint(hostKey)}`],
@@ -221,8 +224,8 @@ function newcomers({ spec }: ClusterSpec): readonly string[] {
 }
 
 /**
- * Hosts that skep can keep only in part. Labels and drains go through the managers, and everything else needs a
- * connection to the host.
+ * Warns about unreachable hosts, which skep can manage only partially. Labels and drains go through the managers, but
+ * everything else needs a connection to the host.
  */
 const troubles = ({ hosts, swarm }: Survey): readonly string[] =>
   hosts.flatMap(({ node, ssh, trouble }) => {

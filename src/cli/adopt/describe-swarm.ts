@@ -8,7 +8,7 @@ import { DOCKERS_OPTIONS, type Member } from '../../model/swarm/swarm-view.ts';
 type Labels = Readonly<Record<string, string>>;
 
 /**
- * The values that Docker uses when a swarm is made without options. Docker does not always report them (swarmkit,
+ * Docker's defaults for a swarm initialized without options. Docker does not always report them (swarmkit,
  * manager/allocator; moby, daemon/cluster).
  */
 const DOCKERS = { addressPools: ['10.0.0.0/8'], subnetSize: 24, dataPathPort: 4789 };
@@ -21,7 +21,8 @@ interface Pool {
 }
 
 /**
- * Why a document cannot declare the swarm as it is, each reason with what the operator can do. Empty: a document can.
+ * The reasons why no cluster spec can describe the swarm as it is, each with a remediation. Empty if the swarm can be
+ * adopted.
  */
 export function objectionsTo({ swarm }: Survey): readonly string[] {
   const managers = swarm.members.filter(({ role }) => role === 'manager');
@@ -41,7 +42,7 @@ export function objectionsTo({ swarm }: Survey): readonly string[] {
   ];
 }
 
-/** A server that left a swarm and joined it again is listed twice. */
+/** Reports duplicate hostnames. A server that left a swarm and rejoined it is listed twice. */
 function doubledNames(members: readonly Member[]): readonly string[] {
   return [...new Set(members.map(({ hostname }) => hostname))].flatMap((name) => {
     const those = members.filter(({ hostname }) => hostname === name);
@@ -55,7 +56,7 @@ function doubledNames(members: readonly Member[]): readonly string[] {
   });
 }
 
-/** Returns the document that declares a swarm as it is. */
+/** Generates the YAML of a cluster spec that describes the swarm as it is. */
 export function describeSwarm(name: string, survey: Survey): string {
   const { swarm, hosts, ssh } = survey;
   const members = [...swarm.members].sort((a, b) => (a.hostname < b.hostname ? -1 : 1));
@@ -106,7 +107,7 @@ const isEmpty = (value: object): boolean => Object.keys(value).length === 0;
 const flow = (value: unknown): string =>
   stringify(value, { collectionStyle: 'flow', flowCollectionPadding: false, lineWidth: 0 }).trim();
 
-/** The options with which the swarm was founded, and those other options that differ from Docker's defaults. */
+/** The swarm's init options, plus any other options that differ from Docker's defaults. */
 function swarmOptions({ swarm: { init, options } }: Survey): object {
   const { taskHistoryLimit, dispatcherHeartbeatMs, certExpiryMs } = options;
   return {
@@ -121,7 +122,7 @@ function swarmOptions({ swarm: { init, options } }: Survey): object {
   };
 }
 
-/** The labels that all these members have with the same value, without skep's own labels. */
+/** The labels that have the same value on all these members, excluding skep's own. */
 function shared(members: readonly Member[]): Labels {
   const [first, ...rest] = members;
   const entries = Object.entries(first?.labels ?? {}).filter(
@@ -131,14 +132,14 @@ function shared(members: readonly Member[]): Labels {
 }
 
 /**
- * Up to this many workers may each have a pool of their own because of a label. If there are more, the label names
- * nodes (`slot=12`). Our choice.
+ * A label with a different value on each of up to this many workers gives each its own pool. On more workers, the label
+ * is treated as a per-node identifier (`slot=12`).
  */
 const MOST_ALONE = 4;
 
 /**
- * Workers with the same labels are a pool. A label that names its node makes no pool: it stays on the node, and skep
- * leaves it alone.
+ * Groups workers with the same labels into pools. Per-node identifier labels are ignored: they stay on the node,
+ * unmanaged.
  */
 function poolsOf(workers: readonly Member[]): readonly Pool[] {
   const values = new Map<string, string[]>();
@@ -166,7 +167,10 @@ function poolsOf(workers: readonly Member[]): readonly Pool[] {
 const withoutOwn = (labels: Labels, isOfOne: (key: string) => boolean): Labels =>
   Object.fromEntries(Object.entries(labels).filter(([key]) => key !== '' && !key.startsWith('skep.') && !isOfOne(key)));
 
-/** Names a pool after the words in the values of its labels, e.g. `web` for `tier=web`. A label that is only there says its key. */
+/**
+ * Derives a pool name from its label values, e.g. `web` for `tier=web`. A flag label (empty, true, yes or 1)
+ * contributes its key instead.
+ */
 function poolName(labels: Labels, taken: ReadonlySet<string>): string {
   const said = ([key, value]: readonly [string, string]): string =>
     /^(true|yes|1)?$/i.test(value) ? (key.split(/[./]/).at(-1) ?? '') : value;

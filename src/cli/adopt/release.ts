@@ -13,7 +13,7 @@ import { ownerOf } from '../files/owner.ts';
 import { placesOf, readSpecDirectory } from '../files/spec-files.ts';
 import { changeLabels, lookAt, must } from './swarm-labels.ts';
 
-/** Gives a swarm back to the operators of its servers. Removes everything that skep put there, and nothing else. */
+/** Stops managing a swarm. Removes everything that skep added to it, and nothing else. */
 export async function release(
   name: string,
   said: string | undefined,
@@ -47,8 +47,8 @@ export async function release(
       'remove the labels that begin with skep. from its nodes; labels from the document stay',
     ];
     await agree({ name, steps, said }, context);
-    // A controller that runs meanwhile leaves a paused cluster alone. The record goes last, so until then this command
-    // can run again.
+    // Pause the cluster so that a running controller does not interfere. The record is deleted last, so the command can
+    // be rerun until then.
     const pause = { id: context.random.id(16), kind: 'pause', by: SKEP.release(), at: context.clock.now() } as const;
     const intent = { ...pause, reason: `${SKEP.release()} gives the cluster back`, until: null };
     await changeRecord(provider, cluster, context, ({ intents, revision, ...rest }) => {
@@ -86,16 +86,21 @@ export async function release(
   }
 }
 
-/** How far the last restart of a server came. */
+/** Where a server stores the progress of its last reboot. */
 const NOTES = '/var/lib/skep';
 
-/** What skep wrote for the engines that it installed (docs/guides/hosts.md, "What skep changes on a server"). */
+/**
+ * The systemd drop-in that skep writes when it installs Docker (docs/guides/hosts.md, "What skep changes on a server").
+ */
 const ENGINE_SETTINGS = '/etc/systemd/system/docker.service.d/10-skep.conf';
 
-/** How often skep tries again. Our choice: a controller writes the record every few seconds at most. */
+/** Attempts after a write conflict. A controller writes the record at most every few seconds. */
 const ROUNDS = 5;
 
-/** Changes the record as it is now. A running controller may write it at any time, also while the operator reads. */
+/**
+ * Reads, changes and writes the record, retrying on conflict. A running controller may write it at any time, including
+ * during the prompt.
+ */
 async function changeRecord(
   { records }: Provider,
   cluster: ClusterName,

@@ -8,16 +8,16 @@ import type { ClusterRef, Provider } from '../../providers/provider.ts';
 import type { CliContext } from '../context.ts';
 import { Refusal } from '../exit.ts';
 
-/** A swarm that skep begins to keep, or gives back. */
+/** A swarm that is being adopted or released. */
 export interface AdoptedSwarm {
   readonly ref: ClusterRef;
   readonly desired: Desired;
 }
 
-/** How often skep looks again, since a node may change while skep labels it. */
+/** A node may change while skep labels it, so several attempts may be needed. */
 const ROUNDS = 5;
 
-/** Sets labels until all are set. */
+/** Observes the swarm and applies label changes until none remain. */
 export async function changeLabels(
   provider: Provider,
   found: AdoptedSwarm,
@@ -39,7 +39,7 @@ export async function changeLabels(
   throw new Refusal('Something else keeps changing the labels of the nodes. Stop that, then try again.');
 }
 
-/** Looks at the cluster. Refuses if skep cannot see all of it. */
+/** Observes the cluster. Throws if its infrastructure or its swarm cannot be observed. */
 export async function lookAt(
   provider: Provider,
   ref: ClusterRef,

@@ -11,10 +11,10 @@ import { findDocument } from '../edit/find-document.ts';
 import { badInput, EXIT } from '../exit.ts';
 import { ownerOf } from '../files/owner.ts';
 
-/** How an operator checks a key on the server itself. */
+/** Tells the operator how to verify a host key on the server. */
 export const COMPARE = 'To compare, run on the server itself: ssh-keygen -lf /etc/ssh/ssh_host_ed25519_key.pub';
 
-/** Writes the host keys that servers show now into their lines, after the operator has seen the fingerprints. */
+/** Writes the servers' current host keys to `spec.hosts.machines`, after the operator confirms the fingerprints. */
 export async function trust(
   name: string,
   asked: readonly string[],

@@ -11,11 +11,11 @@ import type { ClusterView, Opened } from '../intents/with-cluster.ts';
 export interface Chosen {
   readonly machine: Machine;
   readonly swarm: SwarmView;
-  /** It is the only manager. While its engine is stopped, the swarm changes nothing and restarts no task. */
+  /** True for the only manager. While its engine is stopped, the swarm cannot change or restart tasks. */
   readonly isOutage: boolean;
 }
 
-/** Refuses early when skep cannot stop the machine. Otherwise the command would wait in vain as long as a backup may take. */
+/** Fails early if skep cannot stop the machine. Otherwise the command would wait for the whole backup timeout. */
 export async function mustReach(
   { provider, ref }: Pick<Opened, 'provider' | 'ref'>,
   machine: MachineId,
@@ -25,7 +25,7 @@ export async function mustReach(
   if (may && !may.ok) throw new Refusal(`${describeProblem(may.problem)}. Nothing was changed.`);
 }
 
-/** Chooses the manager whose engine skep stops: one that does not lead and that the quorum does not need, or the only one. */
+/** Chooses the manager whose engine to stop: a follower that the quorum does not need, or the only manager. */
 export function chooseManager({ record, infrastructure, swarm }: ClusterView): Chosen {
   const name = record.cluster;
   if (!swarm.ok) throw new Refusal(`the swarm of ${name} does not answer (${describeProblem(swarm.problem)}).`);

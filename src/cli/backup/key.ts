@@ -1,10 +1,10 @@
 import { readFile } from 'node:fs/promises';
 import { badInput } from '../exit.ts';
 
-/** AES-256 takes 32 bytes. */
+/** The key length of AES-256. */
 const BYTES = 32;
 
-/** A key as it lies in a file: 32 bytes as they are, or as 64 hexadecimal digits, or in base64. */
+/** Reads a 32-byte key that is stored raw, as 64 hex digits, or in base64. */
 export async function readKey(path: string): Promise<Buffer> {
   const content = await readFile(path);
   if (content.length === BYTES) return content;

@@ -96,13 +96,13 @@ export async function submitRequests(
 interface Followed {
   /** For example `restore of shop_db`. */
   readonly what: string;
-  /** As last seen. Null: the status has not listed it yet. */
+  /** The last observed state. Null until the status lists the request. */
   request: BackupRequest | null;
   /** The last progress line that was printed. */
   progress: string;
 }
 
-/** Prints what is new about one request. Returns its outcome, or null while it has none. */
+/** Prints new progress of one request. Returns its outcome, or null if it has not finished. */
 function follow(
   followed: Followed,
   id: string,

@@ -21,7 +21,7 @@ const MAGIC = Buffer.from('SKEPBKUP\u0001', 'latin1');
 const NONCE = 12;
 const TAG = 16;
 const HEAD = MAGIC.length + NONCE;
-/** The JSON about a backup has some hundred bytes. */
+/** The JSON metadata is normally a few hundred bytes. */
 const MAX_ABOUT = 65_536;
 const CIPHER = 'aes-256-gcm';
 
@@ -29,7 +29,7 @@ const aboutSchema = z.object({
   cluster: z.string(),
   swarmId: z.string().transform((text) => text as SwarmId),
   machine: z.string().transform((text) => text as MachineId),
-  /** At which the other nodes know the manager. */
+  /** The manager's advertise address. */
   address: z.string(),
   engineVersion: z.string(),
   /** ISO 8601 */
@@ -39,11 +39,11 @@ export type About = z.output<typeof aboutSchema>;
 
 export interface Sealed {
   readonly about: About;
-  /** The tar. The stream fails when the file changed after `openSealed` had read it. */
+  /** Streams the tar. Fails if the file has changed since `openSealed` verified it. */
   state(): Readable;
 }
 
-/** Writes a new file that only its owner may read. Rejects when the file exists. Removes the file again when writing fails. */
+/** Writes a new file with mode 0600. Rejects if the file exists, and removes it if writing fails. */
 export async function writeSealed(
   path: string,
   key: Buffer,
@@ -80,7 +80,7 @@ export async function writeSealed(
   }
 }
 
-/** Reads the whole file once and refuses it unless its tag fits the key: before that, nothing in it can be trusted. */
+/** Reads the whole file once to verify its authentication tag. Nothing in the file can be trusted before that. */
 export async function openSealed(path: string, key: Buffer): Promise<Sealed> {
   const { head, tag, end } = await frameOf(path);
   const plain = (): AsyncGenerator<Buffer> => decrypt(path, end, decipherFor(key, head, tag));
@@ -95,7 +95,7 @@ export async function openSealed(path: string, key: Buffer): Promise<Sealed> {
   const about = aboutSchema.parse(JSON.parse(begin.subarray(4, length).toString()));
   const state = (): Readable => {
     const unzipped = createGunzip();
-    // An error in any part ends all parts, and reaches the reader of the last one.
+    // An error in any stage destroys the pipeline and reaches the consumer.
     pipeline(skip(plain(), length), unzipped).catch((error: Error) => unzipped.destroy(error));
     return Readable.from(fromTar(unzipped));
   };
@@ -139,12 +139,12 @@ async function* skip(chunks: AsyncIterable<Buffer>, bytes: number): AsyncGenerat
   }
 }
 
-/** The header of the first entry of each backup begins with its path. */
+/** The first tar header of every backup starts with this path. */
 const FIRST = Buffer.from('swarm/\0');
-/** More than any greeting has, in bytes. Our choice. */
+/** Maximum number of bytes of a login banner to skip. */
 const MAX_GREETING = 65_536;
 
-/** Earlier versions of skep also stored what a login shell had printed before the tar. This leaves that out. */
+/** Skips any login shell output before the tar, which earlier versions of skep included in the backup. */
 async function* fromTar(chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
   let begin: Buffer | null = Buffer.alloc(0);
   for await (const chunk of chunks) {

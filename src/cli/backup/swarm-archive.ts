@@ -1,9 +1,9 @@
 import type { Readable } from 'node:stream';
 
-/** Size of a tar's blocks, in bytes (POSIX ustar). */
+/** The tar block size in bytes (POSIX ustar). */
 const BLOCK = 512;
 
-/** Without one of these, no engine can go on with the swarm (moby: daemon/cluster; swarmkit: node, manager/state/raft). */
+/** The files that an engine needs to restore the swarm (moby: daemon/cluster; swarmkit: node, manager/state/raft). */
 const NEEDED: readonly (readonly [what: string, path: RegExp])[] = [
   ['swarm/docker-state.json', /^swarm\/docker-state\.json$/],
   ['the certificate of its manager', /^swarm\/certificates\/swarm-node\.crt$/],
@@ -11,9 +11,7 @@ const NEEDED: readonly (readonly [what: string, path: RegExp])[] = [
   ['the raft log', /^swarm\/raft\/wal[^/]*\/[^/]+\.wal$/],
 ];
 
-/**
- * Reads the tar of a swarm's state to its end. Returns why no swarm could be restored from it. Null: one could.
- */
+/** Reads the whole tar of a swarm's state. Returns why it is not restorable, or null if it is. */
 export async function flawOf(state: Readable): Promise<string | null> {
   const missing = new Map(NEEDED);
   for await (const path of filesIn(state)) {
@@ -24,13 +22,13 @@ export async function flawOf(state: Readable): Promise<string | null> {
   return what === undefined ? null : `it lacks ${what}`;
 }
 
-/** The paths of the files that are not empty. Null at the end: the tar is damaged, or it was cut off. */
+/** Yields the paths of non-empty files, and finally null if the tar is corrupt or truncated. */
 async function* filesIn(tar: Readable): AsyncGenerator<string | null> {
   let held = Buffer.alloc(0);
   let skipped = 0;
   let isOver = false;
   for await (const chunk of tar) {
-    if (isOver) continue; // so that the stream reports its own errors
+    if (isOver) continue; // keep reading, so that stream errors surface
     held = Buffer.concat([held, chunk as Buffer]);
     for (;;) {
       const passed = Math.min(skipped, held.length);
@@ -55,7 +53,7 @@ const textAt = (head: Buffer, at: number, length: number): string =>
 
 const numberAt = (head: Buffer, at: number): number => Number.parseInt(textAt(head, at, 12), 8) || 0;
 
-/** Each header has the sum of its bytes. The field with the sum counts as spaces. */
+/** Verifies the header checksum: the sum of all bytes, with the checksum field counted as spaces. */
 function isHeader(head: Buffer): boolean {
   const sum = head.reduce((total, byte, i) => total + (i >= 148 && i < 156 ? 0x20 : byte), 0);
   return Number.parseInt(head.toString('latin1', 148, 156), 8) === sum;

@@ -14,10 +14,13 @@ import type { Chosen } from './choose-manager.ts';
 import { openSealed, writeSealed } from './sealed.ts';
 import { flawOf } from './swarm-archive.ts';
 
-/** ms. After this time the controller starts the engine again, even when this command was killed. A backup takes seconds. Our choice. */
+/** After this time the controller restarts the engine, even if this command was killed. A backup takes seconds. */
 const STOPPED_FOR_MS = 10 * 60_000;
 
-/** Has the controller stop the manager's engine, reads its swarm state into the file, and has the controller start the engine again. */
+/**
+ * Asks the controller to stop the manager's engine, copies its swarm state to the file, and asks the controller to
+ * start the engine again.
+ */
 export async function takeBackup(
   opened: Opened,
   { machine: { id, address, engine }, swarm }: Chosen,
@@ -52,7 +55,7 @@ export async function takeBackup(
     };
     await writeSealed(to.path, to.key, about, whileRead(state.value, id));
   } finally {
-    // Ends the intent in any case, so that the controller starts the engine again.
+    // Always expire the intent, so that the controller restarts the engine.
     await askController(opened.name, { ...intent, until: clock.now() }, opened.paths, context);
   }
   await mustBeWhole(to, id);
@@ -64,7 +67,7 @@ export async function takeBackup(
   );
 }
 
-/** The same state. An error while it comes says that there is no backup. */
+/** Passes the stream through, and reports a read error as a failed backup. */
 async function* whileRead(state: AsyncIterable<Buffer>, from: MachineId): AsyncGenerator<Buffer> {
   try {
     yield* state;
@@ -73,7 +76,7 @@ async function* whileRead(state: AsyncIterable<Buffer>, from: MachineId): AsyncG
   }
 }
 
-/** Reads the whole file as `skep recover` would. A file that could not be restored is removed. */
+/** Reads the whole file as `skep recover` would, and deletes it if it is not restorable. */
 async function mustBeWhole({ path, key }: { readonly path: string; readonly key: Buffer }, from: MachineId) {
   const flaw = await flawOf((await openSealed(path, key)).state());
   if (flaw === null) return;

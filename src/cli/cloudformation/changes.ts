@@ -1,7 +1,7 @@
 import { typeOf } from '../../local-aws/template/types.ts';
 import type { ResourceChange } from './region.ts';
 
-/** What a change of a stack does to a resource, for people. */
+/** Describes one resource change of a change set. */
 export function changeLine(change: ResourceChange): string {
   const { Action, LogicalResourceId, PolicyAction, ResourceType } = change;
   const name = `${LogicalResourceId} (${ResourceType})`;
@@ -13,7 +13,7 @@ export function changeLine(change: ResourceChange): string {
 
 const WORDS: Readonly<Record<string, string>> = { Add: 'made', Remove: 'removed' };
 
-/** Resources that are a name and nothing else hold nothing either. */
+/** Resource types that hold no data. */
 const HOLDS_NOTHING = /::(VPC|VolumeAttachment|LifecycleHook|Listener|ListenerRule|WaitCondition)$/;
 
 export const holdsAnything = (type: string): boolean => typeOf(type)?.means === 'made' && !HOLDS_NOTHING.test(type);

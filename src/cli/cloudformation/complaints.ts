@@ -8,13 +8,13 @@ const SECTIONS: Readonly<Record<string, string>> = {
   output: 'Outputs',
 };
 
-/** Adds to each complaint about a template where in its file that is, if the words of the complaint say it. */
+/** Adds a file position to each template error whose message identifies one. */
 export function placeComplaints(complaints: readonly string[], shown: string, written: string): readonly string[] {
   const text = indentContinued(written);
   const lines = new LineCounter();
   const document = parseDocument(text, { lineCounter: lines, schema: 'failsafe', logLevel: 'silent' });
 
-  /** Where the key of an entry stands, and the text from there to its end. */
+  /** The offset of an entry's key, and the text from there to the end of the entry. */
   function find(path: readonly string[]): { readonly at: number; readonly text: string } | null {
     const holder = path.length === 1 ? document.contents : document.getIn(path.slice(0, -1), true);
     const pair = isMap(holder) ? holder.items.find(({ key }) => String(key) === path.at(-1)) : undefined;
@@ -36,7 +36,7 @@ export function placeComplaints(complaints: readonly string[], shown: string, wr
       .map(find)
       .find((each) => each !== null);
     if (!found) return null;
-    // Within the entry, the first name that the complaint has.
+    // Within the entry, point to the first name that the error mentions.
     const within = names.map((name) => found.text.search(new RegExp(`\\b${name}\\b`)));
     return found.at + Math.max(0, within.find((at) => at > 0) ?? 0);
   }

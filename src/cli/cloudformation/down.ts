@@ -10,9 +10,9 @@ import { knownStack, resourcesOf } from './find-stack.ts';
 import type { Region } from './region.ts';
 
 /**
- * Deletes a stack and tells what happens. Answers the exit code.
+ * Deletes a stack and prints its events. Returns the exit code.
  *
- * @param kept logical names of what the stack lets go without removing it
+ * @param kept logical IDs of the resources to retain
  */
 export async function takeDown(
   name: string,
@@ -37,14 +37,14 @@ export async function takeDown(
   return EXIT.trouble;
 }
 
-/** What to type when something cannot be removed at all. Empty: nothing failed. */
+/** The command that retains the resources that failed to delete. Empty if none failed. */
 export async function howToForget(name: string, stackId: string, region: Region): Promise<readonly string[]> {
   const stuck = (await resourcesOf(stackId, region)).filter(({ ResourceStatus }) => ResourceStatus === 'DELETE_FAILED');
   const names = stuck.map(({ LogicalResourceId }) => LogicalResourceId);
   return names.length === 0 ? [] : [`To forget what cannot be removed: ${SKEP.letGo(name, names)}`];
 }
 
-/** Rejects when the operator does not agree. Scripts are not asked: they mean what they say. */
+/** Rejects if the operator declines. Does not prompt when stdin is not a terminal. */
 async function agree(name: string, region: Region, context: CliContext): Promise<void> {
   const lost = (await resourcesOf(name, region)).filter(({ ResourceType }) => holdsAnything(ResourceType));
   if (lost.length === 0) return;

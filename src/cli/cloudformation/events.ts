@@ -7,20 +7,20 @@ import type { CliContext } from '../context.ts';
 import { Refusal } from '../exit.ts';
 import type { Region, StackEvent } from './region.ts';
 
-/** A region on this machine can be asked often. Our choice. */
+/** The region is local, so frequent polling is cheap. */
 const POLL_MS = 250;
 
-/** After this time without any news skep says where to look. Our choice. */
+/** After this long without an event, print a debugging hint. */
 const QUIET_MS = 30_000;
 const WHERE_TO_LOOK = `To see what an instance does, with an ID from docker ps: ${HERE.showEndOfBoot()}`;
 
-/** How the last operation on a stack ended. */
+/** The outcome of the last stack operation. */
 export interface End {
-  /** CloudFormation's word, such as `CREATE_COMPLETE`. */
+  /** The stack status, such as `CREATE_COMPLETE`. */
   readonly status: string;
-  /** The first failure, of which others come. Null: there was none. */
+  /** The first failure, which causes the later ones. Null if nothing failed. */
   readonly cause: string | null;
-  /** What is still there though it no longer belongs to the stack. */
+  /** Resources that still exist but no longer belong to the stack. */
   readonly retained: readonly string[];
 }
 
@@ -35,9 +35,9 @@ export async function* eventsOf(StackName: string, { ask }: Region): AsyncGenera
 }
 
 /**
- * Tells what happens to a stack until nothing is under way.
+ * Prints a stack's events until no operation is in progress.
  *
- * @param begin begins something. Left out: it is under way already
+ * @param begin starts the operation. Omit it if one is already in progress
  */
 export async function follow(
   stackId: string,
@@ -65,7 +65,7 @@ export async function follow(
   throw new Refusal(region.isHere ? STOPPED : GOES_ON);
 }
 
-/** What is new at each look, oldest first, until the command is interrupted. */
+/** Yields the new events of each poll, oldest first, until the command is interrupted. */
 async function* newsOf(
   stackId: string,
   after: string | null,
@@ -81,7 +81,7 @@ async function* newsOf(
     last = fresh.at(-1)?.EventId ?? last;
     yield fresh;
     if (signal.aborted) return;
-    await clock.sleep(POLL_MS, signal).catch(() => {}); // interrupted: one last look
+    await clock.sleep(POLL_MS, signal).catch(() => {}); // if interrupted, poll once more
   }
 }
 
@@ -104,13 +104,16 @@ async function lastRest(stackId: string, region: Region): Promise<string | null>
   return null;
 }
 
-/** @param names of all that it happened to, if not only to one */
+/** @param names all affected resources, if the line covers several */
 export function eventLine(event: StackEvent, names = event.LogicalResourceId): string {
   const { Timestamp, ResourceStatus, ResourceStatusReason: why = '' } = event;
   return `${timeOfDay(Date.parse(Timestamp))} ${printable(`${names}  ${ResourceStatus}${why && `  ${why}`}`)}`;
 }
 
-/** One line for all that came to the same between two looks. What began and ended between them is told once. */
+/**
+ * Prints one line for the resources that reached the same status in one poll. An operation that started and finished
+ * within the poll is printed once.
+ */
 function summarise(events: readonly StackEvent[]): readonly string[] {
   const alike = new Map<string, StackEvent[]>();
   for (const [i, event] of events.entries()) {
@@ -128,7 +131,7 @@ const isOfStack = ({ PhysicalResourceId, StackId }: StackEvent): boolean => Phys
 
 const isUnderWay = ({ ResourceStatus }: StackEvent): boolean => ResourceStatus.endsWith('_IN_PROGRESS');
 
-/** Nothing is under way after it. */
+/** Whether the event leaves the stack with no operation in progress. */
 const isRest = (event: StackEvent): boolean =>
   isOfStack(event) && (!isUnderWay(event) || event.ResourceStatus === 'REVIEW_IN_PROGRESS');
 

@@ -11,7 +11,7 @@ export async function listStacks({ ask }: Region): Promise<readonly Stack[]> {
   }
 }
 
-/** Null: there is none of that name. */
+/** Null if no stack has that name. */
 export async function findStack(name: string, region: Region): Promise<Stack | null> {
   return (await listStacks(region)).find(({ StackName }) => StackName === name) ?? null;
 }
@@ -23,7 +23,7 @@ export async function knownStack(name: string, region: Region): Promise<Stack> {
   throw badInput(`there is no stack ${name} (found: ${all.map(({ StackName }) => StackName).join(', ') || 'none'})`);
 }
 
-/** The resources of a stack, and of those that are nested in it. */
+/** The resources of a stack and of its nested stacks. */
 export async function resourcesOf(StackName: string, region: Region): Promise<readonly StackResource[]> {
   const { StackResources } = await region.ask('DescribeStackResources', { StackName });
   const nested = StackResources.filter(({ ResourceType }) => ResourceType === 'AWS::CloudFormation::Stack');

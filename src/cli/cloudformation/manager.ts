@@ -3,8 +3,9 @@ import { askDocker } from '../swarm/docker-context.ts';
 import type { StackResource } from './region.ts';
 
 /**
- * Prints `manager`; once the user data has ended, `ended` when it has nothing to do with a swarm, `swarm` when it has and its engine is no
- * manager, and `starts` when that is not known yet, as after a restart. While the user data runs: nothing.
+ * Prints `manager` on a swarm manager, and otherwise nothing while the user data is running. After that, prints `ended`
+ * if the user data does not mention a swarm, `swarm` if it does but the engine is not a manager, and `starts` if that
+ * is not known yet, e.g. after a restart.
  */
 const LOOK = `
 docker node ls -q >/dev/null 2>&1 && echo manager && exit
@@ -14,30 +15,30 @@ case $(docker info --format "{{.Swarm.LocalNodeState}} {{.Swarm.ControlAvailable
   inactive*|locked*|error*|"active false") echo swarm;;
   *) echo starts;;
 esac`;
-/** User data that does not signal may go on for long after its stack is complete. Our choice. */
+/** User data that does not signal may keep running long after its stack is complete. */
 const LIMIT_MS = 60_000;
 const POLL_MS = 500;
 
 interface ManagerSearch {
-  /** Null: there is none. */
+  /** Null if no instance is a manager. */
   readonly manager: string | null;
-  /** An instance that could tell why there is none. Null: there is no instance. */
+  /** An instance whose boot log may explain why there is no manager. Null if there are no instances. */
   readonly other: string | null;
   /**
-   * What its user data does: it still runs, or has ended without a swarm although it speaks of one. `starts`: its Docker does not say yet
-   * whether it is a manager. Null: nothing is odd.
+   * The state of that instance. `runs`: its user data is still running. `no swarm`: the user data mentions a swarm but
+   * finished without one. `starts`: Docker does not report yet whether it is a manager. Null if nothing is unusual.
    */
   readonly trouble: 'runs' | 'starts' | 'no swarm' | null;
 }
 
-/** What instances may say, the first that counts first. */
+/** Maps probe output to a state, in order of priority. */
 const TROUBLES = [
   ['', 'runs'],
   ['starts', 'starts'],
   ['swarm', 'no swarm'],
 ] as const;
 
-/** Finds an instance whose engine answers as a manager of a swarm, and waits for it as long as user data runs or engines start. */
+/** Finds an instance that is a swarm manager. Keeps polling while user data is running or engines are starting. */
 export async function findManager(resources: readonly StackResource[], context: CliContext): Promise<ManagerSearch> {
   const { clock, signal } = context;
   for (const end = clock.monotonic() + LIMIT_MS; ; ) {
@@ -50,11 +51,11 @@ export async function findManager(resources: readonly StackResource[], context: 
     const isDecided = other?.trouble !== 'runs' && other?.trouble !== 'starts';
     if (manager !== null || isDecided || clock.monotonic() > end || signal.aborted)
       return { manager, ...(other ?? { other: ids[0] ?? null, trouble: null }) };
-    await clock.sleep(POLL_MS, signal).catch(() => {}); // interrupted: one last look
+    await clock.sleep(POLL_MS, signal).catch(() => {}); // if interrupted, poll once more
   }
 }
 
-/** The containers of all instances, also of those in groups. */
+/** The containers of all instances, including those in Auto Scaling groups. */
 async function instancesOf(resources: readonly StackResource[], context: CliContext): Promise<readonly string[]> {
   const own = (type: string): readonly string[] =>
     resources.filter(({ ResourceType }) => ResourceType === type).map(({ PhysicalResourceId }) => PhysicalResourceId);

@@ -3,19 +3,18 @@ import { dirname, join } from 'node:path';
 import { placesOf } from '../../local-aws/template/bundle.ts';
 import { placeComplaints } from './complaints.ts';
 
-/** The outermost template. */
 interface Outermost {
   /** Absolute path. */
   readonly path: string;
-  /** The same as it was typed. */
+  /** The path as the user typed it. */
   readonly shown: string;
 }
 
 /**
- * Adds to each complaint where in its file that is. One about a nested template begins with the path of that.
+ * Adds a file position to each error. An error in a nested template starts with that template's path.
  *
- * @param text of the template that they are about
- * @param file the path of that from the directory of the outermost one. Empty: it is that
+ * @param text the template that the errors refer to
+ * @param file its path relative to the root template's directory, or empty for the root template
  */
 export async function placeInFiles(
   complaints: readonly string[],

@@ -9,9 +9,9 @@ import type { ParameterInput, TemplateParameter } from './region.ts';
 type Values = ReadonlyMap<string, string>;
 
 /**
- * `NAME=VALUE`, as `aws cloudformation deploy` takes it.
+ * Parses `NAME=VALUE` pairs, as `aws cloudformation deploy` accepts them.
  *
- * @param where they stand, for people
+ * @param where their location, as a prefix for error messages
  */
 export function readPairs(pairs: readonly string[], where = ''): Values {
   const values = new Map<string, string>();
@@ -28,10 +28,10 @@ export function readPairs(pairs: readonly string[], where = ''): Values {
 }
 
 /**
- * The forms that the aws command takes: lists of `ParameterKey` and `ParameterValue` or of `NAME=VALUE`, a mapping, and a mapping below
- * `Parameters`. Also plain lines of `NAME=VALUE`.
+ * Reads the formats that the AWS CLI accepts: a list of `ParameterKey` and `ParameterValue` objects or of `NAME=VALUE`
+ * strings, a mapping, or a mapping under `Parameters`. Also accepts plain `NAME=VALUE` lines.
  *
- * @param file may begin with `file://`, as for the aws command
+ * @param file may start with `file://`, as in the AWS CLI
  */
 export async function readParameterFile(file: string, cwd: string): Promise<Values> {
   const bytes = await readFile(resolve(cwd, file.replace(/^file:\/\//, ''))).catch(
@@ -48,7 +48,7 @@ export async function readParameterFile(file: string, cwd: string): Promise<Valu
   if (!Array.isArray(given))
     return new Map(Object.entries(given.Parameters ?? given).map(([name, value]) => [name, String(value)]));
   if (given.every((each) => typeof each === 'string')) return readPairs(given, `${file}: `);
-  // What has no value of its own keeps that of the stack (`UsePreviousValue`).
+  // An entry without a value keeps the stack's current one (`UsePreviousValue`).
   return new Map(
     given.flatMap(({ ParameterKey, ParameterValue, UsePreviousValue }) =>
       ParameterValue === undefined || String(UsePreviousValue) === 'true'
@@ -67,10 +67,11 @@ function readJson(text: string, file: string) {
 }
 
 /**
- * What to send for the parameters of a template. One that is not given keeps the value that the stack has.
+ * Builds the parameters to send for a template. A parameter that is not given keeps the stack's current value.
  *
- * @param before those of the stack
- * @param types of resources in the template. When parameters are wrong, people hear at once of types that would stop them next.
+ * @param before the stack's current parameters
+ * @param types the template's resource types. Unsupported ones are reported along with parameter errors, since they
+ *   would fail next
  */
 export function chooseParameters(
   declared: readonly TemplateParameter[],

@@ -1,19 +1,22 @@
 import type { CliContext } from '../context.ts';
 import type { ChangeSetInput, Region, ResourceChange } from './region.ts';
 
-/** What CloudFormation would do to make a stack as its template says. Nothing is done yet. */
+/** A change set that has not been executed yet. */
 interface Proposal {
-  /** Of the change set. */
+  /** The change set's ID. */
   readonly id: string;
   readonly stackId: string;
   readonly changes: readonly ResourceChange[];
 }
 
-/** CloudFormation has no code for these, only these sentences. */
+/** CloudFormation reports an empty change set only with these messages, not with a code. */
 const NO_CHANGES = /didn't contain changes|No updates are to be performed/;
 const POLL_MS = 100;
 
-/** Answers null when the stack is as its template says. Rejects with CloudFormation's reason when it cannot be like that. */
+/**
+ * Creates a change set. Returns null if the stack already matches the template, and rejects with CloudFormation's
+ * reason if the change set fails.
+ */
 export async function propose(
   options: Omit<ChangeSetInput, 'ChangeSetName' | 'Capabilities'>,
   { ask }: Region,

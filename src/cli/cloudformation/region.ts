@@ -1,26 +1,28 @@
-/** A small AWS on this machine, as commands see it. */
+/** A client for the locally emulated AWS region. */
 export interface Region {
-  /** Where it answers, such as `http://127.0.0.1:7538/k3v9x2m4p8qa`. It is a secret: it gives full use of the region. */
+  /**
+   * The endpoint, such as `http://127.0.0.1:7538/k3v9x2m4p8qa`. It is a secret that grants full access to the region.
+   */
   readonly url: string;
-  /** The key with which commands ask. Another key sees other stacks. */
+  /** The access key that commands use. A different key sees different stacks. */
   readonly accessKey: string;
-  /** Whether this process has it. It ends with the command then, and elsewhere goes on. */
+  /** Whether this process serves the region. If so, the region stops when the command exits. */
   readonly isHere: boolean;
-  /** Asks CloudFormation. Rejects with a `Refusal` that has AWS's code as its name. */
+  /** Calls CloudFormation. Rejects with a `Refusal` whose name is the AWS error code. */
   ask<A extends keyof Actions>(action: A, input: Actions[A]['input']): Promise<Actions[A]['output']>;
   close(): Promise<void>;
 }
 
 export interface RegionPlace {
-  /** Where it keeps what it knows. */
+  /** The region's state directory. */
   readonly directory: string;
-  /** AWS's name for it, such as `us-east-1`. */
+  /** The AWS region name, such as `us-east-1`. */
   readonly name: string;
-  /** Where on 127.0.0.1 it answers. 0: at any port that is free. */
+  /** The port on 127.0.0.1, or 0 for any free port. */
   readonly port: number;
 }
 
-/** What commands need of CloudFormation's API, in its own words. */
+/** The subset of the CloudFormation API that commands use. */
 interface Actions {
   GetTemplateSummary: {
     input: { TemplateURL: string };
@@ -37,7 +39,7 @@ interface Actions {
   ContinueUpdateRollback: { input: Of; output: unknown };
 }
 
-/** A long list comes in several answers. */
+/** A paginated request or response. */
 interface Page {
   readonly NextToken?: string;
 }
@@ -92,7 +94,7 @@ export interface ChangeSetInput {
   readonly ChangeSetType: 'CREATE' | 'UPDATE';
   readonly TemplateURL: string;
   readonly Parameters: readonly ParameterInput[];
-  /** Left out: those that the stack has. */
+  /** If omitted, the stack keeps its current tags. */
   readonly Tags?: readonly Tag[];
   readonly Capabilities: readonly string[];
 }
@@ -111,7 +113,7 @@ export interface ResourceChange {
   readonly Action: string;
   readonly LogicalResourceId: string;
   readonly ResourceType: string;
-  /** `True`: another resource takes its place. */
+  /** `True` if the resource is replaced. */
   readonly Replacement?: string;
   readonly PolicyAction?: string;
 }

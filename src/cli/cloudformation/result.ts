@@ -18,9 +18,9 @@ const stackJson = ({ StackName, StackStatus, Outputs = [] }: Stack) => ({
 });
 
 /**
- * Prints what became of a stack, and what can be done with it. Answers the exit code.
+ * Prints the outcome of a stack operation and suggests next steps. Returns the exit code.
  *
- * @param end null: nothing had to be done
+ * @param end null if there was nothing to change
  */
 export async function showResult(
   name: string,
@@ -46,7 +46,7 @@ export async function showResult(
   }
   const resources = await resourcesOf(name, region);
   const { manager, other, trouble } = await findManager(resources, context).catch((error: Error) => {
-    tell(error.message); // such as a missing docker client: the stack is good all the same
+    tell(error.message); // e.g. no docker client; the stack itself is fine
     return { manager: null, other: null, trouble: null };
   });
   if (manager !== null) tell(`The swarm answers: ${HERE.listNodesOf(manager)}`);
@@ -65,7 +65,7 @@ const SWARMLESS = {
   'no swarm': 'No instance is a manager of a swarm. ',
 } as const;
 
-/** Resources of these types work only while a region runs. */
+/** Resource types that work only while the region is being served. */
 const KEPT = /^AWS::(AutoScaling::AutoScalingGroup|DynamoDB::Table|ElasticLoadBalancing(V2)?::LoadBalancer)$/;
 
 const WHAT_NOW: Readonly<Record<string, string>> = {

@@ -16,21 +16,21 @@ export interface UpOptions {
   readonly name: string;
   /** Absolute path of the template. */
   readonly path: string;
-  /** The same as it was typed. */
+  /** The path as the user typed it. */
   readonly shown: string;
   readonly text: string;
   readonly parameters: ReadonlyMap<string, string>;
   /** Container images for its instances, as `IMAGE` or `AMI=IMAGE`. */
   readonly images: readonly string[];
-  /** What fails stays as it is, so that the user can look into it. */
+  /** Disable rollback, so that the user can inspect a failure. */
   readonly keepsFailure: boolean;
   readonly isAgreed: boolean;
 }
 
-/** The last try came to nothing. CloudFormation changes no such stack, so what is left of it is removed first. */
+/** Statuses of a failed stack that CloudFormation cannot update, so it is deleted first. */
 const UNMADE = ['CREATE_FAILED', 'DELETE_FAILED', 'ROLLBACK_COMPLETE', 'ROLLBACK_FAILED'];
 
-/** Makes a stack as its template says, or changes it to that. Answers null when nothing had to be done. */
+/** Creates or updates a stack from its template. Returns null if there was nothing to change. */
 export async function bringUp(options: UpOptions, region: Region, context: CliContext): Promise<End | null> {
   const { name: StackName, parameters, keepsFailure } = options;
   const TemplateURL = pathToFileURL(options.path).href;
@@ -63,7 +63,10 @@ export async function bringUp(options: UpOptions, region: Region, context: CliCo
   return follow(stackId, region, context, () => region.ask('ExecuteChangeSet', run));
 }
 
-/** The stack when nothing is under way, and no change is half taken back. CloudFormation takes one change at a time. */
+/**
+ * Returns the stack once any operation in progress or failed rollback has completed. CloudFormation allows one
+ * operation at a time.
+ */
 async function restedStack(name: string, region: Region, context: CliContext): Promise<Stack | null> {
   const stack = await findStack(name, region);
   if (!stack) return null;
@@ -95,7 +98,7 @@ async function clear(
   throw new Refusal([why, ...(await howToForget(options.name, StackId, region))].join('\n'));
 }
 
-/** Rejects unless the operator agrees, at the terminal or in advance. */
+/** Rejects unless the operator confirms at the terminal or with `--yes`. */
 async function agree({ name, isAgreed }: UpOptions, context: CliContext): Promise<void> {
   if (isAgreed) return;
   const answer = await context.ask(`Do this to ${name}? Type yes to continue: `);
@@ -103,7 +106,7 @@ async function agree({ name, isAgreed }: UpOptions, context: CliContext): Promis
   throw new Refusal(`You did not answer yes. Nothing was done.${answer === null ? ' In a script, give --yes.' : ''}`);
 }
 
-/** Says of each mistake in a template where it is. */
+/** Adds file positions to template validation errors. */
 async function judged<T>(options: UpOptions, asked: Promise<T>): Promise<T> {
   try {
     return await asked;

@@ -44,7 +44,7 @@ const withPlace = (command: Command): Command =>
 const regionName = ({ region }: Flags, { env }: CliContext): string =>
   region || env.AWS_REGION || env.AWS_DEFAULT_REGION || 'us-east-1';
 
-/** Does something with the region of these flags. */
+/** Opens the emulated region that the flags select, calls `run`, and closes the region. */
 async function withRegion(
   flags: Flags,
   context: CliContext,
@@ -106,7 +106,7 @@ function addUp(group: Command, { context, action }: CommandSetup): void {
   );
 }
 
-/** The flag may come several times. */
+/** The flag is repeatable. */
 function parseImage(text: string, before: readonly string[]): readonly string[] {
   if (/^([^=\s]+=)?[a-z0-9][\w.\-/:@]*$/.test(text)) return [...before, text];
   throw new InvalidArgumentError('Allowed: the name of a container image, or AMI=IMAGE.');
@@ -178,7 +178,7 @@ function addEvents(group: Command, { context, action }: CommandSetup): void {
   );
 }
 
-/** Beside the default port of skep's web page. */
+/** The web UI's default port plus one. */
 const PORT = 7538;
 
 function addServe(group: Command, { context, action }: CommandSetup): void {

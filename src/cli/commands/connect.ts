@@ -46,7 +46,10 @@ async function offerContext(name: string, socket: string, statusDir: string, con
   }
 }
 
-/** True when the cluster is deleted, since its context must not outlive it. False when the command is interrupted. */
+/**
+ * Resolves to true when the cluster is deleted, since the docker context must not outlive it, and to false when the
+ * command is interrupted.
+ */
 async function untilDeleted(name: string, statusDir: string, { clock, signal }: CliContext): Promise<boolean> {
   const { fleetLooks } = await import('../live/looks.ts');
   for await (const { clusters } of fleetLooks({ statusDir, clock, signal })) {

@@ -55,7 +55,7 @@ interface Told {
   inWords(width: number, paint: Paint): readonly string[];
 }
 
-/** Any swarm, through one of its managers, or as the document of a cluster says. */
+/** Checks a swarm, managed or not, through one of its managers or using a cluster spec. */
 async function ofSwarm(of: SurveyOptions | ClusterDocument, flags: Flags, context: CliContext): Promise<Told> {
   const [{ examineSwarm }, { asFindings, swarmText }] = await Promise.all([
     import('../doctor/swarm/examine-swarm.ts'),
@@ -69,7 +69,7 @@ async function ofSwarm(of: SurveyOptions | ClusterDocument, flags: Flags, contex
   };
 }
 
-/** Servers that are to make a swarm. */
+/** Checks whether these servers could form a swarm. */
 async function ofServers(servers: readonly string[], flags: Flags, context: CliContext): Promise<Told> {
   const [{ examineServers }, { doctorText }] = await Promise.all([
     import('../doctor/examine-servers.ts'),
@@ -79,12 +79,12 @@ async function ofServers(servers: readonly string[], flags: Flags, context: CliC
   return { findings, inWords: (width, paint) => doctorText(findings, width, paint) };
 }
 
-/** This host: the swarm that it manages, and whether it can carry local clusters. */
+/** Checks this host: its swarm if it is a manager, and whether it can run local clusters. */
 async function ofHere(flags: Flags, context: CliContext): Promise<Told> {
   const exam = await context.hostExam(pathsOf(flags, context));
   const answer = await exam.engine(context.signal).finally(() => exam.close());
   const host = await ofHost(null, flags, context);
-  // Only managers know how many nodes there are.
+  // Only managers report the node count.
   if (!answer.answers || (answer.facts.swarm?.nodes ?? null) === null) return host;
   const { socket } = answer.facts;
   const swarm = await ofSwarm({ at: 'localhost', ssh: sshSettingsOf(flags, context.cwd), socket }, flags, context);
@@ -100,7 +100,9 @@ async function ofHere(flags: Flags, context: CliContext): Promise<Told> {
   };
 }
 
-/** Whether this host can carry these clusters. Null: the demo that `npm start` would make. */
+/**
+ * Checks whether this host can run these clusters. If `files` is null, checks for the demo that `npm start` creates.
+ */
 async function ofHost(files: readonly SpecFile[] | null, flags: Flags, context: CliContext): Promise<Told> {
   const declared =
     files?.flatMap(({ path, documents }) => documents.flatMap(({ spec }) => (spec ? { spec, path } : []))) ?? null;
@@ -113,7 +115,7 @@ async function ofHost(files: readonly SpecFile[] | null, flags: Flags, context: 
 }
 
 async function tell({ findings, inWords }: Told, { output }: Flags, context: CliContext): Promise<number> {
-  // Checks that were interrupted look like checks that could not run.
+  // An interrupted check is indistinguishable from one that could not run.
   context.signal.throwIfAborted();
   const { worstLevel } = await import('../../model/finding.ts');
   const level = worstLevel(findings);

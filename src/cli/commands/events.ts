@@ -31,7 +31,7 @@ export const addEvents: AddCommand = ({ program, context, action }) => {
       const paths = pathsOf(flags, context);
       const events = await readLog({ cluster: name ?? null, level, limit }, paths, context);
       if (name !== undefined && events.length === 0) {
-        // A deleted cluster is known only by its history, which may have no event of this level.
+        // A deleted cluster is known only from its history, which may have no event at this level.
         const any = await readLog({ cluster: name, level: 'debug', limit: 1 }, paths, context);
         if (any.length === 0) await (await import('../intents/ask-controller.ts')).expectKnown(name, paths);
       }

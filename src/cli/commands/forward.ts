@@ -32,7 +32,7 @@ export const addForward: AddCommand = ({ program, context, action }) => {
           const onTrouble = (why: string): void => say(context, `${task}:${pair.there}: ${why}`);
           const open = await forwardPort(pair, dial.connect, onTrouble).catch((error: Error) => {
             if (!(error instanceof NotFree)) throw error;
-            // 0 lets the system choose.
+            // Port 0 makes the OS choose a free port.
             throw new Refusal(`${error.message}: ${SKEP.forward(name, task, `0:${pair.there}`)}`);
           });
           close.push(open.close);

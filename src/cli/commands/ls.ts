@@ -24,7 +24,7 @@ interface Row {
   /** The phase, or the worst problem: `StackFailed`. */
   readonly status: string | null;
   readonly nodes: string | null;
-  /** `path:line`; null: its document is gone. */
+  /** `path:line`, or null if the cluster spec was removed. */
   readonly declared: string | null;
 }
 

@@ -59,7 +59,7 @@ export const addReboot: AddCommand = ({ program, context, action }) => {
   );
 };
 
-/** Workers first, as skep restarts them. */
+/** Returns the servers to reboot, in the order in which skep restarts them: workers first. */
 function chosen(name: string, servers: readonly string[], { nodes }: ClusterStatus): readonly MachineId[] {
   const unknown = servers.find((server) => nodes.every((node) => node.name !== server));
   if (unknown !== undefined)

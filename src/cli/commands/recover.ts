@@ -110,8 +110,8 @@ async function walkThrough(opened: Opened, flags: Flags, context: CliContext): P
 }
 
 /**
- * Adds the command that goes on in spite of the refusal, if there is one: the command that the operator typed, with the
- * missing names.
+ * Builds the error for a refused recovery. If declaring servers lost would override the refusal, suggests the
+ * operator's command with those names added to `--lost`.
  */
 function refused(name: string, { refusal, ifLost = [] }: Refused, flags: Flags): Refusal {
   if (ifLost.length === 0) return new Refusal(`${name}: ${refusal}`);

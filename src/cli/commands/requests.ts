@@ -17,18 +17,18 @@ interface Flags extends PathFlags {
   readonly change?: string;
 }
 
-/** A command that leaves a request for the controller, and does nothing else. */
+/** A command that only queues an intent for the controller. */
 interface Request {
   /** Also the command's name. */
   readonly kind: Ask['kind'];
   readonly does: string;
   readonly options?: (command: Command) => Command;
-  /** It is about the document as it is now. */
+  /** The intent applies only to the current version of the cluster spec. */
   readonly isOfDocument?: true;
-  /** Checks the options, and says what they ask for. */
+  /** Validates the options and returns the intent fields that they set. */
   readonly more?: (name: string, flags: Flags, paths: Paths) => Promise<Partial<Ask>>;
   readonly says: (name: string, ask: Ask) => string;
-  /** Says what else people should know. */
+  /** Prints additional warnings. */
   readonly warns?: (name: string, paths: Paths, context: CliContext) => Promise<void>;
 }
 
@@ -99,7 +99,7 @@ const REQUESTS: readonly Request[] = [
   },
 ];
 
-/** A pause of the document stays, and so does what was held before the pause. */
+/** Warns that resuming clears neither `spec.paused` nor a hold from before the pause. */
 async function warnOfWhatHolds(name: string, paths: Paths, context: CliContext): Promise<void> {
   const held = (await readStatus(paths.status, name))?.status.holds.find(({ beginsDeletion }) => beginsDeletion);
   if (held) say(context, `${name} was ${held.why}. To keep it without a document: ${SKEP.pause(name)}`);

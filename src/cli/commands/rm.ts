@@ -33,7 +33,8 @@ export const addRm: AddCommand = ({ program, context, action }) => {
       const isRetained = place?.document.spec?.spec.deletionPolicy === 'Retain';
       if (!isRetained) await agree(name, flags.yesIKnow, paths, context);
       await removeFromFile(name, place, context);
-      // The document goes first. So a crash in between leaves an unconfirmed deletion, never a confirmed one whose document is still there.
+      // Remove the spec first. A crash in between then leaves an unconfirmed deletion, never a confirmed deletion whose
+      // spec still exists.
       await askController(name, { kind: 'confirm', reason: SKEP.rm(name), until: null }, paths, context);
       print(context, `${name}: ${isRetained ? retained(name, place) : 'deletion confirmed.'}`);
       if (!flags.sync) return EXIT.asWanted;
@@ -45,8 +46,8 @@ export const addRm: AddCommand = ({ program, context, action }) => {
 };
 
 /**
- * Says what will be lost and how long it can be stopped, and rejects unless the operator types the name. Scripts are not asked: they mean
- * what they say.
+ * Shows what will be lost and how long the deletion can still be cancelled. Rejects unless the operator types the
+ * cluster name. Does not prompt when stdin is not a terminal.
  */
 async function agree(name: string, said: string | undefined, paths: Paths, context: CliContext): Promise<void> {
   if (said !== undefined && said !== name)
@@ -78,7 +79,7 @@ const retained = (name: string, place: FoundDocument | null): string => {
   return isTheirs ? `${kept} To take away what skep put there, too: ${SKEP.release(name)}` : kept;
 };
 
-/** Null: no document declares it any more. */
+/** Null if no spec declares the cluster any more. */
 async function placeOf(name: string, paths: Paths): Promise<FoundDocument | null> {
   if (placesOf(await readSpecDirectory(paths.specs), name).length === 0) return null;
   const { findDocument } = await import('../edit/find-document.ts');

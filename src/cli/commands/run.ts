@@ -96,7 +96,7 @@ export const addRun: AddCommand = ({ program, context, action }) => {
   );
 };
 
-/** Flags win over environment variables, and those win over defaults. */
+/** Precedence: flags, then environment variables, then defaults. */
 async function runOptions(flags: Flags, context: CliContext): Promise<RunOptions> {
   const paths = pathsOf(flags, context);
   const { env, stderr } = context;
@@ -148,7 +148,7 @@ function parsed<T>(name: string, text: string, parse: (text: string) => T): T {
   try {
     return parse(text);
   } catch (error) {
-    // An address may hold a password.
+    // A URL may contain a password.
     throw badInput(`${name}=${text.replace(/\/\/[^/@]*@/, '//…@')}: ${(error as Error).message}`);
   }
 }

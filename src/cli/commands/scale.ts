@@ -49,7 +49,7 @@ export const addScale: AddCommand = ({ program, context, action }) => {
   );
 };
 
-/** Asks for at least so many nodes for a while. The file stays as it is. */
+/** Requests a temporary minimum size for an autoscaled pool, without changing the spec file. */
 async function askFor(
   { metadata: { name }, spec }: ClusterSpec,
   { pool, count, forMs }: { readonly pool: string | null; readonly count: number; readonly forMs: number },

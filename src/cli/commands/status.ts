@@ -44,7 +44,7 @@ export const addStatus: AddCommand = ({ program, context, action }) => {
   );
 };
 
-/** One cluster's part of a fleet. */
+/** Narrows the fleet to one cluster. Throws if that cluster has no status. */
 function only(fleet: Fleet, name: string, statusDir: string): Fleet {
   const clusters = fleet.clusters.filter((file) => file.metadata.name === name);
   if (clusters.length > 0) return { ...fleet, clusters, source: null, unreadable: [] };

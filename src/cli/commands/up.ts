@@ -20,7 +20,7 @@ export const addUp: AddCommand = ({ program, context, action }) => {
     .command('up')
     .description('Declare a cluster of this size: write its document, or set the size of its first worker pool.')
     .argument('[name]', 'name of the cluster (default: the only declared one, else demo)')
-    .allowExcessArguments() // to say what a number there was meant for
+    .allowExcessArguments() // so that the error for an extra number can suggest --size
     .option('--size <n>', 'nodes of the first worker pool', parseCount)
     .addOption(providerOption().default(undefined, 'local'));
   withPaths(withSync(command), 'specs', 'status').action(

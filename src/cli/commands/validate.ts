@@ -30,7 +30,10 @@ export const addValidate: AddCommand = ({ program, context, action }) => {
     action(async (paths: readonly string[], flags: PathFlags) => {
       const { specs } = pathsOf(flags, context);
       const files: SpecFile[] = [];
-      /** For each file, the directory below which it may name other files: the specs directory, or the one that was given. */
+      /**
+       * For each file, the directory that its file references must stay within: the specs directory, or the directory
+       * given as an argument.
+       */
       const roots = new Map<SpecFile, string>();
       for (const path of paths) {
         const given = resolve(context.cwd, path);
@@ -69,16 +72,16 @@ export const addValidate: AddCommand = ({ program, context, action }) => {
   );
 };
 
-/** How many documents are looked through at the same time. */
+/** Maximum number of cluster specs checked concurrently. */
 const AT_ONCE = 4;
 
-/** What is wrong, or only odd, in files that a document names. */
+/** Errors (`wrong`) and warnings (`odd`) in the files that a cluster spec references. */
 interface Judged {
   readonly wrong: readonly string[];
   readonly odd: readonly string[];
 }
 
-/** Checks the CloudFormation template that a document names. skep does not look into a template that is fetched by its URL. */
+/** Checks the CloudFormation template that a cluster spec references. A template given by URL is not checked. */
 async function judgeTemplate(place: FoundDocument, root: string): Promise<Judged> {
   const { template, parameters = {} } = place.document.spec?.spec.aws ?? {};
   if (!template || template.file === null) return { wrong: [], odd: [] };
@@ -90,7 +93,10 @@ async function judgeTemplate(place: FoundDocument, root: string): Promise<Judged
   return { wrong: wrong.map(about), odd: odd.map(about) };
 }
 
-/** Reads the compose files of a document as the controller would, and asks the docker client about them where there is one. */
+/**
+ * Reads a cluster spec's compose files as the controller would, and validates them with the docker client if it is
+ * installed.
+ */
 async function judgeStacks(place: FoundDocument, root: string, context: CliContext): Promise<Judged> {
   const { name, spec } = place.document;
   if (!name || !spec?.spec.stacks) return { wrong: [], odd: [] };
@@ -100,7 +106,10 @@ async function judgeStacks(place: FoundDocument, root: string, context: CliConte
   ]);
   const ref = { cluster: name as ClusterName, spec, path: place.file.path };
   const looks = await lookAtStacks(ref, {}, root, context);
-  /** Their values come to the controller by another way than git. So a pipeline that has them not finds nothing wrong. */
+  /**
+   * Stacks whose env file is missing and ignored by git. The controller gets that file by other means, so its absence
+   * in CI is not an error.
+   */
   const unjudged = new Set<string>();
   for (const { name: stack, desired } of looks) {
     const env = spec.spec.stacks.find((one) => one.name === stack)?.env;
@@ -131,7 +140,10 @@ async function isIgnored(folder: string, file: string, { env, signal }: CliConte
   return ran?.code === 0;
 }
 
-/** `demo.yaml:12`: where the stack is declared, as people write it. Otherwise where its document begins. */
+/**
+ * The location of the stack's declaration, e.g. `demo.yaml:12`, found by a text search. Falls back to the start of the
+ * cluster spec.
+ */
 function placeOfStack(place: FoundDocument, stack: string): string {
   const { file, document } = place;
   const lines = file.text.split('\n');

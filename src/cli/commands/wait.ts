@@ -56,7 +56,7 @@ export const addWait: AddCommand = ({ program, context, action }) => {
         name === undefined ? await fileTargets(flags, context) : [await nameTarget(name, flags, paths, context)];
       const { waitFor } = await import('../wait/wait-for.ts');
       const { timeout: timeoutMs, wellFor: wellForMs = 0 } = flags;
-      // A pipeline hears at once of the first that does not stay well.
+      // With `--well-for`, the first failure aborts the other waits, so that a pipeline fails fast.
       const end = new AbortController();
       const signal = wellForMs === 0 ? context.signal : AbortSignal.any([context.signal, end.signal]);
       const waits = targets.map(async ({ name, target }) => {
@@ -109,7 +109,7 @@ async function targetFor({ document, file }: FoundDocument, flags: Flags, contex
   return { name, target: { ...target, stacks, commit } };
 }
 
-/** The commit that is checked out where the file is. Null: the file is not in a git work tree. */
+/** The checked-out commit of the git work tree that contains the file. Null if the file is not in a work tree. */
 async function commitOf(path: string): Promise<string | null> {
   const [{ readCheckout }, { realFiles }] = await Promise.all([
     import('../../controller/loop/git-commit.ts'),
@@ -127,7 +127,7 @@ async function fileTargets(flags: Flags, context: CliContext): Promise<readonly 
   return Promise.all(places.map((place) => targetFor(place, flags, context)));
 }
 
-/** When the specs directory has the document, skep waits for exactly that version. */
+/** If the specs directory has the cluster's spec, the target is exactly that version. */
 async function nameTarget(
   name: string,
   flags: Flags,

@@ -8,10 +8,12 @@ import { inSwarm, judgeEngine } from './judge-engine.ts';
 import { judgeHost } from './judge-host.ts';
 import { judgeNode } from './judge-node.ts';
 
-/** Measured: 1.6–2.3 GB for 40 idle nodes; a node's disk is what its images and tasks take. */
+/** Measured: 1.6–2.3 GB for 40 idle nodes. A node's disk usage is that of its images and tasks. */
 const COST = 'each node takes about 60 MB of memory idle, 1–4 s to come up, and the disk of what runs in it';
 
-/** The world for `npm start`: local, unless a check of `skep doctor` finds trouble, or the engine serves a swarm already. */
+/**
+ * Chooses the provider for `npm start`: local, unless a `skep doctor` check fails or the engine is already in a swarm.
+ */
 export async function chooseWorld(paths: Paths, context: CliContext): Promise<World> {
   const { signal } = context;
   const wanted = await demoWanted();

@@ -7,7 +7,7 @@ import { EXIT, Refusal } from '../exit.ts';
 import { ownerOf } from '../files/owner.ts';
 import { judgeFreeServers } from './judge-free-servers.ts';
 
-/** Looks whether these servers could make a swarm together. Changes nothing. */
+/** Checks whether these servers could form a swarm. Read-only. */
 export async function examineServers(
   servers: readonly string[],
   ssh: SshSettings,

@@ -14,7 +14,10 @@ import { judgePorts } from './judge-ports.ts';
 import { type LocalCluster, ok, wantedOf } from './local-cluster.ts';
 import { readPlaceFacts } from './place-facts.ts';
 
-/** Checks whether this host can carry these clusters; null: the demo that `npm start` would make. */
+/**
+ * Checks whether this host can run these clusters. If `documents` is null, checks for the demo that `npm start`
+ * creates.
+ */
 export async function examine(
   documents: readonly ClusterDocument[] | null,
   paths: Paths,
@@ -38,7 +41,7 @@ export async function examine(
   }
 }
 
-/** Has providers examine their documents: servers that were there before skep, and the programs of clouds. */
+/** Runs the providers' own checks, which cover existing servers and cloud provider plugins. */
 async function examineByProvider(
   documents: readonly ClusterDocument[],
   paths: Paths,
@@ -64,7 +67,7 @@ async function examineByProvider(
   return findings;
 }
 
-/** Checks Docker and its host. Tries one node for each different way in which nodes are declared. */
+/** Checks Docker and its host. Starts one test node for each distinct node configuration. */
 async function examineHost(
   exam: HostExam,
   wanted: readonly LocalCluster[],
@@ -76,7 +79,7 @@ async function examineHost(
   const isSpokenWith = !findings.some(({ check, level }) => check === 'api' && level === 'trouble');
   if (!answer.answers || !isSpokenWith) return findings;
   const { facts } = answer;
-  // A manager has services to run, and nobody asked whether it can carry other clusters too.
+  // Start no test node on an engine that is in a swarm, unless the user asked about specific clusters.
   const isSpared = !isDeclared && facts.swarm !== null;
   for (const one of isSpared ? [] : oneOfEachWay(wanted)) {
     findings.push(judgeNode(await exam.tryNode(one.local, false, signal), one));
@@ -90,7 +93,7 @@ function oneOfEachWay(wanted: readonly LocalCluster[]): readonly LocalCluster[] 
   return [...new Map(wanted.map((one) => [wayOf(one), one])).values()];
 }
 
-/** The demo that `npm start` writes where nothing is declared yet. */
+/** The demo cluster that `npm start` declares if there are no specs. */
 export async function demoWanted(): Promise<LocalCluster> {
   const { clusterSpecSchema } = await import('../../model/cluster-spec/schema.ts');
   const plainest = {

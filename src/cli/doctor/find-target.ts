@@ -6,12 +6,14 @@ import type { CliContext } from '../context.ts';
 import { type FoundDocument, placesOf, readSpecDirectory } from '../files/spec-files.ts';
 
 export type Target =
-  /** Clusters that this host is to carry. */
+  /** Specs of clusters to run on this host. */
   | { readonly kind: 'files'; readonly path: string }
   | { readonly kind: 'cluster'; readonly place: FoundDocument }
   | { readonly kind: 'server'; readonly at: string };
 
-/** What people mean by a word: a file or folder that is there, then a cluster, then a server as they type it after `ssh`. */
+/**
+ * Resolves the argument of `skep doctor`. In order of precedence: an existing path, a cluster name, an SSH destination.
+ */
 export async function findTarget(text: string, { specs }: Paths, { cwd }: CliContext): Promise<Target> {
   const isThere = await stat(resolve(cwd, text)).then(
     () => true,

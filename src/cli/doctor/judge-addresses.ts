@@ -9,7 +9,9 @@ interface Taken {
   readonly what: string;
 }
 
-/** Compares the networks of each cluster with those of the engine, the host's routes and the other documents. */
+/**
+ * Checks each cluster's subnets for overlap with the engine's networks, the host's routes and the other cluster specs.
+ */
 export function judgeAddresses(facts: EngineFacts, wanted: readonly LocalCluster[]): readonly Finding[] {
   return wanted.map((one) => {
     const taken = [...takenBy(facts, one), ...otherSubnets(one, wanted)];
@@ -17,7 +19,10 @@ export function judgeAddresses(facts: EngineFacts, wanted: readonly LocalCluster
   });
 }
 
-/** The node network. Docker refuses addresses that another of its networks has. Addresses that the host has a route to would become unreachable. */
+/**
+ * Checks the node network. Docker rejects a subnet that overlaps another of its networks, and overlapping host routes
+ * would become unreachable.
+ */
 function subnet({ cluster, local }: LocalCluster, taken: readonly Taken[]): Finding | null {
   const met = local.subnet === null ? null : firstOverlap(local.subnet, taken);
   if (met === null) return null;
@@ -30,7 +35,7 @@ function subnet({ cluster, local }: LocalCluster, taken: readonly Taken[]): Find
   );
 }
 
-/** The overlay networks. When one has the same addresses as a network outside, its tasks cannot reach that network. */
+/** Checks the overlay address pools. Tasks cannot reach an external network that overlaps their overlay network. */
 function pools({ cluster, addressPools }: LocalCluster, taken: readonly Taken[]): Finding | null {
   for (const pool of addressPools) {
     const met = firstOverlap(pool, taken);
@@ -47,7 +52,7 @@ function fine({ host }: EngineFacts, { cluster }: LocalCluster): Finding {
   return warning('addresses', saw, 'compare the subnets with the output of ip route where the engine runs', cluster);
 }
 
-/** All other networks. The cluster's own network and the host's route to it do not count. */
+/** The ranges in use, excluding the cluster's own network and the host's route to it. */
 function takenBy({ networks, host }: EngineFacts, { cluster }: LocalCluster): readonly Taken[] {
   const own = new Set(
     networks.filter((network) => cluster !== null && network.cluster === cluster).flatMap(({ subnets }) => subnets),

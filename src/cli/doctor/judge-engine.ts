@@ -5,12 +5,15 @@ import type { EngineAnswer, EngineFacts } from '../../model/hosts/host-facts.ts'
 import { plural } from '../../report/words.ts';
 import { type LocalCluster, ok, trouble, warning } from './local-cluster.ts';
 
-/** ms. From this difference on skep warns: times in logs and statuses no longer agree. Our choice. */
+/** Clock skew that causes a warning, because timestamps in logs and statuses no longer line up. */
 const CLOCK_WARNING_MS = 5_000;
-/** swarmkit, ca/certificates.go: certificates are dated back by an hour (CertBackdate), so a greater difference makes new ones invalid. */
+/**
+ * swarmkit backdates certificates by an hour (CertBackdate in ca/certificates.go), so a larger skew makes new
+ * certificates invalid.
+ */
 const CLOCK_TROUBLE_MS = 3_600_000;
 
-/** Whether the engine answers, and whether skep can work with it. */
+/** Checks that the engine is reachable and compatible with skep. */
 export function judgeEngine(answer: EngineAnswer, wanted: readonly LocalCluster[]): readonly Finding[] {
   if (!answer.answers) return [silent(answer)];
   const { facts } = answer;
@@ -44,7 +47,7 @@ function silent({ why, refusesOurVersion }: Extract<EngineAnswer, { answers: fal
   return trouble('engine', `no Docker engine answers (${why})`, `${cure}; ${SIMULATED}`);
 }
 
-/** All versions are 1.x. */
+/** All API versions are 1.x. */
 const minor = (version: string): number => Number(version.split('.')[1] ?? 0);
 
 function api({ api: theirs, ourApi: ours }: EngineFacts): Finding {
@@ -66,7 +69,7 @@ function rootless({ rootless: is }: EngineFacts): Finding {
   );
 }
 
-/** moby issue 40788: `privileged` with a cgroup namespace of its own is refused on cgroup v1. */
+/** moby issue 40788: on cgroup v1, Docker rejects `privileged` with a private cgroup namespace. */
 function cgroup({ cgroupVersion, cgroupDriver }: EngineFacts, wanted: readonly LocalCluster[]): readonly Finding[] {
   if (cgroupVersion === null)
     return [warning('cgroup', 'cannot tell the cgroup version', `${HERE.showCgroup()} says cgroup2fs for version 2`)];

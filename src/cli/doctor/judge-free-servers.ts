@@ -5,10 +5,10 @@ import type { FreeEngine, FreeServer } from '../../model/hosts/free-server.ts';
 import { listed } from '../../model/network/judge.ts';
 import { ok, trouble, warning } from './local-cluster.ts';
 
-/** How far clocks may differ. The answer itself takes a moment, and certificates bear more. Our choice. */
+/** Tolerated clock skew. The measurement includes the response time, and certificates tolerate more. */
 const CLOCK_MS = 10_000;
 
-/** Judges whether servers can make a swarm together. Pure. */
+/** Checks whether servers can form a swarm. Pure. */
 export function judgeFreeServers(servers: readonly FreeServer[]): readonly Finding[] {
   const there = servers.flatMap(({ ssh, engine }) => (engine ? [{ ssh, engine }] : []));
   const engines = there.map(({ engine }) => engine);
@@ -51,7 +51,7 @@ function judgeMembers(there: readonly { readonly ssh: string; readonly engine: F
   return [warning('host', `in a swarm already: ${names}`, cure)];
 }
 
-/** What is wrong only beside the others. */
+/** Compares the servers with each other: hostnames, clocks and Docker versions. */
 function judgeTogether(engines: readonly FreeEngine[]): readonly Finding[] {
   const names = engines.map(({ hostname }) => hostname);
   const twice = [...new Set(names.filter((name, i) => names.indexOf(name) !== i))];
@@ -89,7 +89,7 @@ function judgeTogether(engines: readonly FreeEngine[]): readonly Finding[] {
   ];
 }
 
-/** One closed port shows on each server that tried it. */
+/** Reports each blocked port once, with all servers that could not reach it. */
 function judgePorts(engines: readonly FreeEngine[]): readonly Finding[] {
   const asked = engines.filter(({ unanswered }) => unanswered !== null);
   const found = engines.flatMap((closed): readonly Finding[] => {

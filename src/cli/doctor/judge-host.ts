@@ -8,12 +8,12 @@ const MB = 1_000_000;
 const GB = 1_000 * MB;
 /** Measured: 1.6–2.3 GB for 40 idle nodes. */
 const NODE_MEMORY = 60 * MB;
-/** Our choice: a node's image layers and the logs of its tasks take at least this. */
+/** Estimated minimum for a node's image layers and task logs. */
 const NODE_DISK = 0.5 * GB;
-/** Under this Docker itself begins to fail. Our choice. */
+/** With less free space, Docker itself starts to fail. */
 const LEAST_DISK = 1 * GB;
 
-/** Whether the host's kernel, disk and memory are enough for all these nodes. */
+/** Checks that the host's kernel, disk and memory are sufficient for all these nodes. */
 export function judgeHost(facts: EngineFacts, wanted: readonly LocalCluster[]): readonly Finding[] {
   const nodes = wanted.reduce((sum, one) => sum + one.nodes, 0);
   if (facts.host === null) {
@@ -35,7 +35,10 @@ const USE: Readonly<Record<KernelModule, string>> = {
   ip_vs: 'virtual addresses and published ports of services need it',
 };
 
-/** The kernel loads overlay and vxlan when they are first used. For ip_vs a node runs modprobe, which fails because a node has no module files. */
+/**
+ * The kernel loads overlay and vxlan on first use. For ip_vs, a node runs modprobe, which fails because nodes have no
+ * module files.
+ */
 function moduleFinding(name: KernelModule, state: HostFacts['modules'][KernelModule]): Finding {
   const cure = `${HERE.loadModule(name)}; to keep it: ${HERE.keepModule(name)}`;
   if (state === 'present') return ok('modules', `${name} is there`);

@@ -3,7 +3,7 @@ import type { Finding } from '../../model/finding.ts';
 import type { NodeTrial } from '../../model/hosts/host-facts.ts';
 import { type LocalCluster, ok, trouble, warning } from './local-cluster.ts';
 
-/** Judges how a node ran that was made as its document says. */
+/** Evaluates the result of starting a test node with the spec's settings. */
 export function judgeNode(trial: NodeTrial, { cluster, local }: LocalCluster): Finding {
   switch (trial.kind) {
     case 'runs':
@@ -32,7 +32,10 @@ export function judgeNode(trial: NodeTrial, { cluster, local }: LocalCluster): F
   }
 }
 
-/** For a document this is trouble: the engine would refuse its nodes. For the demo it is a warning: skep writes the demo with the fields that work. */
+/**
+ * An error for a declared cluster, because the engine would reject its nodes. Only a warning for the demo, which skep
+ * generates with working settings.
+ */
 function another(further: Readonly<Record<string, unknown>>, cluster: string | null): Finding {
   const saw = 'a node runs only without privileged';
   const fields = Object.entries(further).map(([field, value]) => `${field}: ${inYaml(value)}`);

@@ -2,12 +2,12 @@ import type { Finding } from '../../model/finding.ts';
 import { ok, trouble, warning } from './local-cluster.ts';
 import type { DirectoryFacts, PlaceFacts, ProgramVersion } from './place-facts.ts';
 
-/** `docker stack config` came with it. */
+/** The Docker version that introduced `docker stack config`. */
 const OLDEST_FOR_STACKS = 23;
 
 /**
- * Judges the programs that skep calls and the directories that it uses.
- * @param hasStacks a document declares compose stacks
+ * Checks the external programs and the directories that skep uses.
+ * @param hasStacks whether any cluster spec declares compose stacks
  */
 export function judgePlace({ dockerClient, git, directories }: PlaceFacts, hasStacks: boolean): readonly Finding[] {
   return [
@@ -45,7 +45,7 @@ function client(version: string | null, hasStacks: boolean): Finding {
   return trouble('docker-client', `${version ?? none}: no stack can be deployed`, cure);
 }
 
-/** File systems on which SQLite's locks cannot be relied upon (sqlite.org/faq.html, question 5), by their Linux names. */
+/** File systems with unreliable SQLite locking (sqlite.org/faq.html, question 5), by their Linux names. */
 const NETWORKED = new Set(['nfs', 'smb', 'cifs', 'afs', 'ceph', '9p']);
 
 function directory({ role, path, writable, exists, filesystem }: DirectoryFacts): Finding {

@@ -3,7 +3,9 @@ import type { Finding } from '../../model/finding.ts';
 import type { EngineFacts } from '../../model/hosts/host-facts.ts';
 import { type LocalCluster, ok, trouble, warning } from './local-cluster.ts';
 
-/** Whether the ports of `spec.local.publish` are free. A port that the cluster's own forwarder holds counts as free. */
+/**
+ * Checks that the ports in `spec.local.publish` are free. A port bound by the cluster's own forwarder counts as free.
+ */
 export function judgePorts(facts: EngineFacts, wanted: readonly LocalCluster[]): readonly Finding[] {
   return wanted.flatMap((one) => {
     const asked = one.local.publish.flatMap((text) => parsePublish(text) ?? []);

@@ -2,9 +2,9 @@ import { mostOf } from '../../model/cluster-spec/pool-count.ts';
 import type { ClusterSpec } from '../../model/cluster-spec/schema.ts';
 import type { Finding } from '../../model/finding.ts';
 
-/** A local cluster that the host is to carry. */
+/** A local cluster to run on this host. */
 export interface LocalCluster {
-  /** Null: the demo that `npm start` would make, which no document declares yet. */
+  /** Null for the demo of `npm start`, which no spec declares yet. */
   readonly cluster: string | null;
   readonly local: ClusterSpec['spec']['local'];
   readonly addressPools: readonly string[];
@@ -16,7 +16,7 @@ export function wantedOf({ metadata, spec }: ClusterSpec, cluster: string | null
   return { cluster, local: spec.local, addressPools: spec.swarm.addressPools, nodes };
 }
 
-/** Short ways to write findings. `cure` last, as people read it. */
+/** Constructors for findings. `cure` follows `saw`, as in the output. */
 export const ok = (check: Finding['check'], saw: string, cluster: string | null = null): Finding => ({
   check,
   level: 'ok',

@@ -4,7 +4,10 @@ import { dirname } from 'node:path';
 import type { Paths } from '../../model/paths.ts';
 import type { CliContext } from '../context.ts';
 
-/** The first line that `--version` prints. Null: the program is not on the PATH. `failure`: it is there, but did not print its version. */
+/**
+ * The first line of `--version`. Null if the program is not on the PATH; `failure` if it exists but did not print a
+ * version.
+ */
 export type ProgramVersion = string | null | { readonly failure: string };
 
 export interface PlaceFacts {
@@ -17,13 +20,13 @@ export interface DirectoryFacts {
   readonly role: 'specs' | 'status' | 'state';
   readonly path: string;
   readonly exists: boolean;
-  /** For a directory that does not exist yet: whether skep could make it. */
+  /** For a directory that does not exist yet, whether skep could create it. */
   readonly writable: boolean;
-  /** Null: none of `FILESYSTEMS`, or unknown. */
+  /** Null if unknown or not in `FILESYSTEMS`. */
   readonly filesystem: string | null;
 }
 
-/** File systems that may not lie on a local disk, by their numbers in Linux (include/uapi/linux/magic.h and fs/smb/client). */
+/** File systems that may be remote, by their Linux magic numbers (include/uapi/linux/magic.h and fs/smb/client). */
 const FILESYSTEMS: ReadonlyMap<number, string> = new Map([
   [0x6969, 'nfs'],
   [0x517b, 'smb'],
@@ -54,12 +57,12 @@ async function readDirectory(role: 'specs' | 'status' | 'state', path: string): 
     ),
     statfs(there).catch(() => null),
   ]);
-  // Node gives the type as a signed number on some machines.
+  // Node reports the type as a signed number on some machines.
   const filesystem = system === null ? null : (FILESYSTEMS.get(Number(system.type) >>> 0) ?? null);
   return { role, path, exists: there === path, writable, filesystem };
 }
 
-/** The path itself, or the first directory above it that is there. */
+/** The path itself, or its nearest existing ancestor. */
 async function nearest(path: string): Promise<string> {
   for (let at = path; ; at = dirname(at)) {
     if (at === dirname(at) || (await stat(at).catch(() => null)) !== null) return at;

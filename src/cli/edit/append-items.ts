@@ -2,7 +2,10 @@ import { type Document, isNode, isSeq, stringify } from 'yaml';
 import type { Step } from './yaml-path.ts';
 import { yamlStyle } from './yaml-style.ts';
 
-/** Adds what is new to the end of a list that has lines of its own, and leaves those alone. Null: the value does not begin with that list. */
+/**
+ * Appends the new items to a block sequence without touching the existing lines. Null if the edit is not such an
+ * append.
+ */
 export function appendItems(chunk: string, document: Document, steps: readonly Step[], value: unknown): string | null {
   const list = document.getIn(steps, true);
   if (!isSeq(list) || list.flow || list.items.length === 0 || !list.range || !Array.isArray(value)) return null;

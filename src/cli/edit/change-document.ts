@@ -16,13 +16,13 @@ export interface Change {
 
 export interface Changed {
   readonly spec: ClusterSpec;
-  /** `clusters/demo.yaml: spec.workers[0].count 2 → 3`, for people. */
+  /** For display, e.g. `clusters/demo.yaml: spec.workers[0].count 2 → 3`. */
   readonly lines: readonly string[];
 }
 
 /**
- * Values of `--set` are YAML: numbers, booleans, lists and quoted strings mean what they mean in the file.
- * @param place the document that is changed; missing: a new one
+ * Parses `--set` values as YAML, so numbers, booleans, lists and quoted strings mean the same as in the file.
+ * @param place the cluster spec to change, or undefined for a new one
  */
 export function parseChanges(assignments: readonly Assignment[], place?: FoundDocument): readonly Change[] {
   return assignments.map(({ path, value }) => {
@@ -40,7 +40,7 @@ export function parseChanges(assignments: readonly Assignment[], place?: FoundDo
   });
 }
 
-/** Applies changes to the text of the document called `name`. Its line ends stay what they are. */
+/** Applies changes to the YAML document of cluster `name`. Preserves line endings. */
 export function changeText(
   text: string,
   name: string,
@@ -60,14 +60,14 @@ export function changeText(
   return { text: isWindows ? now.replaceAll('\n', '\r\n') : now, edits };
 }
 
-/** Adds items to a list of the document called `name`, which need not have that list yet. */
+/** Appends items to a list in the spec of cluster `name`, creating the list if necessary. */
 export function appendTo(text: string, name: string, path: string, items: readonly unknown[]): string {
   const span = documentSpans(text).find((found) => found.name === name);
   const old = span && valueIn(text, span, path);
   return changeText(text, name, [{ path, value: [...(Array.isArray(old) ? old : []), ...items] }]).text;
 }
 
-/** Edits the file of a document; writes nothing when the result would be wrong. */
+/** Edits a cluster spec in its file. Writes nothing if the result is invalid. */
 export async function changeDocument({ file, document }: FoundDocument, changes: readonly Change[]): Promise<Changed> {
   const name = document.name ?? '';
   const { text, edits } = changeText(file.text, name, changes);
@@ -78,7 +78,7 @@ export async function changeDocument({ file, document }: FoundDocument, changes:
 
 const show = (value: unknown): string => (value === undefined ? 'unset' : JSON.stringify(value));
 
-/** The change that gives a pool another number of nodes. `pool` null: the first worker pool, which is added when there is none. */
+/** The change that resizes a pool. If `pool` is null, resizes the first worker pool, adding one if there is none. */
 export function sizeChange({ spec }: ClusterSpec, count: PoolCount, pool: string | null = null): Change {
   if (pool === 'managers') return { path: 'spec.managers.count', value: count };
   const names = spec.workers.map(({ name }) => name);
@@ -88,7 +88,10 @@ export function sizeChange({ spec }: ClusterSpec, count: PoolCount, pool: string
   return { path: `spec.workers[${index}].count`, value: count };
 }
 
-/** Refuses a number for a pool with a range: it would replace the range, which an operator who needs more nodes now hardly means. */
+/**
+ * Rejects a fixed count for an autoscaled pool. It would replace the range, which is rarely what an operator who needs
+ * more nodes wants.
+ */
 export function expectNoRange(
   { metadata: { name }, spec }: ClusterSpec,
   count: number,

@@ -9,7 +9,7 @@ import type { CliContext } from '../context.ts';
 import { createDocument, type NewDocument } from './new-document.ts';
 import { type SyncFlags, syncReady } from './sync.ts';
 
-/** Declares a cluster, says what was written, and with `--sync` waits until it is Ready. */
+/** Writes a new cluster spec and reports it. With `--sync`, waits until the cluster is Ready. */
 export async function createCluster(
   wanted: NewDocument,
   flags: SyncFlags,
@@ -28,7 +28,7 @@ export async function createCluster(
   return syncReady(spec, flags, paths, context);
 }
 
-/** The cluster is declared all the same: skep makes it as soon as there is an engine. */
+/** Only a warning: skep creates the cluster as soon as an engine is available. */
 async function warnWithoutEngine(paths: Paths, context: CliContext): Promise<void> {
   const exam = await context.hostExam(paths);
   try {

@@ -6,7 +6,7 @@ import { removeDocument } from './remove-document.ts';
 import { replaceFile } from './replace-file.ts';
 import { documentSpans } from './yaml-text.ts';
 
-/** Removes one document from its file, and the file itself when no document is left. */
+/** Removes one YAML document from its file, and deletes the file if no document is left. */
 export async function dropDocument({ file, document }: FoundDocument): Promise<'file' | 'document'> {
   const spans = documentSpans(file.text);
   const span = spans.find(({ name }) => name === document.name);

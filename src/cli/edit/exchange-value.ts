@@ -2,12 +2,12 @@ import { type Document, isCollection, isMap, isNode, isPair, isScalar, type Node
 import type { Step } from './yaml-path.ts';
 import { yamlStyle } from './yaml-style.ts';
 
-/** A longer value gets lines of its own. */
+/** Longer values are not written in flow style. */
 const LONGEST_LINE = 100;
 
 /**
- * Writes a value in the place of another, and nothing else: comments and all other lines stay. Null: there is none yet, or it is no such place.
- * `exchangeScalar` keeps quotes and anchors, and comes first.
+ * Replaces a value in place, preserving comments and all other lines. Null if there is no value yet, or it cannot be
+ * replaced this way. `exchangeScalar`, which preserves quotes and anchors, is tried first.
  */
 export function exchangeValue(
   chunk: string,
@@ -35,7 +35,7 @@ export function exchangeValue(
   return chunk.slice(0, from) + block + chunk.slice(to);
 }
 
-/** Has no lines of its own. */
+/** True for a scalar or an empty collection, which has no block form. */
 const isEmpty = (value: unknown): boolean =>
   typeof value !== 'object' || value === null || Object.keys(value).length === 0;
 
@@ -46,7 +46,7 @@ function endOfKey(document: Document, steps: readonly Step[]): number | null {
   return (isPair(pair) && (pair.key as Node).range?.[1]) || null;
 }
 
-/** Puts a key that is not there yet at the end of a mapping in braces. */
+/** Appends a new key to a flow mapping. */
 export function insertInBraces(
   chunk: string,
   document: Document,

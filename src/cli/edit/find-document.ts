@@ -2,7 +2,7 @@ import type { Paths } from '../../model/paths.ts';
 import { badInput } from '../exit.ts';
 import { allPlaces, describePlace, type FoundDocument, placesOf, readSpecDirectory } from '../files/spec-files.ts';
 
-/** The one document that declares `name`; anything else is bad input. */
+/** Finds the spec of cluster `name`. Throws unless there is exactly one. */
 export async function findDocument(name: string, { specs }: Paths): Promise<FoundDocument> {
   const files = await readSpecDirectory(specs);
   const places = placesOf(files, name);

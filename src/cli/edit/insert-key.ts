@@ -2,7 +2,7 @@ import { type Document, isMap, isNode, isScalar, stringify, type YAMLMap } from 
 import type { Step } from './yaml-path.ts';
 import { yamlStyle } from './yaml-style.ts';
 
-/** Puts a key that is not there yet at the end of its block mapping. Null: it cannot be done by adding lines only. */
+/** Appends a new key to its block mapping. Null if that takes more than adding lines. */
 export function insertKey(chunk: string, document: Document, steps: readonly Step[], value: unknown): string | null {
   const parent = deepestMap(document, steps);
   if (parent === null) return null;
@@ -22,7 +22,7 @@ export function insertKey(chunk: string, document: Document, steps: readonly Ste
   return `${chunk.slice(0, at)}\n${lines}${chunk.slice(at) || '\n'}`;
 }
 
-/** The innermost block mapping on the way to `steps`, when what follows is missing in it. */
+/** The deepest block mapping along `steps`, if it lacks the next key. */
 function deepestMap(
   document: Document,
   steps: readonly Step[],

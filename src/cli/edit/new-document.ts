@@ -19,17 +19,17 @@ import { documentSpans, setInText } from './yaml-text.ts';
 
 export interface NewDocument {
   readonly name: string;
-  /** Null: local, or with `from` the provider in that file. Never silently simulated. */
+  /** If null, the provider is local, or that of the `from` file. Never defaults to simulated. */
   readonly provider: ProviderKind | null;
   readonly managers: number | null;
   /** Nodes of the first worker pool. */
   readonly size: number | null;
-  /** The file whose document is copied; null: a plain document. */
+  /** The file to copy the spec from. If null, a minimal spec is generated. */
   readonly from: string | null;
   readonly changes: readonly Change[];
 }
 
-/** Writes `<specs>/<name>.yaml`. Refused when the name or the file is taken, or the result would be wrong. */
+/** Writes `<specs>/<name>.yaml`. Throws if the name or the file is already in use, or the result is invalid. */
 export async function createDocument(wanted: NewDocument, { specs }: Paths, context: CliContext): Promise<Created> {
   const { name, from } = wanted;
   const [taken] = placesOf(await readSpecDirectory(specs), name);
@@ -59,7 +59,7 @@ spec:
       count: ${size ?? 2}
 `;
 
-/** The document of another file, with its new name and the changes that were asked for. */
+/** Copies the spec from another file, with the new name and the requested changes. */
 async function documentFrom(from: string, wanted: NewDocument, { cwd }: CliContext): Promise<string> {
   const { file, document } = pick(allPlaces(await readAsked(from, cwd)), from, wanted.name);
   const { spec } = document;

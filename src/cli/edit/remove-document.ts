@@ -1,8 +1,8 @@
 import type { Span } from './yaml-text.ts';
 
 /**
- * The file without one document. Comments of the others stay, and so does what stands at the top for the whole file: an
- * editor's mode line, or a block that an empty line sets apart. Null: no document is left.
+ * Returns the text without one YAML document, or null if none would be left. Preserves the other documents' comments
+ * and the file header: an editor modeline, or a comment block followed by a blank line.
  */
 export function removeDocument(text: string, spans: readonly Span[], span: Span): string | null {
   if (spans.length <= 1) return null;

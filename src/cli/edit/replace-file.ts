@@ -3,9 +3,9 @@ import { basename, dirname, join } from 'node:path';
 import { encodeLike } from '../../base/text-file.ts';
 
 /**
- * Replaces a file that people edit. The new text is safe on disk before one rename makes it visible. Follows links and keeps
- * the file's mode, owner and encoding. A new file gets 0644, and belongs to whom its directory belongs: with `sudo` that is not the one who
- * writes. The temporary file's name begins with a dot, so that the controller does not read it.
+ * Atomically replaces a user-edited file: writes and syncs a temporary file, then renames it. Follows symlinks and
+ * preserves the mode, owner and encoding. A new file gets mode 0644 and the owner of its directory, which under `sudo`
+ * is not the current user. The temporary name starts with a dot, so that the controller ignores it.
  */
 export async function replaceFile(path: string, text: string): Promise<void> {
   await makeFolder(dirname(path));
@@ -17,7 +17,7 @@ export async function replaceFile(path: string, text: string): Promise<void> {
   await place(target, bytes, { mode, owner }, (temporary) => rename(temporary, target));
 }
 
-/** Writes a file that is not there yet, whole or not at all. Never writes over another one: then it rejects with EEXIST. */
+/** Atomically creates a file. Rejects with EEXIST if it already exists. */
 export async function createFile(path: string, text: string, mode = 0o644): Promise<void> {
   await makeFolder(dirname(path));
   const owner = await stat(dirname(path));
@@ -45,14 +45,14 @@ async function place(
       await file.close();
     }
     await giveTo(temporary, owner);
-    await chmod(temporary, mode); // whatever the umask
+    await chmod(temporary, mode); // regardless of the umask
     await show(temporary);
   } finally {
     await rm(temporary, { force: true });
   }
 }
 
-/** Each new folder belongs to whom the one above belongs. */
+/** Creates a directory and its parents, each with the owner of its own parent. */
 async function makeFolder(path: string): Promise<void> {
   if (await stat(path).catch(() => null)) return;
   await makeFolder(dirname(path));
@@ -60,7 +60,7 @@ async function makeFolder(path: string): Promise<void> {
   await giveTo(path, await stat(dirname(path)));
 }
 
-/** Only root may give files away. */
+/** Only root can change a file's owner. */
 async function giveTo(path: string, { uid, gid }: Owner): Promise<void> {
   if (process.getuid?.() === 0) await chown(path, uid, gid);
 }

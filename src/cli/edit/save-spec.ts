@@ -9,14 +9,14 @@ import { replaceFile } from './replace-file.ts';
 export interface Save {
   readonly path: string;
   readonly shown: string;
-  /** What was read before the edit; null: the file must not exist yet. */
+  /** The content before the edit. Null if the file must not exist yet. */
   readonly before: string | null;
   readonly after: string;
-  /** The cluster whose document was edited. That document must have no errors afterwards. */
+  /** The cluster whose spec was edited. That spec must be valid afterwards. */
   readonly name: string;
 }
 
-/** Writes an edited file, or nothing when the parser finds errors. */
+/** Writes an edited spec file, unless it has validation errors. */
 export async function saveSpec({ path, shown, before, after, name }: Save): Promise<ClusterSpec> {
   const spec = checkSpec(shown, after, name);
   if (after === before) return spec;
@@ -27,11 +27,11 @@ export async function saveSpec({ path, shown, before, after, name }: Save): Prom
   return spec;
 }
 
-/** The document called `name` in the text of a file, which must be good. */
+/** Parses the text of a file and returns the spec of cluster `name`. Throws if it is invalid. */
 export function checkSpec(shown: string, text: string, name: string): ClusterSpec {
   const { documents, complaints } = parseFile(shown, text);
   const mine = documents.filter((document) => document.name === name);
-  // The parser gives a document with an invalid name no name at all, so look for that one too.
+  // The parser reports an invalid name as null, so consider unnamed documents too.
   const meant = mine.length > 0 ? mine : documents.filter((document) => document.name === null);
   const wrong = [...complaints, ...meant.flatMap((document) => document.complaints)];
   if (wrong.length > 0) throw badInput([...complaintLines(wrong), 'Nothing was written.'].join('\n'));
@@ -43,7 +43,7 @@ export function checkSpec(shown: string, text: string, name: string): ClusterSpe
   return spec;
 }
 
-/** Null: there is no such file. */
+/** Null if the file does not exist. */
 async function readText(path: string): Promise<string | null> {
   try {
     return specText(await readFile(path));

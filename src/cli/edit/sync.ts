@@ -17,7 +17,7 @@ export function withSync(command: Command, what = 'Ready'): Command {
     .addOption(timeoutFlag('with --sync: give up after this long'));
 }
 
-/** After an edit: with `--sync` waits until exactly this version is Ready. */
+/** Call after an edit. With `--sync`, waits until exactly this version of the spec is Ready. */
 export async function syncReady(
   spec: ClusterSpec,
   flags: SyncFlags,

@@ -6,8 +6,8 @@ export type Step = string | number;
 const ROOTS = ['apiVersion', 'kind', 'metadata', 'spec'];
 
 /**
- * `spec.workers[0].count`, `workers.web.count` (a list item by its name) or `metadata.labels."a.b"`. A path that
- * begins with none of `ROOTS` begins at `spec`.
+ * Parses `spec.workers[0].count`, `workers.web.count` (a list item by name) or `metadata.labels."a.b"`. A path that
+ * does not start with one of `ROOTS` is relative to `spec`.
  */
 function parsePath(path: string): readonly Step[] {
   const steps: Step[] = [];
@@ -22,7 +22,7 @@ function parsePath(path: string): readonly Step[] {
   return typeof steps[0] === 'string' && ROOTS.includes(steps[0]) ? steps : ['spec', ...steps];
 }
 
-/** Reads a path and turns the names of list items into their indexes. */
+/** Parses a path and resolves the names of list items to indexes. */
 export function resolvePath(document: Document, path: string): readonly Step[] {
   const resolved: Step[] = [];
   for (const step of parsePath(path)) {

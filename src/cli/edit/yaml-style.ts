@@ -1,6 +1,6 @@
 import type { ToStringOptions } from 'yaml';
 
-/** How the author indents and spaces the document, so that a rewritten one looks the same. */
+/** Detects the document's indentation and spacing, so that rewritten parts match. */
 export function yamlStyle(chunk: string): ToStringOptions {
   const indent = /^( +)\S/m.exec(chunk)?.[1]?.length ?? 2;
   return {

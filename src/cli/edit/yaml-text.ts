@@ -7,11 +7,11 @@ import { insertKey } from './insert-key.ts';
 import { resolvePath, type Step } from './yaml-path.ts';
 import { yamlStyle } from './yaml-style.ts';
 
-/** Where a document stands in its file, as offsets: from its `---` (or its first line) to the next one. */
+/** The offsets of a YAML document in its file: from its `---` (or first line) to the next document. */
 export interface Span {
   readonly start: number;
   readonly end: number;
-  /** `metadata.name`; null: it has none. */
+  /** `metadata.name`, or null if missing. */
   readonly name: string | null;
 }
 
@@ -26,15 +26,15 @@ export function documentSpans(text: string): readonly Span[] {
 
 export interface Edited {
   readonly text: string;
-  /** The path as it was understood, e.g. `spec.workers[0].count`. */
+  /** The resolved path, e.g. `spec.workers[0].count`. */
   readonly path: string;
   readonly before: unknown;
   readonly after: unknown;
 }
 
 /**
- * Sets one value in one document, and changes no other value. Replaces a value in place or inserts a new key, so that the rest
- * of the text stays as it is. Only where that cannot be the YAML library writes the document again, with its comments.
+ * Sets one value in one document without changing any other value. Prefers replacing the value in place or inserting a
+ * key, which preserves the rest of the text. Otherwise the YAML library reserializes the document with its comments.
  */
 export function setInText(text: string, span: Span, path: string, value: unknown): Edited {
   const chunk = text.slice(span.start, span.end);
@@ -63,7 +63,7 @@ export function setInText(text: string, span: Span, path: string, value: unknown
   );
 }
 
-/** What a document has there, as it is written. Undefined: nothing. */
+/** The value at `path` as written, without defaults. Undefined if unset. */
 export function valueIn(text: string, { start, end }: Span, path: string): unknown {
   const document = parse(text.slice(start, end));
   const node = document.getIn(resolvePath(document, path), true);
@@ -78,10 +78,10 @@ function readsAs(text: string, wanted: Document): boolean {
   return document.errors.length === 0 && isDeepStrictEqual(toValue(document), toValue(wanted));
 }
 
-/** The value of a document, with aliases and merge keys resolved. The parser of specs has its own limit for them. */
+/** The value of a document, with aliases and merge keys resolved. The spec parser enforces its own alias limit. */
 const toValue = (document: Document): unknown => document.toJS({ maxAliasCount: 10_000 });
 
-/** When a key on the path has no value yet, its new value holds the whole rest of the path. */
+/** If a key on the path has a null value, cuts the path there and nests the remaining keys in the new value. */
 function reachable(document: Document, steps: readonly Step[], value: unknown): readonly [readonly Step[], unknown] {
   const isEmpty = (node: unknown): boolean => isScalar(node) && node.value === null;
   const depth = steps.findIndex((_, i) => i > 0 && isEmpty(document.getIn(steps.slice(0, i), true)));
@@ -89,12 +89,15 @@ function reachable(document: Document, steps: readonly Step[], value: unknown): 
   return [steps.slice(0, depth), steps.slice(depth).reduceRight<unknown>((inner, step) => ({ [step]: inner }), value)];
 }
 
-/** Replaces a scalar in place; null: the old value is none. Where an alias refers to the scalar, its old value is written out. */
+/**
+ * Replaces a scalar in place. Null if the old value is not a scalar. Aliases of the scalar are expanded to its old
+ * value.
+ */
 function exchangeScalar(chunk: string, document: Document, steps: readonly Step[], value: unknown): string | null {
   const node = document.getIn(steps, true);
   if (typeof value === 'object' || !isNode(node) || !node.range) return null;
   const [from, to] = node.range;
-  if (from === to) return null; // an empty value: there is no place to write to
+  if (from === to) return null; // an empty value has no text to replace
   const style = isAlias(node) ? 'PLAIN' : isScalar(node) && !node.tag ? node.type : undefined;
   if (style !== 'PLAIN' && style !== 'QUOTE_DOUBLE' && style !== 'QUOTE_SINGLE') return null;
   const text = stringify(value, { lineWidth: 0, ...(style === 'PLAIN' ? {} : { defaultStringType: style }) }).trimEnd();
@@ -110,7 +113,7 @@ function exchangeScalar(chunk: string, document: Document, steps: readonly Step[
     .reduce((written, part) => written.slice(0, part.from) + part.text + written.slice(part.to), chunk);
 }
 
-/** Null: the old value has an anchor that is used elsewhere. */
+/** Reserializes the whole document. Null if the old value has an anchor that is used elsewhere. */
 function rewrite(chunk: string, document: Document, steps: readonly Step[], value: unknown): string | null {
   try {
     document.setIn(steps, document.createNode(value));
@@ -120,7 +123,7 @@ function rewrite(chunk: string, document: Document, steps: readonly Step[], valu
   }
 }
 
-/** The library writes one space before a comment: lines that differ in nothing else stay as they were. */
+/** The library writes a single space before a comment. Restores the lines that differ only in that. */
 function withOwnSpaces(before: string, after: string): string {
   const commented = before.split('\n').filter((line) => /\S\s+#/.test(line));
   return after

@@ -9,7 +9,7 @@ import { Refusal } from '../exit.ts';
 import { expectComplete } from '../files/complete-fleet.ts';
 import { ownerOf } from '../files/owner.ts';
 
-/** One event, or one change, of the past. */
+/** A past event or change. */
 export interface LogEntry {
   /** ms since the epoch */
   readonly at: number;
@@ -20,16 +20,16 @@ export interface LogEntry {
 }
 
 export interface LogQuery {
-  /** Null: all. */
+  /** Null for all clusters. */
   readonly cluster: string | null;
   readonly level: Level;
   readonly limit: number;
 }
 
-/** Where the controller keeps its history. */
+/** The controller's history database. */
 const historyPath = (state: string): string => join(state, 'history.sqlite');
 
-/** The latest entries, oldest first: from the history, or without one from the changes that status files list. */
+/** The latest entries, oldest first. Reads the history or, if there is none, the changes listed in the status files. */
 export async function readLog(query: LogQuery, paths: Paths, context: CliContext): Promise<readonly LogEntry[]> {
   if (paths.table !== undefined) return fromTable(paths.table, query, await ownerOf(null, paths, context), context);
   const path = historyPath(paths.state);

@@ -8,20 +8,24 @@ import type { CliContext } from '../context.ts';
 import { replaceFile } from '../edit/replace-file.ts';
 import { badInput } from '../exit.ts';
 
-/** The owner of a cluster: as its status says, else the owner of the controller here, else the one that a controller here would have. */
+/**
+ * A cluster's owner: from its status, else from the local controller's status, else the owner that a local controller
+ * would use.
+ */
 export async function ownerOf(status: StatusFile | null, paths: Paths, context: CliContext): Promise<string> {
   const known = status?.status.controller?.owner ?? (await readController(paths.status))?.owner;
   return known ?? (context.env.SKEP_OWNER || ownerByPaths(paths, context));
 }
 
 /**
- * The owner for `skep run`. One that a person gives here counts for later starts too, which would not find its clusters
- * otherwise. It does not count in a copy of this folder elsewhere: there the first skep may still run.
- * @param given `--owner`
+ * The owner for `skep run`. An owner given with `--owner` is persisted for later starts, which would otherwise not find
+ * their clusters. A copy of this directory elsewhere ignores the persisted owner, since the original skep may still be
+ * running.
+ * @param given the value of `--owner`
  */
 export async function ownerToRunAs(given: string | undefined, paths: Paths, context: CliContext): Promise<string> {
   const owner = given || context.env.SKEP_OWNER;
-  // Whoever shares a table names the owner each time.
+  // With a shared table, the owner must be specified every time.
   if (paths.table !== undefined) return owner || ownerByPaths(paths, context);
   const here = ownerByPaths(paths, context);
   const note = join(paths.state, 'owner');

@@ -4,7 +4,7 @@ import type { Paths } from '../../model/paths.ts';
 import type { CliContext } from '../context.ts';
 import { badInput } from '../exit.ts';
 
-/** Default paths by the names of their flags. Each also has an environment variable, e.g. SKEP_SPECS. */
+/** Default paths by flag name. Each also has an environment variable, e.g. SKEP_SPECS. */
 const DEFAULTS = { specs: './clusters', status: './status', state: './.skep' } as const;
 const WORDS = {
   specs: 'directory with the ClusterSpec files',
@@ -15,7 +15,7 @@ type Which = keyof typeof DEFAULTS;
 
 export type PathFlags = { readonly [W in Which]?: string };
 
-/** Adds `--specs`, `--status`, `--state`: those that the command needs. */
+/** Adds the given subset of `--specs`, `--status` and `--state`. */
 export function withPaths(command: Command, ...which: readonly Which[]): Command {
   for (const name of which) {
     const where = `${WORDS[name]} (SKEP_${name.toUpperCase()}, default ${DEFAULTS[name]})`;
@@ -25,10 +25,10 @@ export function withPaths(command: Command, ...which: readonly Which[]): Command
 }
 
 const TABLE = 'dynamodb://';
-/** DynamoDB's rule for names of tables (CreateTable in its API reference). */
+/** DynamoDB's rule for table names (CreateTable in its API reference). */
 const TABLE_NAME = /^[A-Za-z0-9_.-]{3,255}$/;
 
-/** Absolute paths from flags, then variables, then defaults. */
+/** Resolves absolute paths. Precedence: flags, then environment variables, then defaults. */
 export function pathsOf(flags: PathFlags, { env, cwd }: CliContext): Paths {
   const wanted = (name: Which): string => flags[name] ?? env[`SKEP_${name.toUpperCase()}`] ?? DEFAULTS[name];
   const state = wanted('state');

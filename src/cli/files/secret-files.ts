@@ -9,7 +9,7 @@ export interface SecretFile {
   readonly path: string;
   /** For messages, e.g. `the secret db of stack shop`. */
   readonly role: string;
-  /** True: a file of variables, which need not contain a secret. */
+  /** An env file does not necessarily contain a secret. */
   readonly isEnvFile: boolean;
 }
 

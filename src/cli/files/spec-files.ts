@@ -7,11 +7,11 @@ import { type Complaint, describeComplaint } from '../../model/complaint.ts';
 import { printable } from '../../report/printable.ts';
 import { badInput } from '../exit.ts';
 
-/** One file of specs as it stands now. */
+/** A spec file as read from disk. */
 export interface SpecFile {
   /** Absolute. */
   readonly path: string;
-  /** Relative to where the listing began, for people and for `source.path`. */
+  /** Relative to the root of the listing. Used for display and for `source.path`. */
   readonly shown: string;
   readonly text: string;
   readonly documents: readonly ParsedDocument[];
@@ -19,8 +19,8 @@ export interface SpecFile {
 }
 
 /**
- * A file, or every spec file below a directory, found as the controller finds them. Shown relative to `root`.
- * Rejects with ENOENT when there is no such path.
+ * Reads a file, or every spec file under a directory, using the controller's discovery rules. `shown` is relative to
+ * `root`. Rejects with ENOENT if the path does not exist.
  */
 async function readSpecs(path: string, root: string): Promise<readonly SpecFile[]> {
   if (!(await stat(path)).isDirectory()) return [await parsed(path, root, await readFile(path))];
@@ -47,7 +47,7 @@ async function readSpecs(path: string, root: string): Promise<readonly SpecFile[
   );
 }
 
-/** Like `readSpecs`, for a path that the operator typed: when nothing is there, or nothing in the file, that is bad input. */
+/** Like `readSpecs`, for a path given on the command line. A missing path or an empty file is an error. */
 export async function readAsked(asked: string, cwd: string, root = cwd): Promise<readonly SpecFile[]> {
   const path = resolve(cwd, asked);
   try {
@@ -62,11 +62,11 @@ export async function readAsked(asked: string, cwd: string, root = cwd): Promise
   }
 }
 
-/** Somebody is new here, or in another folder than usual. */
+/** The user is either new to skep or in the wrong directory. */
 const noneDeclared = (specs: string): string =>
   `no cluster is declared here: there is no ${specs}. Of a swarm that you have, ${SKEP.adopt('root@SERVER', 'NAME')} writes the file; ${SKEP.runDemo()} makes one to try`;
 
-/** Files of compose stacks have no documents, and are right. */
+/** Compose files contain no cluster specs, which is not an error. */
 const isEmpty = ({ path, documents, complaints }: SpecFile): boolean =>
   documents.length + complaints.length === 0 && !path.split(sep).includes('stacks');
 
@@ -77,7 +77,7 @@ const emptiness = ({ shown: path }: SpecFile): Complaint => ({
   message: 'there is no document in this file (allowed: apiVersion skep/v1alpha1 and kind ClusterSpec)',
 });
 
-/** All spec files under the specs directory; none when it is not there. */
+/** All spec files under the specs directory. Empty if the directory does not exist. */
 export async function readSpecDirectory(dir: string): Promise<readonly SpecFile[]> {
   return readSpecs(dir, dir).catch((error: NodeJS.ErrnoException) => {
     if (error.code === 'ENOENT') return [];
@@ -110,7 +110,7 @@ export interface FoundDocument {
 export const allPlaces = (files: readonly SpecFile[]): readonly FoundDocument[] =>
   files.flatMap((file) => file.documents.map((document) => ({ file, document })));
 
-/** Every document that claims `name`. */
+/** All specs with the name `name`. */
 export const placesOf = (files: readonly SpecFile[], name: string): readonly FoundDocument[] =>
   allPlaces(files).filter(({ document }) => document.name === name);
 
@@ -121,7 +121,7 @@ export const complaintsOf = (file: SpecFile): readonly Complaint[] => [
   ...file.documents.flatMap((document) => document.complaints),
 ];
 
-/** One complaint for each document that has the name of an earlier one. */
+/** One validation error for each spec that reuses the name of an earlier one. */
 export function doublesOf(places: readonly FoundDocument[]): readonly Complaint[] {
   const first = new Map<string, FoundDocument>();
   return places.flatMap((place) => {
@@ -134,6 +134,6 @@ export function doublesOf(places: readonly FoundDocument[]): readonly Complaint[
   });
 }
 
-/** Lines for people. */
+/** Formats validation errors for display. */
 export const complaintLines = (complaints: readonly Complaint[]): string[] =>
   complaints.map((complaint) => printable(describeComplaint(complaint)));

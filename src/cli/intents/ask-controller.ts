@@ -13,14 +13,14 @@ import { withInbox } from './with-inbox.ts';
 /** `specHash`: see `documentSeen`. */
 export type Ask = Omit<Intent, 'id' | 'by' | 'at'>;
 
-/** Leaves an intent in the controller's inbox, and warns when no controller is running. Answers the intent's id. */
+/** Queues an intent in the controller's inbox and returns its ID. Warns if no controller is running. */
 export async function askController(name: string, ask: Ask, paths: Paths, context: CliContext): Promise<string> {
   const id = await queueIntent(name, ask, paths, context);
   await warnIfNobodyActs(paths.status, context);
   return id;
 }
 
-/** Leaves an intent in the controller's inbox, and returns its ID. */
+/** Queues an intent in the controller's inbox and returns its ID. */
 export async function queueIntent(name: string, ask: Ask, paths: Paths, context: CliContext): Promise<string> {
   await expectInbox(paths, context);
   const { random, clock, env } = context;
@@ -31,7 +31,7 @@ export async function queueIntent(name: string, ask: Ask, paths: Paths, context:
   return intent.id;
 }
 
-/** Hash of the document whose rollout an intent is about. Null: no good document has this name, or several documents have it. */
+/** The hash of the spec that a rollout intent refers to. Null unless exactly one spec has this name and it is valid. */
 export async function documentSeen(name: string, { specs }: Paths): Promise<string | null> {
   const [place, ...more] = placesOf(await readSpecDirectory(specs), name);
   if (!place?.document.spec || more.length > 0) return null;
@@ -39,14 +39,14 @@ export async function documentSeen(name: string, { specs }: Paths): Promise<stri
   return specHashOf(place.document.spec);
 }
 
-/** Refuses a name that has neither a document nor a status: the operator mistyped it. */
+/** Rejects a name with neither a spec nor a status, which is probably a typo. */
 export async function expectKnown(name: string, { specs, status }: Paths): Promise<void> {
   if ((await readStatus(status, name)) !== null) return;
   if (placesOf(await readSpecDirectory(specs), name).length > 0) return;
   throw badInput(`there is no cluster ${name}: no document in ${specs}, no status in ${status}`);
 }
 
-/** Refuses a change that no hold shows any more: the operator has looked at an older one. */
+/** Rejects a change digest that is no longer held: the operator reviewed an outdated change. */
 export async function expectHeld(name: string, change: string, { status }: Paths): Promise<void> {
   const { holds = [], stacks = [] } = (await readStatus(status, name))?.status ?? {};
   const waiting = [...holds, ...stacks].flatMap(({ change }) => change ?? []);

@@ -20,7 +20,7 @@ export async function expectDeletion(name: string, paths: Paths): Promise<void> 
   throw badInput([`${name} has no deletion to confirm: ${obstacle}. Nothing was confirmed.`, ...list].join('\n'));
 }
 
-/** Null: the spec was removed, although the controller may not have noticed yet. */
+/** Null if the spec was removed, although the controller may not have noticed yet. */
 async function reasonNotDeleted(name: string, status: ClusterStatus | undefined, paths: Paths): Promise<string | null> {
   // The operator may be in another directory than the controller, where no spec is found for that reason alone.
   const source = await readFileOfKind<SourceFile>(paths.status, '_source.json', 'SourceStatus');

@@ -13,7 +13,7 @@ import { badInput, Refusal } from '../exit.ts';
 import { ownerOf } from '../files/owner.ts';
 import { lookAt } from '../plan/look.ts';
 
-/** A living cluster, open for a command that asks the controller for a backup or a recovery. */
+/** An existing cluster, opened for a command such as a backup or a recovery. */
 export interface Opened {
   readonly name: ClusterName;
   readonly paths: Paths;
@@ -24,7 +24,7 @@ export interface Opened {
   look(): Promise<ClusterView>;
 }
 
-/** A look at the cluster in which the record and the infrastructure could be read. */
+/** An observation in which both the record and the infrastructure were readable. */
 export interface ClusterView {
   readonly record: ClusterRecord;
   readonly infrastructure: InfrastructureView;
@@ -32,8 +32,8 @@ export interface ClusterView {
 }
 
 /**
- * Opens the provider that the cluster's status names, and closes it after `use`. Refuses when no controller is running,
- * because only a controller can do what is asked. A command that changes nothing passes `isReadOnly`, and needs none.
+ * Opens the provider named in the cluster's status, and closes it after `use`. Throws if no controller is running,
+ * since only a controller may change a cluster, unless `isReadOnly` is set.
  */
 export async function withCluster<T>(
   name: string,
@@ -67,7 +67,10 @@ export async function withCluster<T>(
   }
 }
 
-/** ms. A provider that was just built does not ask a young machine before the machine says that it listens, so its first looks may lack engines. Some engines never answer. */
+/**
+ * How long to wait for all engines. A new provider does not query a recently created machine until the machine reports
+ * that it is listening, so early observations may lack engines. Some engines never respond.
+ */
 const PATIENCE_MS = 10_000;
 const RETRY_MS = 500;
 

@@ -5,7 +5,7 @@ import type { CliContext } from '../context.ts';
 import { ignoreState } from '../files/ignore-in-git.ts';
 import { ownerOf } from '../files/owner.ts';
 
-/** Calls `use` with the place of the controller's inbox: the state directory, or the table that holds the state. */
+/** Calls `use` with the location of the controller's inbox: the state directory or the DynamoDB table. */
 export async function withInbox<T>(
   name: string,
   paths: Paths,

@@ -6,7 +6,9 @@ import { headlineOf } from '../../report/headline.ts';
 import { printableDeep } from '../../report/printable.ts';
 import type { Fleet } from '../../report/status-files.ts';
 
-/** What is new in `after`, one line each, without the time. With `nodes` also each node's steps. */
+/**
+ * One line per change from `before` to `after`, without a timestamp. With `nodes`, includes the changes of each node.
+ */
 export function describeChanges(before: Fleet | null, after: Fleet, nodes: boolean): readonly string[] {
   const lines = printableDeep(after).clusters.flatMap((file) => {
     const last = before?.clusters.find((other) => other.metadata.name === file.metadata.name);

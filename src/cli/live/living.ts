@@ -6,14 +6,17 @@ import { TRAITS } from '../../model/provider-traits.ts';
 import { readFleet } from '../../report/status-files.ts';
 import type { CliContext, RunOptions } from '../context.ts';
 
-/** Clusters that exist already, as far as skep can tell. */
+/** The clusters known to exist. */
 export interface Living {
   readonly clusters: readonly string[];
-  /** Why a provider cannot say whether it has clusters, for people. Null: every provider that matters answered. */
+  /** Why a provider could not list its clusters. Null if every relevant provider responded. */
   readonly silent: string | null;
 }
 
-/** Goes by the status files. Where those are lost, as with the mount that had them, goes by the records that providers keep with the clusters. */
+/**
+ * Uses the status files. If there are none, for example after their mount was lost, lists the records that providers
+ * store with the clusters.
+ */
 export async function findLiving({ paths, owner }: RunOptions, context: CliContext): Promise<Living> {
   const { clusters } = await readFleet(paths.status);
   const shown = clusters.filter((file) => file.status.phase !== 'Deleted').map((file) => file.metadata.name);
@@ -34,13 +37,16 @@ export async function findLiving({ paths, owner }: RunOptions, context: CliConte
   return { clusters: kept, silent: isSilent ? describeProblem(problem) : null };
 }
 
-/** As long as there are local clusters, the controller keeps a file in the state directory that names their engine. */
+/** While local clusters exist, the controller keeps a file in the state directory that names their engine. */
 const hadClusters = (state: string): Promise<boolean> =>
   access(join(state, 'docker-engine')).then(
     () => true,
     () => false,
   );
 
-/** Whether this host has no Docker, or this user may not use it. Many try skep on such a host, and have no cluster on an engine there. */
+/**
+ * Whether Docker is missing or inaccessible to this user. That is common on hosts where people try skep, and such users
+ * have no local clusters.
+ */
 const isNoEngine = (problem: Problem): boolean =>
   problem.kind === 'unreachable' && /ENOENT|EACCES|permission denied|is no unix:/i.test(problem.detail);

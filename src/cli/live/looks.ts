@@ -8,10 +8,10 @@ export interface LooksOptions {
   readonly signal: AbortSignal;
 }
 
-/** Our choice: soon enough to feel live where file hints do not come, e.g. on network file systems. */
+/** Short enough to feel live without file system events, e.g. on network file systems. */
 const POLL_MS = 500;
 
-/** The fleet, again and again until aborted: at once on a hint of the file system, else every half second. */
+/** Yields the fleet until aborted: immediately after a file system event, and otherwise every half second. */
 export async function* fleetLooks({ statusDir, clock, signal }: LooksOptions): AsyncGenerator<Fleet> {
   let wake = () => {};
   let isHinted = false;
@@ -23,18 +23,18 @@ export async function* fleetLooks({ statusDir, clock, signal }: LooksOptions): A
     while (!signal.aborted) {
       isHinted = false;
       yield await readFleet(statusDir);
-      // The look may lack a change that came while it was made.
+      // The read may have missed a change that happened during it.
       if (isHinted) continue;
       const pause = new AbortController();
       wake = () => pause.abort();
-      await clock.sleep(POLL_MS, AbortSignal.any([signal, pause.signal])).catch(() => {}); // woken or over: look
+      await clock.sleep(POLL_MS, AbortSignal.any([signal, pause.signal])).catch(() => {}); // woken early or aborted
     }
   } finally {
     watcher?.close();
   }
 }
 
-/** Hints only: a directory that is not there yet, or cannot be watched, is polled. */
+/** Best effort. A directory that does not exist yet, or cannot be watched, is only polled. */
 function watchQuietly(directory: string, onChange: () => void): FSWatcher | null {
   try {
     const watcher = watch(directory, onChange);

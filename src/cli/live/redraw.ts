@@ -1,11 +1,11 @@
 import { SKEP } from '../../model/commands.ts';
 import type { Output } from '../../report/output.ts';
 
-/** A picture that is drawn over itself. Only for terminals. */
+/** Terminal output that is redrawn in place. */
 export interface Redraw {
-  /** Draws `lines` in place of the last ones; the same lines again draw nothing. */
+  /** Replaces the previous frame with `lines`. Does nothing if they are unchanged. */
   draw(lines: readonly string[]): void;
-  /** Leaves the last picture on the terminal and shows the cursor again. */
+  /** Leaves the last frame on the terminal and restores the cursor. */
   finish(): void;
 }
 
@@ -34,7 +34,7 @@ export function createRedraw(output: Output): Redraw {
   };
 }
 
-/** The lines that fit into the window: skep could not draw over lines that scrolled out of it. */
+/** Crops the frame to the window, since lines that scroll out of it cannot be redrawn. */
 function cropped(lines: readonly string[], rows: number | undefined): readonly string[] {
   const room = Math.max(2, (rows ?? 24) - 1);
   if (lines.length <= room) return lines;

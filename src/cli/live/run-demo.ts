@@ -10,7 +10,7 @@ import { EXIT } from '../exit.ts';
 import { drawLive } from '../live.ts';
 import { findLiving } from './living.ts';
 
-/** `npm start`: says which world it is, then runs the controller and shows what it does. */
+/** `npm start`: reports which provider the demo uses, then runs the controller with a live view. */
 export async function runDemo(options: RunOptions, context: CliContext): Promise<number> {
   const { stdout, env, clock, signal, cwd } = context;
   const { specs, status } = options.paths;
@@ -22,7 +22,7 @@ export async function runDemo(options: RunOptions, context: CliContext): Promise
   print(context, await writeDemo({ specsDir: specs, shown: relative(cwd, specs) || '.', probe, living }));
   const over = new AbortController();
   let drawing: Promise<void> | null = null;
-  /** The tree is drawn in place, so all other lines come before it. */
+  /** The tree is redrawn in place, so all other output must come first. */
   const onPage = (link: string | null): void => {
     if (link !== null) print(context, `Web page: ${link}`);
     else if (options.web) {
@@ -49,7 +49,7 @@ export async function runDemo(options: RunOptions, context: CliContext): Promise
   return code;
 }
 
-/** The clusters go on without skep, so it says how they are kept again, and how they go. */
+/** Clusters keep running after skep exits, so explain how to resume managing them and how to delete them. */
 async function whatNext(statusDir: string, env: CliContext['env']): Promise<readonly string[]> {
   const { clusters } = await readFleet(statusDir);
   const living = clusters.filter((file) => file.status.phase !== 'Deleted').map((file) => file.metadata.name);
@@ -64,7 +64,7 @@ async function whatNext(statusDir: string, env: CliContext['env']): Promise<read
   return [
     ...kept,
     `  ${SKEP.doctor('root@SERVER')}: says how a swarm is that you have, and changes nothing`,
-    // `npm start` runs in a clone, where nothing put skep on the PATH.
+    // `npm start` runs in a clone, where skep is not on the PATH.
     ...(env.npm_lifecycle_event === 'start'
       ? ['In this clone, type node bin/skep.js for skep, or first: npm link']
       : []),

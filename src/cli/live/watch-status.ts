@@ -4,12 +4,12 @@ import { drawLive } from '../live.ts';
 
 export interface WatchOptions {
   readonly statusDir: string;
-  /** Null: all. */
+  /** Null for all clusters. */
   readonly name: string | null;
   readonly all: boolean;
 }
 
-/** `status --watch`: until interrupted, or until its reader has gone. */
+/** `status --watch`. Runs until interrupted, or until stdout is closed. */
 export async function watchStatus(options: WatchOptions, context: CliContext): Promise<number> {
   const { stdout, env, clock, signal } = context;
   const over = AbortSignal.any([signal, stdout.gone]);

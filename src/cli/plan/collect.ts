@@ -30,11 +30,11 @@ import { readKept } from './stored-worlds.ts';
 import { createKept, createLive, type Subject, type WorldView } from './world-view.ts';
 
 export interface PlanOptions {
-  /** Files or directories; empty: the whole specs directory, and clusters whose document is gone. */
+  /** Files or directories. If empty, plans the whole specs directory and the clusters whose spec was removed. */
   readonly files: readonly string[];
-  /** Take the world from this status file, or directory of them, instead of looking. */
+  /** Read the observed state from this status file, or directory of status files, instead of observing the clusters. */
   readonly observed: string | null;
-  /** Ask the provider what it would change: it makes change sets for that, and deletes them. */
+  /** Ask the provider to preview its changes, which creates and deletes change sets. */
   readonly changeSets?: boolean;
 }
 
@@ -43,7 +43,7 @@ export interface Collected {
   readonly complaints: readonly Complaint[];
 }
 
-/** Plans for all that was asked. Reads only. */
+/** Plans all requested clusters. Read-only. */
 export async function collectPlans(asked: PlanOptions, paths: Paths, context: CliContext): Promise<Collected> {
   const files = await readAll(asked.files, paths, context);
   const places = [...allPlaces(files), ...(await namesakesOf(files, asked.files, paths))];
@@ -84,8 +84,8 @@ async function readAll(asked: readonly string[], { specs }: Paths, { cwd }: CliC
 }
 
 /**
- * When a document of the specs directory is asked for: other documents there with the same name. The controller would follow none of them.
- * A file from outside the directory counts as the next version of the document there.
+ * For requested specs in the specs directory, finds other specs there with the same name. The controller applies none
+ * of such duplicates. A file outside the directory is treated as the next version of the spec instead.
  */
 async function namesakesOf(
   files: readonly SpecFile[],
@@ -100,7 +100,7 @@ async function namesakesOf(
   return allPlaces(others).filter(({ document }) => document.name !== null && names.has(document.name));
 }
 
-/** One subject for each name that has a good document. */
+/** One subject for each name that has a valid spec. */
 function subjectsOf(places: readonly FoundDocument[]): Subject[] {
   const byName = new Map<string, FoundDocument[]>();
   for (const place of places) {
@@ -113,7 +113,7 @@ function subjectsOf(places: readonly FoundDocument[]): Subject[] {
   });
 }
 
-/** Living clusters that no document names any more. */
+/** Existing clusters that no spec declares any more. */
 function goneFrom(places: readonly FoundDocument[], living: readonly string[]): readonly Subject[] {
   const named = new Set(places.map(({ document }) => document.name as string | null));
   return living.filter((name) => !named.has(name)).map((name) => ({ name: name as ClusterName, place: null }));
@@ -176,24 +176,24 @@ async function planOne(
 
 const isRemoval = ({ kind }: { readonly kind: string }): boolean => kind === 'remove-machine';
 
-/** Steps name only servers, and these stay. */
+/** A warning is needed because the steps name only servers, which are not deleted. */
 const endOfTheirs = (cluster: ClusterName): string =>
   `this ends the swarm, with its services, secrets and configs; to take it back as it is: ${SKEP.release(cluster)}`;
 
-/** A plan that is a rehearsal: what skep would do once the swarm is adopted. */
+/** Warns that the plan is hypothetical: it shows what skep would do after the swarm is adopted. */
 function notKeptYet({ infrastructure }: Observed): string {
   const refused = infrastructure.ok ? (infrastructure.value.refused ?? []) : [];
   const one = refused.find(({ unkept }) => unkept);
   return `this is a swarm that runs already. ${one?.id}: ${one?.why}. What stands here is what skep would do after that`;
 }
 
-/** What a swarm does otherwise than the compose files say. */
+/** Notices where the swarm behaves differently from what the compose files specify. */
 const remarksOn = ({ stacks = [] }: Observed): readonly string[] =>
   stacks.flatMap(({ name, notices = [] }) => notices.map((notice) => `stack ${name}: ${notice}`));
 
 const sourceOf = ({ file, document }: FoundDocument) => ({ path: file.shown, line: document.line, commit: null });
 
-/** The facts that the cluster's present controller would plan with. */
+/** The facts that the cluster's current controller would plan with. */
 function factsOf(observed: Observed, owner: string, { version }: CliContext): PlanFacts {
   const writer = version.split('.').slice(0, 2).join('.');
   const term = recordOf(observed)?.term ?? 1;

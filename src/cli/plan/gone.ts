@@ -2,13 +2,13 @@ import { orDelete } from '../../controller/plan/lifecycle/may-be-deleted.ts';
 import type { Declared, Suspicion } from '../../model/declared.ts';
 import type { StatusFile } from '../../model/status/status.ts';
 
-/** How a plan treats a cluster without a document: as if the grace time were over, because a plan looks ahead. */
+/** Treats a cluster without a spec as if its deletion grace period had expired, because a plan looks ahead. */
 export const goneAs = (file: StatusFile | null): Declared => ({
   kind: 'absent',
   absence: { firstMissedAt: null, settled: true, settlesAt: null, suspicion: suspicionIn(file) },
 });
 
-/** Only the controller saw the document go. So a suspicion comes from the hold that it wrote into the status. */
+/** Only the controller saw the spec disappear, so any suspicion is taken from the hold that it wrote to the status. */
 function suspicionIn(file: StatusFile | null): Suspicion | null {
   const hold = file?.status.holds.find(({ reason }) => reason === 'DeletionHeld');
   return hold && file

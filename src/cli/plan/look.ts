@@ -17,8 +17,9 @@ import type { CliContext } from '../context.ts';
 import { badInput } from '../exit.ts';
 
 /**
- * Looks at a cluster through its provider; changes nothing. Null: neither document nor record, so nothing to plan.
- * @param document null: the one on the record
+ * Observes a cluster through its provider. Read-only. Null if there is neither a spec nor a record, and so nothing to
+ * plan.
+ * @param document the cluster spec, or null to use the one in the record
  */
 export async function lookAt(
   cluster: ClusterName,
@@ -38,7 +39,7 @@ export async function lookAt(
   );
 }
 
-/** Looks at the swarm that a document describes and that no skep keeps yet. Null: there is none. */
+/** Observes the unmanaged swarm that a cluster spec describes. Null if there is none. */
 export async function lookAtUnkept(
   cluster: ClusterName,
   document: Pick<ClusterRef, 'spec' | 'path'>,
@@ -53,7 +54,10 @@ export async function lookAtUnkept(
   return observe({ cluster, ...document, swarm }, ok(null), provider, clock, signal);
 }
 
-/** What the compose files of a document declare. `noted`: stacks on the record, which it may no longer name. */
+/**
+ * Reads what the compose files of a cluster spec declare. `noted` has the stacks in the record, which the spec may no
+ * longer list.
+ */
 export async function lookAtStacks(
   ref: Pick<ClusterRef, 'cluster' | 'spec' | 'path'>,
   noted: RecordedStacks,
@@ -68,7 +72,7 @@ export async function lookAtStacks(
   return createStacks({ specs, env, run: runProgram }).look(ref, noted, signal);
 }
 
-/** What could not be seen, for people. */
+/** Describes the parts of the observation that failed. */
 export function blindSpots({ record, infrastructure, swarm }: Observed): readonly string[] {
   const spots = [record, infrastructure, swarm].flatMap((look) => (look.ok ? [] : [describeProblem(look.problem)]));
   return [...new Set(spots)];
@@ -76,7 +80,7 @@ export function blindSpots({ record, infrastructure, swarm }: Observed): readonl
 
 export const recordOf = ({ record }: Observed): ClusterRecord | null => (record.ok ? record.value : null);
 
-/** The world as a status file kept it: a plan needs neither controller nor credentials then. */
+/** Reads the observation saved in a status file, for planning without a controller or credentials. */
 export async function readObserved(path: string): Promise<{ readonly file: StatusFile; readonly observed: Observed }> {
   const file = await readStatusFile(path);
   if ('why' in file) throw badInput(`${path}: ${file.why}`);

@@ -3,24 +3,24 @@ import type { Forecast } from '../../model/plan.ts';
 import type { PlannedCost } from '../../model/planned-cost.ts';
 import { shownForecast } from '../../report/shown-forecast.ts';
 
-/** One cluster's plan with what a reader needs beside it. */
+/** One cluster's plan, with the context needed to display it. */
 export interface Planned {
   readonly name: string;
   readonly provider: ProviderKind;
-  /** Where its document stands, as `path:line`; null: it is gone. */
+  /** The location of the spec as `path:line`, or null if the spec was removed. */
   readonly place: string | null;
   readonly warnings: readonly string[];
   readonly forecast: Forecast;
-  /** What the provider itself says that it would change. Missing: it was not asked. */
+  /** The provider's own preview of its changes. Undefined if not requested. */
   readonly changeSets?: readonly string[];
-  /** What its machines cost afterwards. Missing: as much as now, or nobody knows. */
+  /** The cost of the machines after the plan. Undefined if unchanged or unknown. */
   readonly cost?: PlannedCost;
-  /** When the world was looked at, ms since the epoch. */
+  /** When the cluster was observed, in ms since the epoch. */
   readonly observedAt: number;
-  /** What could not be looked at. The plan is then no promise. */
+  /** What could not be observed. If not empty, the plan may be wrong. */
   readonly blind: readonly string[];
 }
 
-/** Whether skep would do anything, or something differs that skep cannot change now. */
+/** Whether skep would run any step, or there is a difference that it cannot resolve now. */
 export const isPending = ({ forecast }: Planned): boolean =>
   shownForecast(forecast).batches.length > 0 || forecast.differences.length > 0;

@@ -4,7 +4,7 @@ import type { CliContext } from '../context.ts';
 import { EXIT } from '../exit.ts';
 import { complaintLines, complaintsOf, readAsked } from '../files/spec-files.ts';
 
-/** Prints every good document with all defaults filled in, as YAML or JSON. */
+/** Prints every valid cluster spec with all defaults filled in, as YAML or JSON. */
 export async function showSpecs(asked: readonly string[], output: string, context: CliContext): Promise<number> {
   const specs: unknown[] = [];
   const complaints: string[] = [];

@@ -6,14 +6,17 @@ import { readFleet } from '../../report/status-files.ts';
 import { badInput } from '../exit.ts';
 import { readObserved } from './look.ts';
 
-/** Worlds as status files kept them. */
+/** Observations saved in status files. */
 export interface StoredWorlds {
   readonly worlds: ReadonlyMap<string, Observed>;
-  /** Read from a whole status directory: a document without a status there declares a cluster that does not exist yet. */
+  /**
+   * True if read from a whole status directory. A spec without a status then declares a cluster that does not exist
+   * yet.
+   */
   readonly isWhole: boolean;
 }
 
-/** From one status file, or from a directory of them. */
+/** Reads one status file, or a directory of them. */
 export async function readKept(path: string): Promise<StoredWorlds> {
   const isWhole = (await stat(path).catch(() => null))?.isDirectory() ?? false;
   if (!isWhole) {
@@ -31,7 +34,7 @@ export async function readKept(path: string): Promise<StoredWorlds> {
   return { worlds, isWhole };
 }
 
-/** A world in which nothing of the cluster is there. */
+/** The observation of a cluster that does not exist. */
 export function emptyWorld(cluster: ClusterName, now: number): Observed {
   const shared = { state: 'absent', differences: [], forwardTo: null, leftovers: 0, images: {} } as const;
   return {

@@ -11,9 +11,10 @@ import { specDifferences } from '../adopt/stacks/spec-differences.ts';
 import type { CliContext } from '../context.ts';
 
 /**
- * Finds out in which fields the files of these stacks would change the tasks that others deployed. The docker client deploys them to
- * an image of the swarm, so nothing changes. Where that cannot be done, a stack stays as it is, and its plan says that it does not know.
- * @param theirs the stacks that are still to be taken over
+ * Determines which task fields would change when skep takes over stacks that it did not deploy. Uses a dry run against
+ * a fake copy of the swarm. If the dry run fails, the stack is returned unchanged and its plan reports the effect as
+ * unknown.
+ * @param theirs the stacks that have not been taken over yet
  */
 export async function withTakeovers(
   stacks: readonly ObservedStack[],
@@ -28,7 +29,7 @@ export async function withTakeovers(
   const compared = async (look: ObservedStack): Promise<ObservedStack> => {
     const { name, desired } = look;
     const stack = ref.spec.spec.stacks?.find((one) => one.name === name);
-    // Where a followed tag leads, only the controller asks.
+    // Only the controller resolves followed tags.
     if (!living || !stack || stack.images === 'Follow' || !desired?.ok || !theirs.includes(name)) return look;
     const render = () => renderer.render(name, stack, ref.path, signal);
     const rehearsed = await rehearseRendered(name, render, living, ref, runProgram, signal).catch(() => null);
@@ -47,7 +48,10 @@ export async function withTakeovers(
   return all;
 }
 
-/** Empty: a change of it restarts no task. Only its first word is told: further ones may be names that people chose. */
+/**
+ * The compose name of an API field, or empty if changing it restarts no task. Reports only the first segment, since
+ * later ones may be user-chosen names.
+ */
 function writtenAs(field: string): readonly string[] {
   const [, name] = /^(?:TaskTemplate\.(?:ContainerSpec\.)?|(?=EndpointSpec))(\w+)/.exec(field) ?? [];
   return name === undefined ? [] : [composeNameOf(name)];

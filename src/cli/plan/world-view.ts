@@ -19,26 +19,28 @@ import { emptyWorld, type StoredWorlds } from './stored-worlds.ts';
 /** One cluster to be planned. */
 export interface Subject {
   readonly name: ClusterName;
-  /** Where its document stands; null: it is gone. */
+  /** The cluster's spec, or null if it was removed. */
   readonly place: FoundDocument | null;
-  /** Further documents of that name: none of them is in force. */
+  /** Other specs with the same name. If there are any, none is applied. */
   readonly others?: readonly FoundDocument[];
 }
 
 interface PlannedWorld {
   readonly observed: Observed;
   readonly owner: string;
-  /** The last status that the controller wrote. Missing: it was not read. */
+  /** The controller's latest status. Undefined if it was not read. */
   readonly told?: StatusFile | null;
-  /** The swarm that the document describes, when no skep keeps it yet. */
+  /** The swarm that the spec describes, if it is not managed yet. */
   readonly unkept?: Observed | null;
 }
 
-/** Where a plan takes the world from. */
+/** The source of the observed state for a plan. */
 export interface WorldView {
-  /** Null: nothing there and nothing declared. */
+  /** Null if the cluster neither exists nor is declared. */
   look(subject: Subject): Promise<PlannedWorld | null>;
-  /** What the provider itself says that it would change. Null: the provider cannot say. Missing: no provider is asked. */
+  /**
+   * The provider's own preview of its changes, or null if it has none. Undefined for a source that uses no provider.
+   */
   preview?(
     subject: Subject,
     observed: Observed,
@@ -47,7 +49,7 @@ export interface WorldView {
   close(): Promise<void>;
 }
 
-/** What status files kept, with the compose files as they are now. */
+/** Combines saved observations with the current compose files. */
 export function createKept({ worlds }: StoredWorlds, { specs }: Paths, context: CliContext): WorldView {
   return {
     async look({ name, place }) {
@@ -65,7 +67,7 @@ export function createKept({ worlds }: StoredWorlds, { specs }: Paths, context: 
   };
 }
 
-/** A look through the providers, each built when it is first needed. */
+/** Observes through the providers, creating each on first use. */
 export function createLive(paths: Paths, context: CliContext): WorldView {
   const providers = new Map<string, Promise<Provider>>();
   const providerFor = (kind: ProviderKind, owner: string): Promise<Provider> => {
@@ -116,7 +118,7 @@ export function createLive(paths: Paths, context: CliContext): WorldView {
   };
 }
 
-/** Those with services that skep did not deploy. */
+/** The stacks that have services that skep did not deploy. */
 function stacksOfOthers(stacks: readonly ObservedStack[], { swarm }: Observed): readonly string[] {
   const services = swarm.ok ? (swarm.value?.services ?? []) : [];
   const theirs = services.flatMap(({ labels }) =>
@@ -125,13 +127,13 @@ function stacksOfOthers(stacks: readonly ObservedStack[], { swarm }: Observed): 
   return stacks.flatMap(({ name }) => (theirs.includes(name) ? name : []));
 }
 
-/** Null: there is no good one. */
+/** Null if there is no valid spec. */
 function documentAt(place: FoundDocument | null): Pick<ClusterRef, 'spec' | 'path'> | null {
   const spec = place?.document.spec;
   return place && spec ? { spec, path: place.file.path } : null;
 }
 
-/** What the compose files declare that the document names; without a document, that of the record. */
+/** Reads the compose files of the cluster spec or, if there is none, of the spec in the record. */
 async function stacksOf(
   cluster: ClusterName,
   place: FoundDocument | null,
@@ -146,7 +148,7 @@ async function stacksOf(
   return looks.map((look) => (lacksValues(look) ? { ...look, desired: fail(NOT_HERE) } : look));
 }
 
-/** The controller may well have them: pipelines get no files that git leaves out. */
+/** The controller may still have the env file: CI checkouts lack files that git ignores. */
 const lacksValues = ({ desired }: ObservedStack): boolean =>
   desired?.ok === false && desired.problem.startsWith(NO_VALUES);
 const NOT_HERE = 'its values are not here, so this plan does not know what changes in it';

@@ -6,7 +6,7 @@ import { settings } from '../../model/cluster-spec/cloud-schema.ts';
 import { yamlProblem } from '../../model/yaml-problem.ts';
 import { badInput } from '../exit.ts';
 
-/** Reads what a document would have as `spec.cloud.machine`, from YAML or JSON. */
+/** Reads a value for `spec.cloud.machine` from a YAML or JSON file. */
 export async function readSettings(file: string, cwd: string): Promise<Readonly<Record<string, unknown>>> {
   const bytes = await readFile(resolve(cwd, file)).catch(({ code, message }: NodeJS.ErrnoException) => {
     throw badInput(`${file}: ${code === 'ENOENT' ? 'there is no such file' : message}`);

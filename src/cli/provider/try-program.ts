@@ -6,7 +6,7 @@ import { print, say } from '../command.ts';
 import type { CliContext } from '../context.ts';
 import { EXIT } from '../exit.ts';
 
-/** How long what is left may take to go. After ^C somebody waits. Our choice. */
+/** Time limit for the cleanup. After Ctrl-C, the user is waiting for it. */
 const CLEAN_MS = 600_000;
 
 const LOOK = {
@@ -20,7 +20,7 @@ function lineOf({ check, level, saw }: TrialFinding, paint: Paint): string {
   return paint(tone, printable(`${sign} ${check}${saw === null ? '' : `: ${saw}`}`));
 }
 
-/** Tries the program and removes what it made, also after ^C. */
+/** Runs the plugin's conformance test and deletes what it created, even after Ctrl-C. */
 export async function tryProgram(trial: ProgramTrial, context: CliContext): Promise<number> {
   const { signal, stdout, env } = context;
   const findings: TrialFinding[] = [];

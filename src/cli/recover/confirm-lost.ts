@@ -5,9 +5,9 @@ import { Refusal } from '../exit.ts';
 import type { Doubt } from './other-managers.ts';
 
 /**
- * Asks once more, by name, about each server that is to be given up although a server answers at its address. It may have
- * been reinstalled, or the address may belong to another server now. If it is still the same one, it would be a second
- * swarm. Rejects unless the operator types each name. `said`: the operator agreed in advance, as scripts do.
+ * Asks for extra confirmation of each server that is declared lost although its address responds. The server may have
+ * been reinstalled, or the address reassigned; but if it is the same server, the result is a split brain. Rejects
+ * unless the operator types each name. `said` (`--yes-i-know`) skips the prompts.
  */
 export async function confirmLost(
   doubts: readonly Doubt[],

@@ -15,13 +15,22 @@ import { follow } from './follow.ts';
 import type { Restored } from './propose.ts';
 import { unlock } from './unlock.ts';
 
-/** ms. How long the operator's agreement to a recovery counts. Every recovery that was tried took seconds, and the agreement is only about the swarm as it is now. */
+/**
+ * How long a confirmed recovery stays valid. Every tested recovery took seconds, and the confirmation applies only to
+ * the swarm's current state.
+ */
 const AGREED_FOR_MS = 15 * 60_000;
 
-/** ms. A swarm that answered the controller may not answer the next look: an election takes seconds. Our choice. */
+/**
+ * A swarm that responded to the controller may not respond to the next observation, because a leader election takes
+ * seconds.
+ */
 const SHOWN_WITHIN_MS = 30_000;
 
-/** Hands the recovery to the controller, and waits until the swarm answers. For a new swarm: until the record has given up the old one. */
+/**
+ * Submits the recovery to the controller and waits until the swarm responds or, when starting over, until the record no
+ * longer refers to the old swarm.
+ */
 export async function recover(opened: Opened, recovery: Recovery, context: CliContext): Promise<void> {
   const until = context.clock.now() + AGREED_FOR_MS;
   const id = await askController(
@@ -35,14 +44,17 @@ export async function recover(opened: Opened, recovery: Recovery, context: CliCo
   await follow(opened, { id, until: soon }, (seen) => isBack(recovery, seen), context);
 }
 
-/** Null: the look does not show it yet. */
+/** Null if the observation does not show the recovery yet. */
 function isBack({ how, swarmId }: Recovery, { record, swarm }: ClusterView): true | null {
-  // The old swarm may have come back before a new one began.
+  // The old swarm may have come back before a new one was created.
   if (how === 'start-over' && record.swarmId !== swarmId) return true;
   return swarm.ok && swarm.value !== null ? true : null;
 }
 
-/** Restores a backup into a machine that the controller made and stopped for it. Then the swarm goes on with that machine. */
+/**
+ * Restores a backup onto a machine that the controller has created and stopped, then recovers the swarm from that
+ * machine.
+ */
 export async function restore(
   opened: Opened,
   recovery: Extract<Recovery, { how: 'restore' }>,
@@ -72,7 +84,7 @@ export async function restore(
   await recover(opened, { ...goOn, ...lock }, context);
 }
 
-/** Opens a backup, refuses one of another cluster, and names the machine that it will be restored into. */
+/** Opens and validates a backup, rejecting one from another cluster, and chooses the machine to restore it onto. */
 export async function openBackup(
   { name, seen }: Opened,
   path: string,
@@ -89,8 +101,8 @@ export async function openBackup(
 }
 
 /**
- * The machine into which the backup goes. This is a new machine. If skep cannot make machines, it is the machine from
- * which the backup was made, or another free one.
+ * The machine to restore the backup onto: a new one or, if the provider cannot create machines, the backup's source
+ * machine or another free one.
  */
 function takerOf({ record, infrastructure }: ClusterView, read: MachineId): MachineId {
   const { machines, benched = [], refused = [] } = infrastructure;
@@ -108,7 +120,7 @@ function takerOf({ record, infrastructure }: ClusterView, read: MachineId): Mach
     .flatMap(({ id }) => (isBusy(id) ? [] : [id]));
   const taker = free.find((id) => id === read) ?? free[0];
   if (taker !== undefined) return taker;
-  // Only these are in the swarm that is lost. Another server may serve one that lives.
+  // Only these belong to the lost swarm. Any other server may be in a working swarm.
   const old = machines.flatMap(({ id, pool, engine }) => (pool === MANAGERS && engine !== null ? [id] : []));
   const orLeave = old.length === 0 ? '' : `, or run on ${old[0]}: ${ON_SERVER.forceLeaveSwarm()}`;
   throw new Refusal(

@@ -11,15 +11,15 @@ import { withInbox } from '../intents/with-inbox.ts';
 const POLL_MS = 500;
 
 export interface Following {
-  /** The intent that skep follows. */
+  /** The ID of the intent to follow. */
   readonly id: string;
-  /** When skep stops waiting, ms since the epoch. */
+  /** The deadline, in ms since the epoch. */
   readonly until: number;
 }
 
 /**
- * Prints what the controller does until `done` answers anything but null, or the time is over.
- * `isOver`: the controller has finished with the intent, with success or without.
+ * Prints the controller's progress until `done` returns non-null. Throws at the deadline. `isOver` is true once the
+ * controller has finished with the intent, successfully or not.
  */
 export async function follow<T>(
   { name, paths, look }: Pick<Opened, 'name' | 'paths' | 'look'>,
@@ -34,7 +34,8 @@ export async function follow<T>(
     const line = printable(because.replace(/; looks again .*$/, ''));
     if (line !== last) say(context, `${timeOfDay(clock.now())} ${name}  ${line}`);
     last = line;
-    // The inbox is read before the record. So an intent that moves from one to the other in between does not look finished.
+    // Read the inbox before the record, so that an intent that moves from one to the other in between does not appear
+    // finished.
     const isLeft = await withInbox(name, paths, context, (directory, disk) => isWaiting(directory, id, disk));
     const seen = await look();
     const answer = done(seen, !isLeft && seen.record.intents.every((intent) => intent.id !== id));

@@ -4,16 +4,16 @@ import { compareVersions } from '../../model/swarm/harmful-engines.ts';
 import type { ClusterView } from '../intents/with-cluster.ts';
 
 /**
- * What the operator has to know when a backup goes to an older Docker than it was made with: nobody promises that this
- * one reads all of it. Null: it does not, as far as skep can tell.
+ * A warning for restoring a backup onto an older Docker version, which is not guaranteed to read all of it. Null if the
+ * target is not known to be older.
  *
- * @param taker the machine into which the backup goes. It may not be made yet
- * @param made the version of the engine that the backup is from
+ * @param taker the target machine, which may not exist yet
+ * @param made the Docker version that created the backup
  */
 export function olderEngine({ record, infrastructure }: ClusterView, taker: MachineId, made: string): string | null {
   const { provider, engine } = record.spec.spec;
   const there = infrastructure.machines.find(({ id }) => id === taker)?.engine?.version;
-  // A new machine gets the declared engine, or that of the image from which the others are.
+  // A new machine gets the declared version, or that of the image that the other machines use.
   const others = infrastructure.machines.flatMap(({ engine: its }) => its?.version ?? []);
   const version = there ?? engine.version ?? others[0];
   if (!version || !made || compareVersions(version, made) >= 0) return null;

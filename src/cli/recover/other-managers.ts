@@ -11,23 +11,23 @@ import type { ClusterView } from '../intents/with-cluster.ts';
 
 export interface Refused {
   readonly refusal: string;
-  /** Silent servers: the same command goes on with their names after `--lost`. Missing: that does not help. */
+  /** Unreachable servers that can be passed to `--lost` to override the refusal. Undefined if that would not help. */
   readonly ifLost?: readonly MachineId[];
 }
 
 interface Choice {
-  /** The manager with which the swarm goes on. Missing: there is none. */
+  /** The surviving manager, if any. */
   readonly except?: MachineId;
-  /** Servers that the operator says never come back. */
+  /** Servers that the operator declared permanently lost. */
   readonly gone: readonly string[];
-  /** A machine that skep removes in any state, because a restored manager needs its address. */
+  /** A machine to remove regardless of its state, because the restored manager needs its address. */
   readonly inTheWay?: MachineId;
 }
 
-/** A server that the operator gives up although a server answers at its address. */
+/** A server that the operator declared lost although its address responds. */
 export interface Doubt {
   readonly machine: MachineId;
-  /** What skep found there, for people. */
+  /** What skep found at the address, for display. */
   readonly why: string;
 }
 
@@ -39,7 +39,7 @@ type Others =
     }
   | Refused;
 
-/** What skep does with the other managers once the swarm answers. */
+/** Plans what happens to the other managers once the swarm is recovered. */
 export function otherManagers(seen: ClusterView, { except, gone, inTheWay }: Choice): Others {
   const { record, infrastructure } = seen;
   const olds = oldManagers(nodesOf(infrastructure, null), except ?? null);
@@ -73,7 +73,7 @@ export function otherManagers(seen: ClusterView, { except, gone, inTheWay }: Cho
     if (isExpired(machine))
       return [`${id} joins again as a new node, because its certificate expired; its volumes stay`];
     if (!machine.engine?.isManager) return [];
-    // Its engine then starts its part of the swarm again, without the unlock key that it had.
+    // Its engine then restarts its swarm node, without the unlock key that it had.
     const first = record.security?.autolock
       ? `within a minute it asks for its unlock key (${CURES.unlock(id, record.spec.spec.provider)}), and then`
       : 'within a minute';
@@ -91,17 +91,17 @@ export function otherManagers(seen: ClusterView, { except, gone, inTheWay }: Cho
   return { removes: [...removes, ...lostBefore(seen, gone)], steps: [...steps, ...left], doubts };
 }
 
-/** Servers that were given up as lost, and are back with the swarm as they knew it. */
+/** Servers that were declared lost and have returned with their old swarm state. */
 export const backIn = (
   { infrastructure: { returned = [] } }: ClusterView,
   gone: readonly string[],
 ): readonly MachineId[] => returned.flatMap(({ id, as }) => (as === 'free' || gone.includes(id) ? [] : [id]));
 
-/** Servers that the same command gave up before, in an attempt that failed. */
+/** Servers that an earlier, failed attempt of the same command declared lost. */
 const lostBefore = ({ record }: ClusterView, gone: readonly string[]): readonly MachineId[] =>
   lostIn(record).flatMap(({ machine }) => (gone.includes(machine) ? [machine] : []));
 
-/** Why these servers cannot be given up. Null: each of them is a manager that may be off. */
+/** Why these servers cannot be declared lost. Null if each is a manager that may really be off. */
 function wronglyLost({ record }: ClusterView, olds: readonly Machine[], gone: readonly string[]): string | null {
   if (gone.length > 0 && !areTheirs(record.spec.spec.provider))
     return '--lost is only for servers of your own. For this cluster, remove the machine of a manager that stays silent, and run this again.';

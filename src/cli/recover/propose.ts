@@ -9,7 +9,7 @@ import type { Recovery } from '../../model/recovery.ts';
 import type { ClusterView } from '../intents/with-cluster.ts';
 import { backIn, type Doubt, otherManagers, type Refused } from './other-managers.ts';
 
-/** The steps that the operator is asked to agree to, or why there is nothing to agree to. */
+/** The steps for the operator to confirm, or the reason why recovery is refused. */
 export type Proposal<How extends Recovery['how'] = Recovery['how']> =
   | {
       readonly recovery: Extract<Recovery, { how: How }>;
@@ -19,20 +19,20 @@ export type Proposal<How extends Recovery['how'] = Recovery['how']> =
     }
   | Refused;
 
-/** A backup, as far as it matters here. */
+/** The facts about a backup that a proposal needs. */
 export interface Restored {
   readonly swarmId: SwarmId;
   readonly address: string;
-  /** The name that its new machine gets. */
+  /** The machine to restore onto. */
   readonly machine: MachineId;
-  /** From which machine it is and when it was made, for people. */
+  /** The backup's source machine and creation time, for display. */
   readonly what: string;
 }
 
 /**
- * The swarm goes on with one of the managers that answer: `named`, else the first of them.
- * @param canUnlock the operator gave the unlock key
- * @param gone servers that the operator says never come back
+ * Proposes recovering from a reachable manager: `named`, or else the first one.
+ * @param canUnlock the operator provided the unlock key
+ * @param gone servers that the operator declared permanently lost
  */
 export function proposeSurvivor(
   seen: ClusterView,
@@ -85,8 +85,8 @@ export function proposeSurvivor(
 }
 
 /**
- * Why no survivor can be proposed. A disk may still hold the swarm, so every way to use that disk comes before the ways
- * that give the swarm up.
+ * Explains why there is no survivor. A disk may still hold the swarm state, so options that use that disk come before
+ * options that abandon the swarm.
  */
 function nobodyAnswers(seen: ClusterView, { name, locked: [locked] }: Lost, gone: readonly string[]): Refused {
   if (locked !== undefined) {
@@ -121,15 +121,15 @@ function nobodyAnswers(seen: ClusterView, { name, locked: [locked] }: Lost, gone
   };
 }
 
-/** Docker does not use the unlock key that it had: moby/daemon/cluster/swarm.go starts the node without it. */
+/** Docker does not reuse its unlock key: moby/daemon/cluster/swarm.go starts the node without it. */
 export const NEEDS_KEY =
   'autolock is on, and Docker cannot recover a swarm from locked keys. Nothing was changed. Give the unlock key: --unlock-key-file FILE';
 
-/** For a provider whose disks skep cannot reach. */
+/** For a provider that gives skep no access to the disks. */
 const lockedOutOfReach = ({ record }: ClusterView, survivor: MachineId): string =>
   `autolock is on, and skep cannot reach the locked keys, so the swarm is back only when enough managers are. Only if they never come back: ${CURES.leave(survivor, record.spec.spec.provider)} gives the swarm up; then ${SKEP.recover(record.cluster, { startOver: true })}.`;
 
-/** All managers are lost, and with them the swarm. */
+/** Proposes a new swarm after all managers were lost. */
 export function proposeNewSwarm(seen: ClusterView, gone: readonly string[] = []): Proposal {
   const lost = allLost(seen);
   if (typeof lost !== 'object') return { refusal: lost };
@@ -148,7 +148,7 @@ export function proposeNewSwarm(seen: ClusterView, gone: readonly string[] = [])
   };
 }
 
-/** All managers are lost, and there is a backup of one. */
+/** Proposes restoring a manager's backup after all managers were lost. */
 export function proposeRestore(seen: ClusterView, backup: Restored, gone: readonly string[] = []): Proposal<'restore'> {
   const lost = allLost(seen);
   if (typeof lost !== 'object') return { refusal: lost };
@@ -187,13 +187,16 @@ interface Lost {
   readonly name: string;
   readonly swarmId: SwarmId;
   readonly answering: readonly MachineId[];
-  /** Managers that wait for the unlock key. */
+  /** Managers that are waiting for the unlock key. */
   readonly locked: readonly MachineId[];
-  /** Managers whose disks hold the swarm, but which do not take part in it: their certificates expired, or their swarm was set aside. */
+  /**
+   * Managers that have the swarm state on disk but are not participating, because their certificates expired or the
+   * state was moved aside.
+   */
   readonly asleep: readonly MachineId[];
 }
 
-/** A string: why there is nothing to recover. */
+/** Returns a string with the reason if there is nothing to recover. */
 function swarmLost({ record, infrastructure, swarm }: ClusterView): Lost | string {
   const name = record.cluster;
   if (swarm.ok && swarm.value !== null)
@@ -206,7 +209,7 @@ function swarmLost({ record, infrastructure, swarm }: ClusterView): Lost | strin
     return `its swarm was given up, and no new one has begun. skep takes the old one back when one of ${lost.join(', ')} answers with it. ${why.join('. ')}.`;
   }
   const managers = machines.filter((m) => m.pool === MANAGERS);
-  // A worker that an operator promoted counts too, but only after the managers of the pool.
+  // A manually promoted worker also counts, after the managers of the pool.
   const those = (is: (engine: EngineView) => boolean): readonly MachineId[] =>
     [...managers, ...machines.filter((m) => m.pool !== MANAGERS)].flatMap(({ id, engine }) =>
       engine && is(engine) ? [id] : [],

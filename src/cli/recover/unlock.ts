@@ -8,17 +8,20 @@ import type { Opened } from '../intents/with-cluster.ts';
 
 /** As `docker swarm unlock-key` prints it. */
 const UNLOCK_KEY = /SWMKEY-1-[\w+/]+/;
-/** The marks of a private key that autolock encrypted. PEM has two forms. */
+/** The two PEM markers of a private key that autolock has encrypted. */
 const LOCKED = ['-----BEGIN ENCRYPTED', 'Proc-Type: 4,ENCRYPTED'];
 
-/** The file may hold all that `docker swarm unlock-key` printed. */
+/** The file may contain the whole output of `docker swarm unlock-key`. */
 export async function readUnlockKey(path: string): Promise<string> {
   const [key] = UNLOCK_KEY.exec(await readFile(path, 'utf8')) ?? [];
   if (key === undefined) throw badInput(`${path} holds no unlock key (SWMKEY-1-…)`);
   return key;
 }
 
-/** Unlocks the keys on the manager's disk; changes nothing when the unlock key is wrong. Answers what the controller has to know about the lock. */
+/**
+ * Decrypts the keys on the manager's disk, and changes nothing if the unlock key is wrong. Returns the lock state to
+ * pass to the controller.
+ */
 export async function unlock(
   { provider, ref }: Opened,
   machine: MachineId,
@@ -30,7 +33,7 @@ export async function unlock(
   return unlocked.value ? { wasLocked: true } : {};
 }
 
-/** Whether the swarm state of a manager, a tar, was kept under autolock. */
+/** Whether the tar of a manager's swarm state is encrypted by autolock. */
 export async function isLocked(state: Readable): Promise<boolean> {
   let end = '';
   for await (const chunk of state) {

@@ -10,7 +10,7 @@ export const LOOK: { readonly [L in Finding['level']]: { readonly sign: string; 
   trouble: { sign: '✗', tone: 'bad' },
 };
 
-/** Every finding with its cure below it, then the sum. */
+/** Renders each finding with its remediation below it, followed by the totals. */
 export function doctorText(findings: readonly Finding[], width: number, paint: Paint): readonly string[] {
   const lines = findings.flatMap(({ check, level, cluster, saw, cure }) => {
     const { sign, tone } = LOOK[level];

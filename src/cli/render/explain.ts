@@ -22,7 +22,7 @@ export interface ExplainFacts {
   readonly alive: boolean;
 }
 
-/** A cluster in sentences: how it is, why, what comes next, and what the operator can do. */
+/** Describes a cluster in prose: its state, the causes, the next steps, and what the operator can do. */
 export function explainText(raw: StatusFile, facts: ExplainFacts, width: number, paint: Paint): readonly string[] {
   const file = printableDeep(raw);
   const sections = [
@@ -160,7 +160,7 @@ const past = ({ status }: StatusFile, { now }: ExplainFacts): string[] =>
     return `${ago(Date.parse(at), now)}: ${describeChange(change)}${end}`;
   });
 
-/** `generation 4 (Updating)` is the history's own way to say that the fourth version of the document was reached. */
+/** The history entry `generation 4 (Updating)` means that the cluster converged to the fourth version of its spec. */
 function describeChange(change: string): string {
   const [, generation, reason] = /^generation (\d+) \((\w+)\)$/.exec(change) ?? [];
   if (generation === undefined) return change;

@@ -2,12 +2,15 @@ import { describeDuration } from '../../model/cluster-spec/duration.ts';
 import type { Forecast, ForecastStep } from '../../model/plan.ts';
 import { nameList, plural } from '../../report/words.ts';
 
-/** At most this many services that blink are named for one batch. */
+/** Maximum number of disrupted services to name per batch. */
 const NAMED = 4;
-/** ms. Shorter times are not printed. */
+/** Shorter durations are not printed. */
 const SHORT_MS = 2_000;
 
-/** What a batch costs, in one line: the wait before it, its time, the managers' margin where that may change, and the services that blink. */
+/**
+ * Summarizes a batch in one line: the delay before it, its duration, the manager fault tolerance if that may change,
+ * and the services with a brief outage.
+ */
 export function describeBatch(batch: readonly ForecastStep[]): string {
   const [first] = batch;
   if (!first) return '';
@@ -24,7 +27,10 @@ export function describeBatch(batch: readonly ForecastStep[]): string {
   return parts.join(', ');
 }
 
-/** How long the whole forecast takes, and how much of it without tolerance. Empty when the forecast is shorter than `SHORT_MS`. */
+/**
+ * The total duration of a forecast, and how much of it has no manager fault tolerance. Empty if the total is below
+ * `SHORT_MS`.
+ */
 export function describeEstimate({ estimate, isCut }: Pick<Forecast, 'estimate' | 'isCut'>): readonly string[] {
   const { totalMs, withoutToleranceMs, basis } = estimate;
   if (totalMs < SHORT_MS) return [];
@@ -37,11 +43,11 @@ export function describeEstimate({ estimate, isCut }: Pick<Forecast, 'estimate' 
   return [total, `${roughly(withoutToleranceMs)} of it without tolerance: if a manager fails then, the quorum is lost`];
 }
 
-/** How long a forecast is: `8 batches`, `12 batches and more`. */
+/** The length of a forecast: `8 batches`, `12 batches and more`. */
 export const describeLength = ({ batches, isCut }: Pick<Forecast, 'batches' | 'isCut'>): string =>
   `${plural(batches.length, 'batch', 'batches')}${isCut ? ' and more' : ''}`;
 
-/** An estimate in its two largest units: it is not exact enough for smaller ones. */
+/** Formats an estimate with only its two largest units, since it is not more precise than that. */
 function roughly(ms: number): string {
   const text = describeDuration(ms < 1_000 ? ms : Math.round(ms / 1_000) * 1_000);
   return (text.match(/\d+[a-z]+/g) ?? []).slice(0, 2).join('');

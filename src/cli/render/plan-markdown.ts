@@ -13,15 +13,15 @@ import { describeBatch, describeEstimate, describeLength } from './forecast-note
 import { firstFew, foldSteps } from './plan-text.ts';
 import { describeOutcome, NO_CHANGES } from './summary.ts';
 
-/** Complaints that a comment shows. */
 const MOST_COMPLAINTS = 20;
-/** Characters. GitHub takes 65,536 in a comment; the rest is for what a pipeline adds. */
+/** GitHub allows 65,536 characters in a comment. The remainder is reserved for text that a pipeline adds. */
 const MOST = 60_000;
 
 /**
- * Plans for a comment on a pull request. Text from outside is written as code, so that none of it is markup. When the plans are too
- * long for a comment, the steps are left out, then all details; every cluster is still named.
- * @param complaints about files with errors. A reader who sees only the comment would take the plan for complete without them
+ * Renders plans as a pull request comment. Untrusted text is formatted as code, so that it cannot inject markup. If the
+ * comment is too long, the steps are omitted first, then all details; every cluster is still named.
+ * @param complaints validation errors in spec files. Without them, a reader of the comment would assume that the plan
+ *   is complete
  */
 export function planMarkdown(plans: readonly Planned[], complaints: readonly string[] = []): readonly string[] {
   const title = [`### skep plan: ${describeOutcome(plans)}`, ...complaintsMarkdown(complaints)];
@@ -109,7 +109,7 @@ function forecastMarkdown(forecast: Forecast): string[] {
   });
 }
 
-/** A code span that the text cannot end. */
+/** Wraps text in a code span that the text cannot break out of. */
 function code(raw: string): string {
   const text = printable(raw);
   const longest = Math.max(0, ...[...text.matchAll(/`+/g)].map(([run]) => run.length));

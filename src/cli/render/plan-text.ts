@@ -14,12 +14,12 @@ import { describeBatch, describeEstimate, describeLength } from './forecast-note
 import { describeOutcome, NO_CHANGES } from './summary.ts';
 
 const SIGN_TONE: Record<Difference['sign'], Tone> = { '+': 'good', '-': 'bad', '~': 'warn', '!': 'bad' };
-/** Steps of one batch that are alike but for their subject: this many are written out. */
+/** Maximum number of lines for the steps of a batch that differ only in their subject. */
 const ALIKE_SHOWN = 6;
 
 /**
- * What `skep plan` prints: per cluster the diff, then the forecast, what is held, the digest; at the end the sum.
- * @param isPart files have errors, so more may be declared than was planned
+ * The output of `skep plan`: each cluster's diff, forecast, holds and digest, followed by the totals.
+ * @param isPart some files have errors, so the plan may not cover everything that is declared
  */
 export function planText(plans: readonly Planned[], width: number, paint: Paint, isPart = false): readonly string[] {
   const outcome = describeOutcome(plans);
@@ -63,7 +63,7 @@ function clusterText(plan: Planned, width: number, paint: Paint): string[] {
   return lines;
 }
 
-/** The first few of many lines, and how many more there are. */
+/** Truncates a long list of lines and adds the number omitted. */
 export function firstFew(lines: readonly string[]): readonly string[] {
   const more = lines.length - ALIKE_SHOWN;
   return more > 1 ? [...lines.slice(0, ALIKE_SHOWN), `and ${more} more like these`] : lines;
@@ -78,7 +78,7 @@ function batchText(batch: readonly ForecastStep[], number: number, fold: Fold): 
   return note === '' ? steps : [...steps, ...fold('     → ', note)];
 }
 
-/** Each step as a line; of many that are alike only the first few, and how many more. */
+/** Returns one line per step. A long run of similar steps is truncated, with the number omitted. */
 export function foldSteps(batch: readonly Step[]): readonly { readonly what: string; readonly why: string }[] {
   const groups = new Map<string, Step[]>();
   for (const step of batch) {

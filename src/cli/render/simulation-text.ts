@@ -7,7 +7,7 @@ import { span } from '../../report/time.ts';
 import { columnsOf, wrap } from '../../report/wrap.ts';
 import { drawTimeline } from './timeline.ts';
 
-/** What `skep simulate` prints: per cluster what the schedules came to, then the course of one of them. */
+/** The output of `skep simulate`: for each cluster, the results of all schedules and the timeline of one. */
 export function simulationText({ clusters }: SimulationReport, width: number, paint: Paint): readonly string[] {
   return clusters.flatMap((cluster, i) => [...(i > 0 ? [''] : []), ...clusterText(cluster, width, paint)]);
 }

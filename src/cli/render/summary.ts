@@ -3,7 +3,7 @@ import type { Forecast } from '../../model/plan.ts';
 import type { Step } from '../../model/step.ts';
 import { isPending, type Planned } from '../plan/planned.ts';
 
-/** What a forecast does to nodes, and to services of compose stacks, in numbers. */
+/** How many nodes and stack services a forecast creates, changes and removes. */
 export interface Summary {
   readonly make: number;
   readonly change: number;
@@ -11,8 +11,8 @@ export interface Summary {
 }
 
 /**
- * What is made, what stays and is changed, and what is taken away. A forecast that touches none of these (only what carries
- * nodes, or the record) counts as one change.
+ * Counts what a forecast creates, changes and removes. A forecast that touches only the nodes' supporting
+ * infrastructure or the record counts as one change.
  */
 export function summarise({ batches, differences }: Forecast): Summary {
   const made = new Set<string>();
@@ -105,7 +105,7 @@ const describeSummary = ({ make, change, takeAway }: Summary): string =>
 
 export const NO_CHANGES = 'no changes';
 
-/** What plans come to, in a few words. */
+/** Summarizes the plans in a few words. */
 export function describeOutcome(plans: readonly Planned[]): string {
   if (plans.some(isPending)) return describeSummary(addUp(plans.map(({ forecast }) => summarise(forecast))));
   if (plans.some(({ blind }) => blind.length > 0)) return 'not known, since skep could not look at everything';

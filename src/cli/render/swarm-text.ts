@@ -11,15 +11,18 @@ import type { SwarmFinding } from '../doctor/swarm/finding.ts';
 import { LOOK, sumOf } from './doctor-text.ts';
 
 export interface SwarmTextOptions {
-  /** Where skep looked. Null: where the document of the cluster says. */
+  /** How skep connected to the swarm. Null if it used the cluster spec. */
   readonly at: SurveyOptions | null;
-  /** The cluster that skep keeps. Null: people type docker's commands on a manager. */
+  /**
+   * The name of the managed cluster. Null for an unmanaged swarm, where suggested docker commands must be run on a
+   * manager.
+   */
   readonly cluster: string | null;
   readonly width: number;
   readonly paint: Paint;
 }
 
-/** A swarm on one page: what is wrong, what people notice of it, and what to type. */
+/** Renders the doctor report for a swarm: each problem, its impact, and the commands that fix it. */
 export function swarmText(
   { seen, findings, tookMs }: ExaminedSwarm,
   { at, cluster, width, paint }: SwarmTextOptions,
@@ -66,7 +69,7 @@ function hang(first: string, text: string, width: number): readonly string[] {
   return wrap(text, width - first.length).map((part, i) => (i === 0 ? first : ' '.repeat(first.length)) + part);
 }
 
-/** The same for programs. */
+/** Converts swarm findings to the machine-readable format. */
 export const asFindings = (findings: readonly SwarmFinding[], cluster: string | null): readonly Finding[] =>
   findings.map(({ check, level, saw, effect, cures = [] }) => {
     const cure = cures.map(({ to, type }) => (type === undefined ? to : `${to ? `${to}: ` : ''}${type}`)).join('; ');

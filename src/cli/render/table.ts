@@ -1,6 +1,6 @@
 import { columnsOf, cut } from '../../report/wrap.ts';
 
-/** Columns two spaces apart; the last one is cut to the room that is left. Cells hold printable text. */
+/** Draws columns two spaces apart and truncates each row to `width`. Cells must already be printable text. */
 export function drawTable(header: readonly string[], rows: readonly (readonly string[])[], width: number): string[] {
   const all = [header, ...rows];
   const widths = header.map((_, column) => Math.max(...all.map((row) => columnsOf(row[column] ?? ''))));

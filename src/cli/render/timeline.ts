@@ -6,12 +6,14 @@ import { columnsOf, cut, wrap } from '../../report/wrap.ts';
 
 type Row = Timeline['rows'][number];
 
-/** Happenings that are written out; more would bury the picture. */
+/** Maximum number of events to list. More would overwhelm the chart. */
 const SHOWN = 26;
 const LETTERS = 'ABCDEFGHIJKLMNOPQRSTUVWXYZ';
 const NAME_WIDTH = 14;
 
-/** One column per slice of time, one row per pool and service: digits, so that it needs no colour. */
+/**
+ * Draws one column per time slice and one row per pool and service. Uses digits, so that it is readable without colour.
+ */
 export function drawTimeline(timeline: Timeline, isBroken: boolean, width: number, paint: Paint): readonly string[] {
   const { seed, everyMs, rows, happenings } = timeline;
   const slices = Math.min(rows[0]?.values.length ?? 0, width - NAME_WIDTH - 3);
@@ -56,7 +58,7 @@ function axis(slices: number, everyMs: number): string {
   return text;
 }
 
-/** Letters below the columns in which something happened; `*` where it was more than one. */
+/** Places each event's letter below its column, or `*` if the column has several events. */
 function marks(happenings: Timeline['happenings'], slices: number, everyMs: number): string {
   const cells = Array<string>(slices).fill(' ');
   for (const [i, { at }] of happenings.entries()) {

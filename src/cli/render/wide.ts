@@ -8,7 +8,7 @@ import { drawTable } from './table.ts';
 
 const HEADER = ['NODE', 'POOL', 'ZONE', 'ROLE', 'STATE', 'ADDRESS', 'ENGINE', 'TASKS', 'MESSAGE'];
 
-/** Every node of every cluster in a table. */
+/** Renders one table of nodes per cluster. */
 export function wideTables(files: readonly StatusFile[], width: number): readonly string[] {
   return printableDeep(files).flatMap((file, i) => [...(i > 0 ? [''] : []), ...wideTable(file, width)]);
 }

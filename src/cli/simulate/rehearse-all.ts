@@ -18,7 +18,7 @@ interface Options {
   readonly seed: number;
 }
 
-/** Rehearses every cluster in these files. Null: a document has errors, which were printed. */
+/** Simulates every cluster in these files. Prints the errors and returns null if any spec is invalid. */
 export async function rehearseAll(
   asked: readonly string[],
   options: Options,
@@ -44,7 +44,7 @@ interface Version {
   readonly spec: ClusterSpec;
 }
 
-/** Documents of one name are versions of one cluster, in the order in which they were given. */
+/** Specs with the same name are versions of one cluster, in the order given. */
 function byName(places: readonly FoundDocument[]): readonly (readonly Version[])[] {
   const found = new Map<string, Version[]>();
   for (const place of places) {
@@ -56,7 +56,7 @@ function byName(places: readonly FoundDocument[]): readonly (readonly Version[])
   return [...found.values()];
 }
 
-/** ms between two lines about progress, at least. */
+/** Minimum interval between progress lines. */
 const SAY_MS = 2_000;
 
 async function rehearseOne(

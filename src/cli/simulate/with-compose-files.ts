@@ -4,14 +4,11 @@ import type { CliContext } from '../context.ts';
 
 interface Whole {
   readonly spec: ClusterSpec;
-  /** Stacks whose files cannot be read, for people. */
+  /** One message for each stack whose files cannot be read. */
   readonly leftOut: readonly string[];
 }
 
-/**
- * A rehearsal reads no files: so the document itself has what the compose files of its stacks declare, in the place of
- * their paths.
- */
+/** Replaces the paths of compose files in the spec with their content, because a simulation reads no files. */
 export async function withComposeFiles(spec: ClusterSpec, document: string, context: CliContext): Promise<Whole> {
   const { stacks = [] } = spec.spec;
   if (stacks.length === 0) return { spec, leftOut: [] };

@@ -8,8 +8,8 @@ import { clientTrouble } from './run-docker.ts';
 export const contextName = (cluster: string): string => `skep-${cluster}`;
 
 /**
- * Makes the docker context of a cluster. Replaces one that an earlier `skep connect` left behind. Refuses when a context of that
- * name is in use, or when skep did not make it.
+ * Creates a cluster's docker context, replacing one left by an earlier `skep connect`. Throws if a context of that name
+ * is in use or was not created by skep.
  */
 export async function createContext(cluster: string, socket: string, context: CliContext): Promise<void> {
   const name = contextName(cluster);
@@ -26,7 +26,7 @@ export async function createContext(cluster: string, socket: string, context: Cl
   if (made.code !== 0) throw new Refusal(`docker context create: ${made.stderr.trim()}`);
 }
 
-/** Succeeds also when the context is gone already. */
+/** Succeeds even if the context does not exist. */
 export async function removeContext(cluster: string, context: CliContext): Promise<void> {
   await askDocker(['context', 'rm', '--force', contextName(cluster)], context);
 }
@@ -57,7 +57,10 @@ interface Ran {
   readonly stderr: string;
 }
 
-/** The command's own signal does not end docker: skep has to remove the context after that signal. */
+/**
+ * Runs docker and captures its output. Ignores the command's abort signal, because the context must still be removed
+ * after that signal.
+ */
 export function askDocker(args: readonly string[], { spawn, env }: CliContext): Promise<Ran> {
   const child = spawn('docker', [...args], { stdio: ['ignore', 'pipe', 'pipe'], env: { ...env } });
   let stdout = '';

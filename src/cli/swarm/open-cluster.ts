@@ -12,7 +12,10 @@ export interface OpenCluster {
   readonly file: StatusFile;
 }
 
-/** The provider of a cluster that is real, with the cluster's status, which names it and its owner. The caller closes the provider. */
+/**
+ * Opens the provider of a non-simulated cluster, using the provider and owner in its status. The caller closes the
+ * provider.
+ */
 export async function openProvider(name: string, paths: Paths, context: CliContext): Promise<OpenCluster> {
   const status = await readStatus(paths.status, name);
   if (status === null)

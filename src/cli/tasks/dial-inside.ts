@@ -4,8 +4,8 @@ import { execIn } from '../../docker/exec-in.ts';
 import { createExecStream } from '../../docker/exec-stream.ts';
 
 /**
- * Carries a connection to a port of the container that it runs in. bash cannot say that only one side has ended, as nc can: it ends the
- * connection then.
+ * Relays stdio to a port of the container that it runs in. Unlike nc, bash cannot half-close, so it closes the
+ * connection when either side does.
  */
 export const CARRY = `
 if command -v nc >/dev/null; then exec nc 127.0.0.1 "$0"; fi
@@ -13,7 +13,10 @@ if command -v bash >/dev/null; then exec bash --norc -c 'exec 3<>"/dev/tcp/127.0
 echo 'its networks are internal, and its image has neither nc nor bash' >&2
 `;
 
-/** Opens a connection within a container, with a program of its image: its node does not reach it on internal networks. */
+/**
+ * Connects from inside a container, using a binary from its image, because the node cannot reach a container on
+ * internal networks.
+ */
 export const dialInside = async (
   engine: Engine,
   container: string,

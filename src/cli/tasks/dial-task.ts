@@ -10,14 +10,14 @@ import { addressOf, INSIDE } from './task-address.ts';
 import { engineOf, type WantedTask } from './task-containers.ts';
 
 export interface TaskDial {
-  /** Where the task is now. */
+  /** The task's current location. */
   find(): Promise<FoundTask & { readonly address: string }>;
   /** Opens a connection to a port of the task. */
   connect(port: number): Promise<Duplex>;
   close(): void;
 }
 
-/** Connects to a task, also to the one that Docker began in its place. */
+/** Connects to a task, or to its replacement if Docker reschedules it. */
 export function createTaskDial(
   cluster: ClusterName,
   wanted: WantedTask,

@@ -1,8 +1,8 @@
 import type { Command } from 'commander';
 
 /**
- * What was given of a command's options that are docker's own, in the form that docker takes.
- * @param ours the options that are skep's
+ * Converts the command's docker options back to docker arguments.
+ * @param ours skep's own options, which are not passed on
  */
 export function dockerFlags(command: Command, ours: readonly string[]): readonly string[] {
   return command.options
@@ -15,5 +15,5 @@ export function dockerFlags(command: Command, ours: readonly string[]): readonly
     });
 }
 
-/** For options that can be given several times. */
+/** Collects the values of a repeatable option. */
 export const each = (value: string, before: readonly string[] = []): readonly string[] => [...before, value];

@@ -2,14 +2,14 @@ import { createServer, type Server, type Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { badInput } from '../exit.ts';
 
-/** A port of this machine, and the port of a task that it leads to. */
+/** A local port and the task port that it forwards to. */
 export interface PortPair {
-  /** 0: any that is free. */
+  /** 0 for any free port. */
   readonly here: number;
   readonly there: number;
 }
 
-/** Reads `5432`, or `15432:5432` for another port here. */
+/** Parses `5432`, or `15432:5432` for a different local port. */
 export function parsePair(text: string): PortPair {
   const [, here, there] = /^(?:(\d{1,5}):)?(\d{1,5})$/.exec(text) ?? [];
   const pair = { here: Number(here ?? there), there: Number(there) };
@@ -18,12 +18,12 @@ export function parsePair(text: string): PortPair {
 }
 
 export interface Forwarding {
-  /** The port here. */
+  /** The local port. */
   readonly port: number;
   close(): void;
 }
 
-/** Listens on loopback, and dials for each connection that comes. Each way ends by itself, as in a direct connection. */
+/** Listens on loopback and dials the task for each connection. Supports half-close, like a direct connection. */
 export async function forwardPort(
   { here, there }: PortPair,
   dial: (port: number) => Promise<Duplex>,
@@ -41,7 +41,7 @@ export async function forwardPort(
     dial(there).then((stream) => {
       if (socket.destroyed) return void stream.destroy();
       stream.on('error', fail);
-      stream.on('close', () => socket.destroySoon()); // what has arrived is still written
+      stream.on('close', () => socket.destroySoon()); // flush buffered data first
       socket.on('close', () => stream.destroy());
       socket.pipe(stream);
       stream.pipe(socket);
@@ -58,7 +58,7 @@ export async function forwardPort(
   };
 }
 
-/** Another port here would do. */
+/** The local port is in use or privileged, so another port would work. */
 export class NotFree extends Error {}
 
 function listen(server: Server, port: number): Promise<void> {

@@ -17,12 +17,13 @@ interface Network {
 
 export const INSIDE = 'inside';
 
-/** The bridge by which tasks on overlay networks get out of their node. Docker makes it. */
+/** The bridge that Docker creates for egress traffic of tasks on overlay networks. */
 const GATEWAY = 'docker_gwbridge';
 
 /**
- * The address at which a node reaches a container of its own. `INSIDE`: only from within, since all its networks are internal. Null: it
- * does not run any more, and another one may have its address.
+ * The address at which a node can reach one of its containers. `INSIDE` if all its networks are internal, so it is
+ * reachable only from within. Null if the container is no longer running, in which case its address may have been
+ * reused.
  */
 export async function addressOf(engine: Engine, container: string, signal: AbortSignal): Promise<string | null> {
   const ask = <T>(path: string): Promise<T> => engine.call<T>({ method: 'GET', path, limitMs: LIMIT_MS }, signal);

@@ -2,13 +2,13 @@ import type { StatusFile } from '../../model/status/status.ts';
 import { tellAfterMs, troublesOf } from '../../model/status/troubles.ts';
 import { failed, type Judgement, judgeWait, type WaitTarget, waiting } from './judge-wait.ts';
 
-/** How long a cluster has been well. Times are on the monotonic clock, ms. */
+/** Tracks how long a cluster has been healthy. Times are in ms on the monotonic clock. */
 export interface Stay {
-  /** Since when it has been as wanted without a break. Null: it is not. */
+  /** Since when the target has been met continuously. Null if it is not met. */
   readonly wellSince: number | null;
-  /** Since when there is a trouble. Null: there is none. */
+  /** Since when the cluster has had a problem. Null if it has none. */
   readonly troubledSince: number | null;
-  /** It was as wanted before. */
+  /** Whether the target was met at any time during this wait. */
   readonly wasWell: boolean;
 }
 
@@ -16,14 +16,14 @@ export const NOT_YET: Stay = { wellSince: null, troubledSince: null, wasWell: fa
 
 export interface Look {
   readonly file: StatusFile | null;
-  /** A controller runs. The status of one that has ended goes on saying that all is well. */
+  /** Whether a controller is running. After a controller exits, its last status still reports a healthy cluster. */
   readonly isKept: boolean;
   readonly monotonic: number;
 }
 
 /**
- * Whether a cluster has been as wanted for `wellForMs` without a break. What skep mends soon only starts that time anew;
- * trouble of which it would tell people ends the wait.
+ * Evaluates whether a cluster has met the target continuously for `wellForMs`. A problem that skep repairs quickly only
+ * resets the timer; one that would trigger a notification fails the wait.
  */
 export function judgeStay(
   before: Stay,
@@ -62,7 +62,7 @@ function judgeWell(file: StatusFile | null, isKept: boolean, target: WaitTarget)
   return since ? waiting(`skep has not seen it since ${since}`) : judgement;
 }
 
-/** Who waits for a simulated cluster rehearses, and wants to hear of its stacks, too. */
+/** Drops the `simulated` flag, so that waiting for a simulated cluster also reports problems of its stacks. */
 function withStacks({ status }: StatusFile): Parameters<typeof troublesOf>[0] {
   const { simulated: _, ...real } = status;
   return real;

@@ -4,9 +4,9 @@ import { unrequestedRestores } from './awaited-restores.ts';
 export interface WaitTarget {
   /** `Deployed`: both `Ready` and `StacksReady`. */
   readonly for: 'Ready' | 'StacksReady' | 'Deployed' | 'Deleted';
-  /** Hash of the document that skep waits for; null: the version that the status names. */
+  /** The hash of the spec to wait for. If null, the version in the status. */
   readonly specHash: string | null;
-  /** Stack → the hash of what its files declare now. */
+  /** The hash of each stack's current files, by stack name. */
   readonly stacks?: Readonly<Record<string, string>>;
   /** With `Deployed`: the commit that the controller must have reconciled, for stacks whose hash cannot be computed here. */
   readonly commit?: string;
@@ -14,9 +14,9 @@ export interface WaitTarget {
 
 export type Judgement =
   | { readonly kind: 'done' }
-  /** `isUnseen`: the status is about other files than those that are waited for. */
+  /** `isUnseen`: the status is for a different version of the files than the target. */
   | { readonly kind: 'waiting'; readonly because: string; readonly isUnseen?: true }
-  /** It will not happen unless an operator acts. */
+  /** The target will not be met unless an operator acts. */
   | { readonly kind: 'failed'; readonly because: string };
 
 export const waiting = (because: string): Judgement => ({ kind: 'waiting', because });
@@ -27,7 +27,7 @@ const unseen = (what: string): Judgement => ({
 });
 export const failed = (because: string): Judgement => ({ kind: 'failed', because });
 
-/** What a status says about a target. Conditions are read as the kstatus library reads them. */
+/** Evaluates a status against a target. Interprets conditions as the kstatus library does. */
 export function judgeWait(file: StatusFile | null, target: WaitTarget): Judgement {
   if (target.for === 'Deleted') return judgeDeleted(file);
   const judgement = judgeRunning(file, target);
@@ -54,7 +54,7 @@ function judgeDeployed(file: StatusFile | null, target: WaitTarget): Judgement {
   return since ? waiting(`skep has not been able to observe the cluster since ${since}`) : { kind: 'done' };
 }
 
-/** The nodes need not all be ready for that. */
+/** Does not require all nodes to be ready. */
 function judgeStacks(file: StatusFile | null, { specHash, stacks: wanted = {} }: WaitTarget): Judgement {
   if (file === null) return waiting('there is no status yet');
   const { status } = file;
@@ -74,9 +74,9 @@ function judgeReady(file: StatusFile | null, specHash: string | null): Judgement
   const { status, metadata } = file;
   const wanted = specHash ?? status.specHash;
   const isSeen = status.specHash === wanted || status.observedSpecHash === wanted;
-  // A status of an older document says nothing about this one, be it good or bad.
+  // The status of an older spec, good or bad, says nothing about this one.
   if (!isSeen) return unseen('the document');
-  // The deletion is certain only once it has this time. Before that the file may come back.
+  // The deletion is certain only once this timestamp is set. Until then, the file may come back.
   if (metadata.deletionTimestamp !== undefined && status.phase !== 'Deleted') {
     return failed(`it is being deleted: ${status.because}`);
   }
@@ -93,7 +93,7 @@ function judgeReady(file: StatusFile | null, specHash: string | null): Judgement
   return isReady ? { kind: 'done' } : waiting(status.because);
 }
 
-/** Why the operator has to act: the cluster is stalled, held or paused. Null: it is none of these. */
+/** Why an operator must act, if the cluster is stalled, held or paused. Otherwise null. */
 function stopOf({ status }: StatusFile): string | null {
   const stalled = status.conditions.find(({ type, status: is }) => type === 'Stalled' && is === 'True');
   const isHeld = status.phase === 'Held' || status.phase === 'Paused';

@@ -11,7 +11,7 @@ const POLL_MS = 250;
 interface AwaitedMove {
   readonly name: string;
   readonly service: string;
-  /** 0: the service was stopped before, and is not expected to run. */
+  /** 0 if the service was already stopped, and so is not expected to run. */
   readonly replicas: number;
   /** When the move was requested, in ms since the epoch. */
   readonly since: number;

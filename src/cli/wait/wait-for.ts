@@ -15,18 +15,21 @@ export interface WaitOptions {
   readonly name: string;
   readonly target: WaitTarget;
   readonly statusDir: string;
-  /** How long it may take, without the time in which all is well. */
+  /** The timeout. Time during which the cluster is healthy does not count. */
   readonly timeoutMs: number;
-  /** How long it then has to stay so. Left out: no longer than a look. */
+  /** How long the target must then hold. If undefined, one observation is enough. */
   readonly wellForMs?: number;
 }
 
-/** Our choice: status files change at most a few times a second. */
+/** Status files change at most a few times a second. */
 const POLL_MS = 250;
-/** Once it was as wanted: it may have to stay so for a day. */
+/** Used once the target has been met, since it may have to hold for a day. */
 const CALM_POLL_MS = 5_000;
 
-/** Waits until a cluster is as desired, and has stayed so; progress goes to stderr, one line per change. Answers the exit code. */
+/**
+ * Waits until a cluster has met the target for `wellForMs`. Prints one line per change to stderr, and returns the exit
+ * code.
+ */
 export async function waitFor(
   { name, target, statusDir, timeoutMs, wellForMs = 0 }: WaitOptions,
   context: CliContext,
@@ -71,7 +74,7 @@ export async function waitFor(
     }
     const pollMs = stay.wasWell ? CALM_POLL_MS : POLL_MS;
     const restMs = Math.min(pollMs, isWell ? wellForMs : leftMs);
-    await clock.sleep(restMs, signal).catch(() => {}); // interrupted: one last look
+    await clock.sleep(restMs, signal).catch(() => {}); // if interrupted, poll once more
     if (!isWell) leftMs -= clock.monotonic() - began;
   }
 }
@@ -95,7 +98,7 @@ async function warnIfOutdated(statusDir: string, context: CliContext): Promise<v
   );
 }
 
-/** Warns when no controller is running. Commands edit files and leave intents all the same, but nothing acts on them yet. */
+/** Warns if no controller is running. Commands still edit files and queue intents, but nothing acts on them yet. */
 export async function warnIfNobodyActs(statusDir: string, context: CliContext): Promise<void> {
   if (isAlive(await readController(statusDir), context.clock.now())) return;
   say(context, `No controller is running here, so nothing happens yet. Start one: ${SKEP.run()}`);

@@ -3,36 +3,36 @@ import type { ClusterName } from '../../model/ids.ts';
 import type { Source } from '../../model/record.ts';
 import type { SourceView } from './source-view.ts';
 
-/** A place in the specs directory that claims a name. */
+/** A location in the specs directory that declares a cluster name. */
 export interface Claim {
   readonly name: ClusterName;
   readonly path: string;
   readonly line: number;
 }
 
-/** A cluster that a controller of this owner accepted, and where its document was then. */
+/** A cluster that a controller of this owner accepted, with the location of its spec at the time. */
 export interface Accepted extends Source {
   readonly name: ClusterName;
 }
 
-/** A cluster without a document, and everything that may explain why. */
+/** A cluster whose spec is missing, with the evidence that may explain why. */
 export interface Missing {
   readonly accepted: Accepted;
-  /** Where its document was last seen. When this holder never saw it, the place on its record. */
+  /** Where the spec was last seen. If this leader never saw it, the path on the record. */
   readonly path: string;
-  /** The commit that was checked out then. Null: there was none. */
+  /** The commit that was checked out at the time, or null if there was none. */
   readonly commit: string | null;
-  /** All names in that file then. Null: this holder never saw the file. */
+  /** All names in that file at the time. Null if this leader never saw the file. */
   readonly beside: ReadonlySet<ClusterName> | null;
   readonly view: SourceView;
-  /** Every place at which the listing has a name. */
+  /** Every name declared in the listing, with its location. */
   readonly claims: readonly Claim[];
-  /** Directories above `path` that have no document now → how many clusters lost theirs there. */
+  /** Ancestor directories of `path` that now contain no spec → number of specs that went missing there. */
   readonly emptied: ReadonlyMap<string, number>;
-  /** The directories in which documents were last seen: path → id of the directory. */
+  /** Directories in which specs were last seen: path → directory ID. */
   readonly folders: ReadonlyMap<string, string>;
   readonly isAccepted: (name: ClusterName) => boolean;
-  /** Says why git's history does not show that the document was removed. Null: it shows the removal, or cannot tell. */
+  /** Returns why the git history does not show the spec's removal. Null if it does, or git cannot tell. */
   readonly strayed: () => Promise<string | null>;
 }
 
@@ -41,13 +41,14 @@ type Reason = (missing: Missing) => Suspicion | null | Promise<Suspicion | null>
 const BACK = 'put the document back';
 
 /**
- * The explanations for a missing document other than its removal. An absence counts as a removal only when none of them
- * fits. They are tried in this order, and operators read the first that fits.
+ * Explanations for a missing spec other than deliberate removal. An absence counts as a removal only if none applies.
+ * They are checked in order, and the first match is reported.
  */
 const REASONS: Readonly<Record<string, Reason>> = {
   'the specs directory is gone': ({ view }) => {
     if (!view.vanished) return null;
-    // git takes a directory along with its last document. Whoever names the cluster knows which of both it was.
+    // git removes a directory together with its last file. An operator who confirms the cluster by name knows which
+    // case this is.
     return { why: 'the specs directory itself is gone', cure: 'bring it back (is a mount missing?)' };
   },
 
@@ -56,7 +57,7 @@ const REASONS: Readonly<Record<string, Reason>> = {
       view.unread.has(at),
     );
     if (place === undefined) return null;
-    // A directory may hold other documents, so the cure does not say to remove it.
+    // A directory may contain other specs, so do not suggest removing it.
     const isItsFile = place === path || place === accepted.path;
     const cure = isItsFile ? `put that right, or remove ${place}` : 'put that right';
     return { why: `${named(place)}: ${view.unread.get(place)}`, cure, isBlind: true };
@@ -78,8 +79,8 @@ const REASONS: Readonly<Record<string, Reason>> = {
 
   'another directory stands where it was, and is empty: a mount that is gone': ({ path, commit, ...missing }) => {
     const { accepted, view, emptied, folders } = missing;
-    // A checkout of another commit makes new directories, but never an empty one. When git's directory is gone too, it
-    // may have been in the directory that is missing.
+    // Checking out another commit creates new directories, but never empty ones. If the git directory is gone too, it
+    // may have been inside the missing directory.
     const isOther = view.commit !== null && view.commit !== commit && view.commit !== accepted.commit;
     const folder = above(path).find((at) => {
       const [was, is] = [folders.get(at), view.folders.get(at)];
@@ -117,7 +118,7 @@ const REASONS: Readonly<Record<string, Reason>> = {
   },
 };
 
-/** Returns why the absence need not be a removal. Null: nothing else explains it. */
+/** Returns why the absence may not be a deliberate removal, or null if nothing else explains it. */
 export async function reasonOf(missing: Missing): Promise<Suspicion | null> {
   for (const ask of Object.values(REASONS)) {
     const suspicion = await ask(missing);
@@ -126,7 +127,7 @@ export async function reasonOf(missing: Missing): Promise<Suspicion | null> {
   return null;
 }
 
-/** The directories above a file, the outermost first: `.`, `a`, `a/b` for `a/b/c.yaml`. */
+/** The ancestor directories of a file, outermost first: `.`, `a`, `a/b` for `a/b/c.yaml`. */
 export function above(path: string): readonly string[] {
   const parts = path.split('/').slice(0, -1);
   return ['.', ...parts.map((_, i) => parts.slice(0, i + 1).join('/'))];
@@ -135,10 +136,9 @@ export function above(path: string): readonly string[] {
 const named = (folder: string): string => (folder === '.' ? 'the specs directory' : folder);
 
 /**
- * Finds the new name of a renamed document: a name that was not in the file when the missing document was last seen
- * there.
- * A holder that never saw the document has only the records, and the holder before may have accepted the new name
- * already. Then a document that begins on the same line counts as the renamed one.
+ * Returns the new name of a renamed spec: a name that was not in the file when the missing spec was last seen there.
+ * A leader that never saw the spec has only the records, and the previous leader may already have accepted the new
+ * name. In that case, a spec that starts on the same line counts as the renamed one.
  */
 function renamedTo({ path, beside, accepted, claims, isAccepted }: Missing): ClusterName | null {
   const here = claims.filter((claim) => claim.path === path);

@@ -7,54 +7,51 @@ import type { SourceFile } from '../../model/status/fleet-status.ts';
 import { type Accepted, above, type Claim, reasonOf } from './absence-reasons.ts';
 import type { SourceView } from './source-view.ts';
 
-/**
- * What the present lease holder knows of missing documents. It starts with what the holder before left in
- * `_source.json`.
- */
+/** The current leader's state for missing specs, initialized from the `_source.json` of the previous leader. */
 export interface AbsenceTracker {
   readonly missed: ReadonlyMap<ClusterName, Missed>;
-  /** Where each document was when it was last seen. */
+  /** Where each spec was last seen. */
   readonly seen: ReadonlyMap<ClusterName, LastListing>;
   /**
-   * The commit at the last listing of the holder before, at which all documents were seen that were not missing then.
-   * Null: it is not known, or this holder has made a listing since.
+   * The commit of the previous leader's last listing, at which it saw every spec that was not missing. Null if unknown,
+   * or once this leader has listed the directory.
    */
   readonly commit: string | null;
-  /** The directories in which documents were last seen: path → id of the directory. */
+  /** Directories in which specs were last seen: path → directory ID. */
   readonly folders: ReadonlyMap<string, string>;
-  /** Directories that have no document now → how many clusters lost theirs there. */
+  /** Directories that now contain no spec → number of specs that went missing there. */
   readonly emptied: ReadonlyMap<string, number>;
 }
 
 interface LastListing {
   readonly path: string;
-  /** The commit that was checked out then. Null: there was none. */
+  /** The commit that was checked out at the time, or null if there was none. */
   readonly commit: string | null;
-  /** All names in that file then. Null: this holder did not see the file. */
+  /** All names in that file at the time. Null if this leader did not see the file. */
   readonly beside: ReadonlySet<ClusterName> | null;
 }
 
 interface Missed {
-  /** When the document began to be missing in the way in which it is missing now. */
+  /** When the absence entered its current state. */
   readonly firstAt: number;
   readonly firstMono: number;
   readonly suspicion: Suspicion | null;
-  /** False: files changed while they were read, so skep cannot know whether the document is there. */
+  /** False if files changed while they were read, so the spec may still exist. */
   readonly steady: boolean;
-  /** The commit with which the document went. Null: none did, or it is not known. */
+  /** The commit that removed the spec. Null if there is none, or it is unknown. */
   readonly commit: string | null;
 }
 
-/** What the next holder finds in `_source.json`. */
+/** The state persisted in `_source.json` for the next leader. */
 type Memory = Pick<SourceFile, 'commit' | 'folders' | 'missing'>;
 
-/** An id that no directory has. */
+/** An ID that matches no directory. */
 const NONE = 'none';
 
 /**
- * An absence that the holder before saw goes on, so that a restart hides no held deletion.
- * @param isDirectoryNew true: the directory was made anew, so documents accepted before were in another one
- * @param present this moment on both clocks. Left out: every absence begins anew
+ * Restores the absences that the previous leader saw, so that a restart does not hide a held deletion.
+ * @param isDirectoryNew true if the directory was recreated, so previously accepted specs were in a different one
+ * @param present the current time on both clocks. If omitted, every absence restarts.
  */
 export function trackerFrom(
   source: Memory | null,
@@ -82,7 +79,7 @@ export function memoryOf({ missed, seen, folders }: AbsenceTracker): Omit<Memory
   const missing = [...missed].flatMap(([name, { firstAt, suspicion, steady, commit }]) => {
     const last = seen.get(name);
     if (!last) return [];
-    // An absence begins anew when it was suspicious or uncertain, so only a plain one has a beginning to remember.
+    // A suspicious or uncertain absence restarts anyway, so persist the start time only for a plain one.
     const begun = steady && suspicion === null ? { since: isoTime(firstAt), ...(commit && { gone: commit }) } : {};
     return [{ name, path: last.path, commit: last.commit, ...begun }];
   });
@@ -90,18 +87,18 @@ export function memoryOf({ missed, seen, folders }: AbsenceTracker): Omit<Memory
 }
 
 /**
- * Says why git's history does not show that the document was removed. The document was accepted at one commit and last
- * seen at another. Null: the history shows the removal, or cannot tell.
+ * Returns why the git history does not show the removal of a spec that was accepted at one commit and last seen at
+ * another. Null if it does, or git cannot tell.
  */
 export type Strayed = (accepted: string | null, seen: string | null) => Promise<string | null>;
 
-/** For how many missing documents git is asked at the same time. */
+/** Maximum number of missing specs for which git is queried concurrently. */
 const ASKED_AT_ONCE = 8;
 
 /**
- * Returns the tracker after one more listing. An absence ends whenever the document is seen. An absence begins anew
- * when its suspicion ends, so that a directory that comes back file by file has the whole grace period for that.
- * `accepted`: the clusters whose deletion is not marked.
+ * Returns the tracker updated with a new listing. An absence ends when the spec is seen. It restarts when its suspicion
+ * clears, so that a directory that is restored file by file gets the full grace period.
+ * @param accepted the clusters that are not marked for deletion
  */
 export async function nextAbsences(
   before: AbsenceTracker,
@@ -153,8 +150,8 @@ function nextMissed(
 }
 
 /**
- * What the specs directory says about `name`, for the planner. `accepted`: where its record says that its document was.
- * Null: it has no record.
+ * Returns what the specs directory declares for `name`, for the planner.
+ * @param accepted the spec's location according to the record, or null if there is no record
  */
 export function declaredFor(
   name: ClusterName,
@@ -183,12 +180,12 @@ export function declaredFor(
   };
 }
 
-/** How many ms after `view` an absence is settled. 0 or less: it is settled. */
+/** Time in ms from `view` until the absence's grace period expires. Zero or less if it has expired. */
 export const settlesInMs = ({ firstMono }: Missed, { listedMono }: SourceView, graceMs: number): number =>
   firstMono + graceMs - listedMono;
 
 /**
- * A count stays while its directory has no documents. So the last of several missing documents is not taken for the
+ * A count persists while its directory has no specs, so that the last of several missing specs is not mistaken for the
  * only one.
  */
 function emptiedBy(
@@ -208,7 +205,7 @@ function seenIn(claims: readonly Claim[], commit: string | null): ReadonlyMap<Cl
   return new Map([...names].flatMap(([path, beside]) => [...beside].map((name) => [name, { path, commit, beside }])));
 }
 
-/** Every place that claims a name, with a good document or a broken one. */
+/** Every location that declares a name, whether its spec is valid or not. */
 function claimsOf(view: SourceView): readonly Claim[] {
   const good = [...view.documents.values()].map(({ cluster, source }) => ({ ...source, name: cluster }));
   const twice = [...view.conflicts].flatMap(([name, places]) => places.map((place) => ({ ...place, name })));
@@ -218,9 +215,7 @@ function claimsOf(view: SourceView): readonly Claim[] {
   return [...good, ...twice, ...broken];
 }
 
-/**
- * What is wrong with the files in which the document was accepted and last seen. These mistakes may hide the document.
- */
+/** Returns the errors in the files where the spec was accepted and last seen. These errors may hide the spec. */
 const mistakesAt = (accepted: Accepted, { path }: { readonly path: string }, view: SourceView): readonly Complaint[] =>
   [...new Set([path, accepted.path])]
     .filter((at) => view.hiding.has(at) && !view.unread.has(at))

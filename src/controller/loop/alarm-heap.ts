@@ -1,10 +1,10 @@
-/** A time (ms, on any one clock) at which a key is due. */
+/** The time (ms, on any single clock) at which a key is due. */
 interface Alarm<K> {
   readonly at: number;
   readonly key: K;
 }
 
-/** Alarms, the earliest first: a binary heap, so that one alarm among 10,000 costs some fourteen steps and not 10,000. */
+/** A binary min-heap of alarms. With 10,000 alarms, an operation takes about 14 steps instead of 10,000. */
 export interface AlarmHeap<K> {
   readonly size: number;
   push(alarm: Alarm<K>): void;

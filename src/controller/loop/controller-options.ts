@@ -18,16 +18,13 @@ import type { Outcome } from './workers.ts';
 /** Everything that `src/main` builds for the loop. */
 export interface ControllerOptions {
   readonly owner: string;
-  /** The id of this controller, new for each process. */
+  /** This controller's ID, unique per process. */
   readonly id: string;
   readonly pid: number;
   readonly version: string;
-  /** The directory as the operator wrote it, for `_source.json`. */
+  /** The directory as the operator specified it, for `_source.json`. */
   readonly specsDirectory: string;
-  /**
-   * True: this process made the directory, since it was not there. A document that is missing in it was not removed by
-   * an operator.
-   */
+  /** True if this process created the directory. A spec that is missing from it was then not removed by an operator. */
   readonly isDirectoryNew?: boolean;
   readonly source: Source;
   readonly watch: WatchFiles;
@@ -37,20 +34,20 @@ export interface ControllerOptions {
   readonly leaseTimes?: LeaseTimes;
   readonly records: (signal: AbortSignal) => Promise<RecordsView>;
   readonly changedStacks?: NonNullable<KnowledgeOptions['changedStacks']>;
-  /** Runs one pass. It must return soon after `stopping` aborts, and it throws only when skep has a bug. */
+  /** Runs one reconciliation. Must return soon after `stopping` aborts, and throws only on a bug. */
   readonly reconcile: (cluster: ClusterName, context: PassContext) => Promise<Outcome>;
-  /** Passes on the hints of all providers until the signal aborts. */
+  /** Forwards change hints from all providers until the signal aborts. */
   readonly hints: (onHint: (cluster: ClusterName) => void, signal: AbortSignal) => void;
   readonly onStandby?: (lease: Lease) => void;
-  /** Runs beside the passes while this controller holds the lease, and ends soon after `signal` aborts. */
+  /** Background task that runs while this controller holds the lease. Must return soon after `signal` aborts. */
   readonly whileLeading?: (depth: () => QueueDepth, signal: AbortSignal) => Promise<void>;
-  /** How many passes run at the same time. */
+  /** Maximum number of concurrent reconciliations. */
   readonly workers: number;
   readonly resyncMs: number;
-  /** How often the specs directory is listed without a hint. */
+  /** Interval for listing the specs directory when no hint arrives. */
   readonly relistMs: number;
   readonly deletionGraceMs: number;
-  /** True: the controller ends when every cluster is at rest. */
+  /** If true, the controller exits once every cluster is settled. */
   readonly once: boolean;
   readonly clock: Clock;
   readonly random: Random;
@@ -59,7 +56,7 @@ export interface ControllerOptions {
 
 export type ControllerEnd =
   | { readonly kind: 'stopped' }
-  /** `--once`: how each cluster rests, and what is wrong with the directory. */
+  /** For `--once`: the final state of each cluster, and the errors in the specs directory. */
   | {
       readonly kind: 'rested';
       readonly clusters: readonly RestedCluster[];

@@ -11,8 +11,8 @@ export type { ControllerEnd, ControllerOptions } from './controller-options.ts';
 const BEAT_MS = 5_000;
 
 /**
- * Keeps the clusters while this controller holds the lease, and stands by while another one does. It ends within 5 s
- * after `signal` aborts, or by itself with `once`. Trouble with providers or files never makes it reject.
+ * Manages the clusters while this controller holds the lease, and stands by otherwise. Returns within 5 s after
+ * `signal` aborts, or on its own with `once`. Never rejects because of provider or file errors.
  */
 export async function runController(options: ControllerOptions, signal: AbortSignal): Promise<ControllerEnd> {
   const { lease, clock, random, sink, id, leaseTimes = LEASE_TIMES } = options;
@@ -48,7 +48,7 @@ export async function runController(options: ControllerOptions, signal: AbortSig
       ended.abort();
       await beating;
     }
-    // After a lost lease the file belongs to the next holder.
+    // After the lease is lost, the file belongs to the next leader.
     if (signal.aborted || result.kind === 'rested') await writeBeat('stopped', leadership.term);
   }
 
@@ -70,7 +70,7 @@ export async function runController(options: ControllerOptions, signal: AbortSig
 }
 
 /**
- * The highest term that the records and the statuses name now. The statuses carry it too, in case the lease and a
+ * Returns the highest term in the records and the statuses. The statuses also store the term, in case the lease and a
  * provider are lost together.
  */
 async function readHighestTerm({ records, statuses }: ControllerOptions, signal: AbortSignal): Promise<number> {

@@ -1,20 +1,16 @@
-/**
- * A queue that holds each value at most once and lets any value leave from the middle. All calls take the same time,
- * whatever the size.
- */
+/** A FIFO queue of unique values that supports removal from any position. All operations take constant time. */
 export interface FifoSet<T> {
   readonly size: number;
   has(value: T): boolean;
   add(value: T): void;
   delete(value: T): void;
-  /** Takes the oldest out; undefined when there is none. */
+  /** Removes and returns the oldest value, or undefined if the queue is empty. */
   shift(): T | undefined;
 }
 
 export function createFifoSet<T>(): FifoSet<T> {
   const values = new Set<T>();
-  // This iterator is kept, since a new one would step over the places of all values that left since V8 last packed the
-  // set.
+  // Reuse the iterator: a new one would have to skip every entry deleted since V8 last compacted the set.
   let oldest = values.values();
   return {
     get size() {
@@ -26,7 +22,7 @@ export function createFifoSet<T>(): FifoSet<T> {
     shift() {
       let next = oldest.next();
       if (next.done) {
-        // An iterator that reached the end stays there, so begin a new one.
+        // An exhausted iterator stays exhausted, so create a new one.
         oldest = values.values();
         next = oldest.next();
       }

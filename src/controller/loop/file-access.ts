@@ -13,7 +13,8 @@ export interface FileAccess {
   /** The real path, with all links followed. */
   realpath(path: string): Promise<string>;
   /**
-   * The bytes and the stat of the same file. The bytes are null when it is no regular file or has more than `maxBytes`.
+   * Returns the content and stat of the same file. The content is null if the file is not a regular file or exceeds
+   * `maxBytes`.
    */
   readFile(path: string, maxBytes: number): Promise<{ readonly stat: FileStat; readonly bytes: Uint8Array | null }>;
 }
@@ -26,9 +27,9 @@ interface Entry {
 export interface FileStat {
   readonly kind: 'file' | 'directory' | 'other';
   readonly size: number;
-  /** Changes when the file is replaced or changed. Made from device, inode, size and times of change. */
+  /** Changes when the file is replaced or modified. Derived from device, inode, size, mtime and ctime. */
   readonly stamp: string;
-  /** Changes when another file or directory takes this place, but not when the content changes. */
+  /** Changes when the file or directory is replaced, but not when its content changes. */
   readonly id: string;
 }
 
@@ -40,7 +41,7 @@ export const realFiles: FileAccess = {
   stat: async (path) => statOf(await stat(path)),
   realpath,
   async readFile(path, maxBytes) {
-    // Without O_NONBLOCK, opening a named pipe put in a file's place would wait for its writer for ever.
+    // Without O_NONBLOCK, opening a named pipe at this path would block forever waiting for a writer.
     const file = await open(path, constants.O_RDONLY | constants.O_NONBLOCK);
     try {
       const seen = statOf(await file.stat());
@@ -56,7 +57,7 @@ const statOf = (s: Stats): FileStat => ({
   kind: kindOf(s),
   size: s.size,
   stamp: [s.dev, s.ino, s.size, s.mtimeMs, s.ctimeMs].join(':'),
-  // The device is left out, since its number may change when the host restarts.
+  // Omits the device number, which may change when the host reboots.
   id: [s.ino, s.birthtimeMs].join(':'),
 });
 

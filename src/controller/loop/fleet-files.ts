@@ -10,17 +10,17 @@ import type { Knowledge } from './knowledge.ts';
 import { createNudge } from './nudge.ts';
 import type { SourceView } from './source-view.ts';
 
-/** Keeps `index.json` and `_source.json` up to date. They sum up the statuses and the specs directory. */
+/** Maintains `index.json` and `_source.json`, which summarize the statuses and the specs directory. */
 export interface FleetFiles {
-  /** Takes in a status as it was before the first pass. */
+  /** Loads a status that existed before the first reconciliation. */
   begin(status: StatusFile): void;
-  /** Call this when something that the files sum up has changed. */
+  /** Call when any summarized state has changed. */
   touch(): void;
   /** Writes the files after each change until `signal` aborts, and then once more. Never rejects. */
   run(signal: AbortSignal): Promise<void>;
 }
 
-/** How long to wait for more changes before writing: many statuses change together, and readers of the sum can wait. */
+/** Debounce delay for writes. Statuses often change together, and the summary is not urgent. */
 const COALESCE_MS = 200;
 const HELD = 'DeletionHeld';
 
@@ -65,7 +65,7 @@ export function createFleetFiles(
   };
 }
 
-/** The part of a status that is summed up. The rest may be large and is not kept. */
+/** The part of a status that is summarized. The rest may be large and is not retained. */
 interface Member {
   readonly row: IndexFile['clusters'][number];
   readonly heldDeletions: SourceFile['heldDeletions'];

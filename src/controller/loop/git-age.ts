@@ -3,8 +3,8 @@ import { runProgram } from '../../base/run-program.ts';
 import { HASH } from './git-commit.ts';
 
 /**
- * How one commit relates to another of the same repository. `isWhole`: the repository has its whole history, so the
- * commit really does not descend from the other. In a shallow clone it still may.
+ * The ancestry of one commit relative to another in the same repository. `isWhole` means that the repository has its
+ * full history, so the commit definitely does not descend from the other. In a shallow clone it still may.
  */
 export type Age =
   /** The commit is an ancestor of the other. */
@@ -12,19 +12,19 @@ export type Age =
   /** The commit descends from the other. */
   | { readonly kind: 'newer' }
   | { readonly kind: 'beside'; readonly isWhole: boolean }
-  /** The repository does not know (a shallow clone, a rewritten history, another repository), or there is no git. */
+  /** The repository cannot tell (shallow clone, rewritten history, different repository), or git is not installed. */
   | { readonly kind: 'unknown'; readonly isWhole: boolean; readonly because: string }
-  /** git did not answer this time. */
+  /** git timed out or failed to start. May succeed on retry. */
   | { readonly kind: 'silent'; readonly because: string };
 
-/** Says how `commit` relates to `other`, both in the repository at `gitDir`. Never rejects. */
+/** Returns the ancestry of `commit` relative to `other` in the repository at `gitDir`. Never rejects. */
 export type AgeOf = (gitDir: string, commit: string, other: string) => Promise<Age>;
 
-/** How long git may take. Our choice: an answer takes some milliseconds, also with thousands of commits in between. */
+/** Timeout for git. A query takes milliseconds, even across thousands of commits. */
 const LIMIT_MS = 2_000;
 const NEVER = new AbortController().signal;
 
-/** Asks the git program. The options below keep git from opening connections, prompts and locks. */
+/** Runs the git binary, configured so that it opens no connections, shows no prompts and takes no locks. */
 export const gitAge: AgeOf = async (gitDir, commit, other) => {
   if (![commit, other].every((hash) => HASH.test(hash))) return unknown('a commit has no git hash');
   const newer = await git(gitDir, 'merge-base', '--is-ancestor', other, commit);
@@ -33,7 +33,7 @@ export const gitAge: AgeOf = async (gitDir, commit, other) => {
   const older = await git(gitDir, 'merge-base', '--is-ancestor', commit, other);
   if (typeof older === 'object') return older;
   if (older === 'yes') return { kind: 'older' };
-  // An older git does not know this option and fails. That counts as a shallow clone, so nothing is concluded from it.
+  // Older git versions fail on this option. That is treated as a shallow clone, so nothing is concluded.
   const isWhole = (await git(gitDir, 'rev-parse', '--is-shallow-repository')) === 'false';
   if (older === 'no') return { kind: 'beside', isWhole };
   return { ...unknown('this repository does not have both'), isWhole };
@@ -42,12 +42,11 @@ export const gitAge: AgeOf = async (gitDir, commit, other) => {
 const unknown = (because: string) => ({ kind: 'unknown', isWhole: false, because }) as const;
 
 /**
- * Returns the output of git, or `yes` when git succeeds without output, `no` when git ends with 1, and `fails` when it
- * ends with a higher code.
+ * Returns git's output, or `yes` for success without output, `no` for exit code 1, and `fails` for a higher exit code.
  */
 export async function git(gitDir: string, ...args: readonly string[]): Promise<string | Age> {
-  // Only these variables are passed on: GIT_* variables would lead git elsewhere. A partial clone would fetch what it
-  // lacks, so that is switched off.
+  // Pass only these variables, because inherited GIT_* variables could redirect git. Disable lazy fetching in partial
+  // clones.
   const env = {
     PATH: process.env.PATH ?? '',
     GIT_ALLOW_PROTOCOL: 'none',

@@ -6,7 +6,7 @@ import type { FileAccess } from './file-access.ts';
 import { git } from './git-age.ts';
 import type { Checkout } from './git-commit.ts';
 
-/** Says who wrote the file at `path`, an absolute one. Null: git does not say. Never rejects. */
+/** Returns the author of the file at the absolute `path`, or null if git cannot tell. Never rejects. */
 export type AuthorOf = (files: FileAccess, checkout: Checkout, path: string) => Promise<Authorship | null>;
 
 export const gitAuthor: AuthorOf = async (files, { gitDir, root }, path) => {
@@ -17,7 +17,7 @@ export const gitAuthor: AuthorOf = async (files, { gitDir, root }, path) => {
   if (inTree.startsWith('..')) return null;
   const committed = await git(gitDir, 'rev-parse', '--verify', '--quiet', `HEAD:${inTree}`);
   if (typeof committed === 'object') return null;
-  // git stores a text without the carriage returns that a checkout on Windows has.
+  // git stores text without the carriage returns of a Windows checkout.
   const text = Buffer.from(bytes).toString('latin1').replaceAll('\r\n', '\n');
   const isCommitted = [bytes, Buffer.from(text, 'latin1')].some((one) => blobOf(one, committed.length) === committed);
   if (!isCommitted) return 'by hand';
@@ -26,7 +26,7 @@ export const gitAuthor: AuthorOf = async (files, { gitDir, root }, path) => {
   return commit && author ? { commit, author, subject: subject ?? '' } : null;
 };
 
-/** The name that git gives to this content, as long as its other names are. */
+/** The git blob ID of this content. `length` selects the repository's hash algorithm. */
 const blobOf = (bytes: Uint8Array, length: number): string =>
   createHash(length === 64 ? 'sha256' : 'sha1')
     .update(`blob ${bytes.length}\0`)

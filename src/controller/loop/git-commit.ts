@@ -3,28 +3,28 @@ import type { FileAccess } from './file-access.ts';
 
 /** A full SHA-1 or SHA-256 hash. */
 export const HASH = /^[0-9a-f]{40}([0-9a-f]{24})?$/;
-/** The largest git file that is read. A mirror with 100,000 packed refs has about 7 MB of them. */
+/** Maximum size of a git file to read. A mirror with 100,000 packed refs has about 7 MB of them. */
 const MAX_BYTES = 16 * 1024 * 1024;
 
 /** The git work tree that contains a directory. */
 export interface Checkout {
   /** The git directory of this work tree. A linked work tree has its own. */
   readonly gitDir: string;
-  /** The folder whose files it keeps. */
+  /** The root directory of the work tree. */
   readonly root: string;
-  /** The commit that HEAD names. Null: it cannot be read. */
+  /** The commit that HEAD points to, or null if it cannot be read. */
   readonly commit: string | null;
   /**
-   * True: git holds the lock of its index, as it does while it changes files. HEAD changes only after that, so the
-   * files may be from either commit. A git process that was killed leaves the lock behind, and git refuses to work
-   * there until an operator removes it.
+   * True if git holds its index lock, as it does while updating files. HEAD changes only afterwards, so the files may
+   * be from either commit. A killed git process leaves the lock behind, and git then refuses to work until an operator
+   * removes it.
    */
   readonly isLocked: boolean;
 }
 
 /**
- * Reads what is checked out where `directory` is. Null: it is in no git work tree. This reads git's own files (HEAD,
- * loose and packed refs, linked work trees) and needs no git program. `directory` is a real path.
+ * Reads the checkout that contains `directory`, a real path. Returns null outside a git work tree. Reads git's own
+ * files (HEAD, loose and packed refs, linked work trees), so it needs no git binary.
  */
 export async function readCheckout(files: FileAccess, directory: string): Promise<Checkout | null> {
   const found = await findGitDir(files, directory);
@@ -51,8 +51,8 @@ async function readCommit(files: FileAccess, gitDir: string): Promise<string | n
 }
 
 /**
- * Finds the nearest `.git` upwards: a directory, or a file that says `gitdir: …` (linked work tree, submodule,
- * git-sync).
+ * Searches upwards for the nearest `.git`: a directory, or a file that contains `gitdir: …` (linked work tree,
+ * submodule, git-sync).
  */
 async function findGitDir(files: FileAccess, start: string): Promise<Pick<Checkout, 'gitDir' | 'root'> | null> {
   for (let at = start; ; at = dirname(at)) {

@@ -9,10 +9,7 @@ import { createNudge } from './nudge.ts';
 import type { Source } from './source.ts';
 import type { WatchFiles } from './watch-files.ts';
 
-/**
- * How long to wait for more changes: an editor or a checkout makes several within this time. A pass begins within 150
- * ms of a change.
- */
+/** A missing directory cannot be watched, so it is polled at this interval. */
 const DEBOUNCE_MS = 50;
 /** A missing directory cannot be watched, so it is listed this often. */
 const VANISHED_RELIST_MS = 1_000;
@@ -29,7 +26,7 @@ export interface LookingOptions {
   readonly nextResyncMs: () => number;
   /** Called when a listing finds the record of a cluster that was not known. */
   readonly onFound: (cluster: ClusterName) => void;
-  /** Called after each look. */
+  /** Called on a file change hint. The returned function is called once the changed files have been read. */
   readonly onLooked: () => void;
   /**
    * Called when a hint says that files changed. The function that it returns is called once the changed files are read.
@@ -50,7 +47,7 @@ export function createLooking({ knowledge, source, inbox, statuses, clock, ...op
   async function look(signal: AbortSignal): Promise<void> {
     await knowledge.look(signal);
     if (signal.aborted) return;
-    // A change between the listing and the start of the new watcher gives no hint, so list once more.
+    // A change between the listing and the start of the new watcher produces no hint, so list again.
     const box = inbox.directory === null ? [] : [inbox.directory];
     if (await files.set([...(await source.watchPaths()), ...box])) changed.nudge();
     options.onLooked();

@@ -16,21 +16,18 @@ import type { Priority } from './work-queue.ts';
 
 export interface RecordsView {
   readonly records: readonly ClusterRecord[];
-  /** Clusters whose record exists and cannot be read. */
+  /** Clusters whose record exists but cannot be read. */
   readonly unreadable: readonly ClusterName[];
-  /** Which records could not be listed, for people. Null: all were listed. */
+  /** A message that names the records that could not be listed. Null if all were listed. */
   readonly missing: string | null;
 }
 
 export interface KnowledgeOptions {
   readonly source: Source;
   readonly inbox: Inbox;
-  /**
-   * Lists the records of this owner from every provider. Providers that do not answer are left out, and `missing` names
-   * them.
-   */
+  /** Lists this owner's records from every provider. Unreachable providers are skipped and named in `missing`. */
   readonly records: (signal: AbortSignal) => Promise<RecordsView>;
-  /** Clusters whose compose files have changed. Left out: none has any. */
+  /** Returns the clusters whose Compose files have changed. Omitted if no cluster has any. */
   readonly changedStacks?: () => Promise<readonly ClusterName[]>;
   readonly deletionGraceMs: number;
   readonly clock: Clock;
@@ -38,25 +35,27 @@ export interface KnowledgeOptions {
   readonly enqueue: (cluster: ClusterName, priority: Priority) => void;
 }
 
-/** What one lease holder knows of the specs directory, the records and the intents. */
+/** The leader's cached view of the specs directory, the records and the intents. */
 export interface Knowledge {
-  /** Takes in what the holder before noted. Called once, before the first look. */
+  /** Loads the state that the previous leader persisted. Called once, before the first refresh. */
   begin(source: SourceFile | null, isDirectoryNew?: boolean): void;
-  /** What the next holder needs to know of missing documents. */
+  /** The state of missing specs to persist for the next leader. */
   memory(): Pick<SourceFile, 'folders' | 'missing'>;
-  /** Looks at all of these and queues the clusters for which something changed. Never rejects. */
+  /** Refreshes the cache and enqueues the clusters for which something changed. Never rejects. */
   look(signal: AbortSignal): Promise<void>;
   lookAtRecords(signal: AbortSignal): Promise<void>;
   view(): SourceView | null;
-  /** All clusters that have a document, a record or an intent. */
+  /** All clusters that have a spec, a record or an intent. */
   clusters(): ReadonlySet<ClusterName>;
-  /** Whether `clusters()` has this cluster. Called for each pass and each hint, so it builds no set. */
+  /**
+   * Whether `clusters()` contains this cluster. Builds no set, because it is called for every reconciliation and hint.
+   */
   knows(cluster: ClusterName): boolean;
-  /** What the last listing says about a cluster. One pass uses the same snapshot to its end. */
+  /** What the last listing declares for a cluster. A reconciliation uses one snapshot throughout. */
   snapshot(cluster: ClusterName): Pick<PassContext, 'declared' | 'listedAt'>;
   records(): Iterable<ClusterRecord>;
   intents(cluster: ClusterName): readonly PendingIntent[];
-  /** How many ms until the next absence can settle. Null: none can. */
+  /** Time in ms until the next absence's grace period expires, or null if none is pending. */
   settlesInMs(): number | null;
   noteRecord(cluster: ClusterName, record: ClusterRecord | null): void;
   noteIntentDone(id: string): void;
@@ -70,7 +69,7 @@ export function createKnowledge(options: KnowledgeOptions): Knowledge {
   let records = new Map<ClusterName, ClusterRecord>();
   let unreadable: readonly ClusterName[] = [];
   let intents: readonly PendingIntent[] = [];
-  /** What the directory said about each cluster when the cluster was last queued. */
+  /** What the directory declared for each cluster when it was last enqueued. */
   let told = new Map<ClusterName, { readonly kind: string; readonly place: string }>();
 
   const acceptedOf = (record: ClusterRecord): Accepted => ({ ...record.source, name: record.cluster });
@@ -80,7 +79,7 @@ export function createKnowledge(options: KnowledgeOptions): Knowledge {
       const { records: listed, missing, ...rest } = await options.records(signal);
       unreadable = rest.unreadable;
       if (missing) sink.emit('SKP411', { what: missing });
-      // Records that could not be listed are kept from before: clusters stay known while their provider is down.
+      // Retain cached records that could not be listed, so that clusters stay known while their provider is down.
       const kept = missing ? [...records.values()] : [];
       records = new Map([...kept, ...listed].map((record) => [record.cluster, record]));
     } catch (error) {
@@ -121,11 +120,10 @@ export function createKnowledge(options: KnowledgeOptions): Knowledge {
       const record = records.get(cluster) ?? null;
       const declared = listed(cluster)(record);
       const { kind, place: where } = summary(declared);
-      // A new commit may end a hold, or begin one.
+      // A new commit may clear or cause a hold.
       const place = `${commit} ${where}`;
       const before = told.get(cluster);
-      // When a controller starts, most documents are as they were accepted. Their clusters wait behind those whose
-      // documents changed.
+      // At startup most specs are unchanged. Queue their clusters behind those whose specs changed.
       if (before === undefined && isAccepted(declared, record)) enqueue(cluster, 'resync');
       else if (before?.kind !== kind) enqueue(cluster, 'spec');
       else if (before.place !== place) enqueue(cluster, 'resync');
@@ -135,7 +133,7 @@ export function createKnowledge(options: KnowledgeOptions): Knowledge {
     told = next;
   }
 
-  /** What the last listing says, without a check of the commit's age. */
+  /** What the last listing declares, without checking the commit's ancestry. */
   function listed(cluster: ClusterName): (record: ClusterRecord | null) => Declared {
     const [seen, known] = [listing(), tracker];
     return (record) => declaredFor(cluster, seen, known, record ? acceptedOf(record) : null, deletionGraceMs);
@@ -194,17 +192,14 @@ export function createKnowledge(options: KnowledgeOptions): Knowledge {
   };
 }
 
-/**
- * Whether the absence of a document may lead to a deletion by itself. A suspicious absence needs a `confirm` from an
- * operator.
- */
+/** Whether a missing spec may lead to automatic deletion. A suspicious absence needs an operator's `confirm`. */
 const mayGo = (record: ClusterRecord | undefined, suspicion: unknown): boolean =>
   record !== undefined && (suspicion === null || record.intents.some(({ kind }) => kind === 'confirm'));
 
 const isAccepted = (declared: Declared, record: ClusterRecord | null): boolean =>
   declared.kind === 'document' && declared.desired.specHash === record?.specHash;
 
-/** `kind` changes when the cluster itself is concerned, `place` when only its status is. */
+/** `kind` changes when the cluster itself is affected, `place` when only its status is. */
 function summary(declared: Declared): { kind: string; place: string } {
   switch (declared.kind) {
     case 'document':

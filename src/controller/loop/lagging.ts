@@ -4,24 +4,21 @@ import type { ClusterRecord } from '../../model/record.ts';
 import type { Age } from './git-age.ts';
 import type { Source } from './source.ts';
 
-/**
- * Guards against a checkout that went back, is on another line of history, or is older than the one that another
- * controller had.
- */
+/** Guards against a checkout that was rewound, has diverged, or is older than another controller's. */
 export interface LaggingGuard {
   /**
    * Returns `declared`, with `behind` when `commit` is older than the commit from which the recorded spec was accepted.
    */
   heed(declared: Declared, record: ClusterRecord | null, commit: string | null): Promise<Declared>;
   /**
-   * Returns why `commit` does not show that the document was removed. The document was accepted at one commit and last
-   * seen at another. Null: the commit shows the removal, or git cannot tell.
+   * Returns why `commit` does not show the removal of a spec that was accepted at one commit and last seen at another.
+   * Null if it does, or git cannot tell.
    */
   strayed(commit: string | null, accepted: string | null, seen: string | null): Promise<string | null>;
 }
 
 export function createLaggingGuard(source: Pick<Source, 'ageOf'>, sink: EventSink): LaggingGuard {
-  /** git's answers while `commit` is checked out, by the pair of commits. They are kept, since history does not change. */
+  /** Cached results by commit pair, while `commit` is checked out. History is immutable, so they stay valid. */
   let answers = { commit: '', ages: new Map<string, Age>() };
 
   async function ageOf(commit: string, other: string, one = commit): Promise<Age> {
@@ -40,13 +37,13 @@ export function createLaggingGuard(source: Pick<Source, 'ageOf'>, sink: EventSin
   }
 
   /**
-   * Returns the last commit that is known to have had the document. That is the one at which it was seen last, unless the
-   * accepted one descends from it: a controller that died right after it accepted a document did not note the commit.
+   * Returns the last commit known to contain the spec: the one where it was last seen, unless the accepted commit
+   * descends from that. A controller that crashed right after accepting a spec did not persist the commit.
    */
   async function lastWith(commit: string, accepted: string | null, seen: string): Promise<string> {
     if (accepted === null || !isAstray(await ageOf(commit, accepted))) return seen;
     const { kind } = await ageOf(commit, seen, accepted);
-    // While git does not answer, the document counts as hidden rather than removed.
+    // While git is not responding, treat the spec as hidden, not removed.
     return kind === 'newer' || kind === 'silent' ? accepted : seen;
   }
 
@@ -71,7 +68,7 @@ export function createLaggingGuard(source: Pick<Source, 'ageOf'>, sink: EventSin
   };
 }
 
-/** Whether a commit certainly does not descend from the other. */
+/** Whether a commit definitely does not descend from the other. */
 const isAstray = (age: Age): boolean => (age.kind === 'beside' || age.kind === 'unknown') && age.isWhole;
 
 function whyOlder(age: Age, commit: string, accepted: string): string | null {
@@ -81,5 +78,5 @@ function whyOlder(age: Age, commit: string, accepted: string): string | null {
   return null;
 }
 
-/** The first characters of a hash, enough for people. */
+/** Abbreviates a hash for display. */
 const short = (commit: string): string => commit.slice(0, 10);

@@ -6,28 +6,28 @@ import { isSameLease, type LeaseTimes, NOBODY, rest, withLimit } from './lease-t
 
 export interface StandbyOptions {
   readonly store: LeaseStore;
-  /** The id of this controller, new for each process. */
+  /** This controller's ID, unique per process. */
   readonly id: string;
   readonly clock: Clock;
   readonly random: Random;
   readonly sink: EventSink;
   readonly times: LeaseTimes;
-  /** The highest term on any record of this owner. 0: there is no record. Null: it cannot be read. */
+  /** The highest term on any record of this owner: 0 if there are no records, null if they cannot be read. */
   readonly highestTerm: () => Promise<number | null>;
   readonly onStandby: (lease: Lease) => void;
 }
 
 export interface TakenLease {
   readonly lease: Lease;
-  /** True: the store knew no holder before. Null: this controller itself was the holder before. */
+  /** True if the store had no previous holder. Null if this controller was the previous holder. */
   readonly isFirst: boolean | null;
-  /** The monotonic time just before the lease was written. Other controllers count from the write on. */
+  /** Monotonic time just before the lease was written. Other controllers measure expiry from the write. */
   readonly since: number;
 }
 
 /**
- * Looks at the lease until it is free and this controller takes it. Returns null once `signal` is aborted. Errors of
- * the store do not end the wait.
+ * Polls until the lease is free and this controller acquires it. Returns null once `signal` aborts. Store errors do not
+ * end the wait.
  */
 export async function waitForLease(options: StandbyOptions, signal: AbortSignal): Promise<TakenLease | null> {
   const { store, clock, random, sink, times, onStandby } = options;
@@ -56,9 +56,9 @@ export async function waitForLease(options: StandbyOptions, signal: AbortSignal)
 
 interface Watched {
   readonly lease: Lease | null;
-  /** When this controller first saw the lease like this, on the monotonic clock. */
+  /** Monotonic time at which this controller first saw this version of the lease. */
   readonly since: number;
-  /** How long it must stay unchanged before it is free. */
+  /** How long the lease must stay unchanged to count as expired. */
   readonly waitMs: number;
 }
 
@@ -81,16 +81,16 @@ async function watch(
 }
 
 /**
- * The lease is missing, and records show that there was one. Its holder may still run without reaching the store. Such
- * a holder stops its work one lease time after its last renewal. So this writes a lease that belongs to no controller
- * and lets it run out like any other. Waiting alone would not do: a missing lease does not show whether another
- * controller took and lost one in between.
+ * Handles a missing lease when the records show that one existed. Its holder may still be running without access to the
+ * store, and stops one lease duration after its last renewal. So this writes a placeholder lease that no controller
+ * owns, and lets it expire. Just waiting would be unsafe: a missing lease does not show whether another controller
+ * acquired and lost one in between.
  */
 async function vacate({ store, id, clock, times, highestTerm }: StandbyOptions): Promise<Watched | null> {
   const term = (await highestTerm()) ?? 0;
   const lease = { holder: `${NOBODY}${id}`, term, renewals: Math.floor(clock.monotonic()), released: false };
   const swapped = await withLimit(clock, times.callMs, (limit) => store.swap(null, lease, limit));
-  // Null: another controller wrote a lease in the meantime, so look again.
+  // If another controller wrote a lease first, return null to read it again.
   return swapped ? { lease, since: clock.monotonic(), waitMs: times.leaseMs } : null;
 }
 
@@ -98,9 +98,8 @@ async function take(seen: Lease | null, options: StandbyOptions): Promise<TakenL
   const { store, id, clock, times, highestTerm } = options;
   const term = Math.max(seen?.term ?? 0, (await highestTerm()) ?? 0) + 1;
   const since = clock.monotonic();
-  // After the store was lost, the same holder may get the same term again. Controllers that watched the former lease
-  // must see that this is another one. The monotonic clock of one holder never shows the same time twice, so it tells
-  // them apart.
+  // After the store is lost, the same holder may get the same term again, and standbys must still see a different
+  // lease. One holder's monotonic clock never repeats, so it distinguishes the two.
   const lease = { holder: id, term, renewals: Math.floor(since), released: false };
   const swapped = await withLimit(clock, times.callMs, (limit) => store.swap(seen, lease, limit));
   const isFirst = seen?.holder === id ? null : seen === null || seen.holder.startsWith(NOBODY);

@@ -3,18 +3,18 @@ import type { Lease } from '../../model/lease.ts';
 
 /** All times are in ms, on the monotonic clock. */
 export interface LeaseTimes {
-  /** A lease is free when it did not change for this long. */
+  /** A lease expires after being unchanged for this long. */
   readonly leaseMs: number;
   readonly renewMs: number;
   /**
-   * A holder that could not renew for this long begins no further effect. The rest of `leaseMs` is left for effects to
-   * end.
+   * A holder that cannot renew for this long starts no more side effects. The rest of `leaseMs` lets running ones
+   * finish.
    */
   readonly giveUpMs: number;
-  /** How often a standby looks. Each pause is longer by a random part of up to `lookJitter`. */
+  /** A standby's poll interval. Each wait is extended by a random fraction of up to `lookJitter`. */
   readonly lookMs: number;
   readonly lookJitter: number;
-  /** How long one call to the store may take. */
+  /** Timeout for one call to the store. */
   readonly callMs: number;
 }
 
@@ -31,7 +31,7 @@ export const LEASE_TIMES: LeaseTimes = {
   callMs: 1_500,
 };
 
-/** The holder of a lease that belongs to no controller: this text, then the id of the controller that wrote it. */
+/** Holder prefix of a placeholder lease that no controller owns. The ID of the controller that wrote it follows. */
 export const NOBODY = 'nobody, says ';
 
 export function isSameLease(a: Lease | null, b: Lease | null): boolean {
@@ -39,7 +39,7 @@ export function isSameLease(a: Lease | null, b: Lease | null): boolean {
   return a.holder === b.holder && a.term === b.term && a.renewals === b.renewals && a.released === b.released;
 }
 
-/** Returns what `call` returns. Rejects after `ms` and aborts the call's signal. */
+/** Returns the result of `call`. After `ms`, rejects and aborts the call's signal. */
 export async function withLimit<T>(clock: Clock, ms: number, call: (signal: AbortSignal) => Promise<T>): Promise<T> {
   const over = new AbortController();
   const answered = new AbortController();
@@ -54,7 +54,7 @@ export async function withLimit<T>(clock: Clock, ms: number, call: (signal: Abor
   }
 }
 
-/** Sleeps. An abort ends the sleep early and is no error. */
+/** Sleeps. An abort ends the sleep early without an error. */
 export async function rest(clock: Clock, ms: number, signal: AbortSignal): Promise<void> {
   await clock.sleep(Math.max(0, ms), signal).catch(() => {});
 }

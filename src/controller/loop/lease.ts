@@ -2,38 +2,38 @@ import { describeError } from '../../base/events.ts';
 import { type StandbyOptions, type TakenLease, waitForLease } from './lease-standby.ts';
 import { rest, withLimit } from './lease-times.ts';
 
-/** What a controller has while it holds the lease. */
+/** A controller's handle on the lease while it is the leader. */
 export interface Leadership {
   readonly term: number;
-  /** True: the lease store knew no holder before this controller. */
+  /** True if the lease store had no holder before this controller. */
   readonly isFirst: boolean;
-  /** Aborts when the lease is lost or the controller has to end. Begin no further effect then. */
+  /** Aborts when the lease is lost or the controller shuts down. No side effect may start afterwards. */
   readonly signal: AbortSignal;
-  /** Aborts when the lease is lost and another controller may begin. Break off all effects under way then. */
+  /**
+   * Aborts when the lease is lost and another controller may take over. All in-flight side effects must then be
+   * cancelled.
+   */
   readonly over: AbortSignal;
   /**
-   * Ask this right before each effect. It also notices what the signal cannot yet, e.g. that this process was
+   * Call immediately before each side effect. Also detects what the signal cannot yet, e.g. that this process was
    * suspended.
    */
   mayBegin(): boolean;
-  /** Gives up the lease, so that it can be taken again with a higher term. */
+  /** Releases the lease, so that it can be reacquired with a higher term. */
   stepDown(why: string): void;
 }
 
 export interface LeaderOptions extends StandbyOptions {
-  /** False: the lease was removed or replaced, as far as a quick check can tell. */
+  /** A quick check that returns false if the lease was removed or replaced. */
   readonly isInPlace: () => boolean;
-  /**
-   * Does the work of a lease holder. Resolves when the work is finished, or soon after the signal of its leadership
-   * aborts.
-   */
+  /** Does the leader's work. Resolves when the work is finished, or soon after the leadership's signal aborts. */
   readonly onLeading: (leadership: Leadership) => Promise<void>;
 }
 
 /**
- * Stands by, leads and stands by again, until `onLeading` finishes by itself or `signal` aborts. `mayBegin` is never
- * true for two controllers at once. A controller holds the lease until its work has ended and then releases it, so that
- * the next one begins at once.
+ * Runs leader election until `onLeading` finishes on its own or `signal` aborts. `mayBegin` is never true for two
+ * controllers at once. The leader holds the lease until its work has stopped and then releases it, so that the next
+ * leader can start immediately.
  */
 export async function runLeader(options: LeaderOptions, signal: AbortSignal): Promise<void> {
   let isFirst = false;
@@ -47,7 +47,7 @@ export async function runLeader(options: LeaderOptions, signal: AbortSignal): Pr
   }
 }
 
-/** Returns true when the work finished by itself. */
+/** Returns true if the work finished on its own. */
 async function lead(
   options: LeaderOptions,
   taken: TakenLease & { readonly isFirst: boolean },
@@ -63,14 +63,14 @@ async function lead(
   let isLost = false;
   let isInDoubt = false;
 
-  /** @param graceMs how long effects under way may go on at most, before another controller may begin */
+  /** @param graceMs how long in-flight side effects may continue before another controller may take over */
   function lose(what: string, graceMs = times.leaseMs - times.giveUpMs): void {
     if (isLost) return;
     isLost = true;
     sink.emit('SKP403', { term, what });
     leading.abort();
-    // Others count from the last renewal that they saw. So the time left is shorter than `graceMs` when that renewal is
-    // old, and zero after a long suspension.
+    // Standbys measure from the last renewal they saw. So less than `graceMs` remains if that renewal is old, and
+    // nothing after a long suspension.
     const restMs = Math.min(graceMs, renewedAt + times.leaseMs - clock.monotonic());
     if (restMs <= 0) over.abort();
     else void rest(clock, restMs, ended.signal).then(() => over.abort());
@@ -100,8 +100,8 @@ async function lead(
   }
 
   /**
-   * A renewal without an answer may still have been written. Then this controller still holds the lease, with a higher
-   * count of renewals.
+   * A renewal that got no response may still have been written. This controller then still holds the lease, with a
+   * higher renewal count.
    */
   async function adopt(): Promise<boolean> {
     const stored = await withLimit(clock, times.callMs, (limit) => store.read(limit));

@@ -1,9 +1,9 @@
 import { type Clock, NO_LONGER } from '../../base/clock.ts';
 
-/** A wait that a nudge can end early. A nudge outside a wait ends the next wait. */
+/** An interruptible wait. A nudge that arrives between waits ends the next wait. */
 export interface Nudge {
   nudge(): void;
-  /** Resolves after `ms`, at a nudge, or when `signal` aborts. True: there was a nudge. */
+  /** Resolves after `ms`, on a nudge, or when `signal` aborts. Returns true if there was a nudge. */
   wait(ms: number, signal: AbortSignal): Promise<boolean>;
 }
 

@@ -5,18 +5,16 @@ import { type ResourceLimits, Worker } from 'node:worker_threads';
 import { type Clock, systemClock } from '../../base/clock.ts';
 import { type ParsedFile, parseFile } from '../../model/cluster-spec/parse.ts';
 
-/** Parses specs files in a way in which no file can block or end this process. */
+/** Parses spec files in isolation, so that no file can block or crash this process. */
 export interface SpecParser {
-  /**
-   * Always answers. A file that takes too much time or memory, or breaks the parser, gets one complaint that says so.
-   */
+  /** Always resolves. A file that takes too much time or memory, or crashes the parser, gets one validation error. */
   parse(path: string, content: string | Uint8Array): Promise<Parsed>;
-  /** Ends the thread. The file in work and the files that wait are answered with a complaint. */
+  /** Terminates the thread. The current file and all queued files get a validation error. */
   close(): Promise<void>;
 }
 
 export interface Parsed extends ParsedFile {
-  /** True: the parser gave up. The file need not be at fault, and the next try may succeed. */
+  /** True if parsing was aborted. The file may be valid, and a retry may succeed. */
   readonly isRefused?: true;
 }
 
@@ -28,42 +26,39 @@ export interface ParseJob {
 export type ParseAnswer = 'ready' | { readonly parsed: ParsedFile };
 
 export interface ParserOptions {
-  /**
-   * How many ms one file may take, by the clock and of the processor. Waiting for other files and for the thread to start
-   * does not count.
-   */
+  /** Per-file timeout in ms, in both wall time and CPU time. Excludes queueing and thread startup. */
   readonly timeoutMs: number;
   readonly clock?: Clock;
-  /** How many ms of the processor this process has had. */
+  /** Returns this process's CPU time in ms. */
   readonly processorMs?: () => number;
   /** Tests start the thread from TypeScript sources. */
   readonly startThread?: (resourceLimits: ResourceLimits) => Worker;
 }
 
-/** After so many times its limit a file is given up though the process hardly got the processor. Our choice. */
+/** A file is aborted after this multiple of its timeout, even if the process got little CPU time. */
 const LONGEST = 10;
-/** The shortest pause between two looks at the processor time. */
+/** Minimum interval between two checks of the CPU time. */
 const SHORTEST_MS = 10;
 
 const CLOSED = 'is not parsed: the parser is closed';
 
-/** 1 MiB of YAML at its densest makes some 200 MiB of tokens and nodes. */
+/** At its densest, 1 MiB of YAML produces about 200 MiB of tokens and nodes. */
 const RESOURCE_LIMITS: ResourceLimits = { maxOldGenerationSizeMb: 384, maxYoungGenerationSizeMb: 64 };
 
 /**
- * Makes a parser with one thread. The thread starts at the first file, and is ended and started anew when a file breaks
- * it. Files are parsed one after the other.
+ * Creates a parser with one worker thread, which parses files sequentially. The thread starts with the first file, and
+ * is restarted if a file crashes it.
  */
 export function createParser({ startThread = fromDist, ...options }: ParserOptions): SpecParser {
   let thread: Worker | null = null;
   let closed = false;
   let turn: Promise<unknown> = Promise.resolve();
 
-  /** Returns a thread that is ready, or why there is none. */
+  /** Returns a ready thread, or an error message. */
   async function openThread(): Promise<Worker | string> {
     const worker = startThread(RESOURCE_LIMITS);
     thread = worker;
-    worker.on('error', () => {}); // a call that waits listens by itself; between files an error concerns no call
+    worker.on('error', () => {}); // a pending call has its own listener; an error between files affects no call
     worker.once('exit', () => {
       if (thread === worker) thread = null;
     });
@@ -102,13 +97,13 @@ export function createParser({ startThread = fromDist, ...options }: ParserOptio
   };
 }
 
-/** The same without a thread and without limits: for virtual time, and for commands that the operator can interrupt. */
+/** A parser without a thread or limits, for virtual time and for commands that the operator can interrupt. */
 export const inProcessParser: SpecParser = {
   parse: async (path, content) => parseFile(path, content),
   close: async () => {},
 };
 
-/** The next answer of the thread, or why the thread ended. */
+/** Returns the thread's next message, or why the thread exited. */
 async function nextAnswer(worker: Worker, signal?: AbortSignal): Promise<ParseAnswer | string> {
   const options = signal ? { signal } : {};
   try {
@@ -124,9 +119,9 @@ async function nextAnswer(worker: Worker, signal?: AbortSignal): Promise<ParseAn
 }
 
 /**
- * Resolves with the text of the complaint once the file had its time. On a busy machine a small file takes seconds by the
- * clock, so the process must have used the processor as long too. Node 20 does not say what one thread used.
- * When the wait is aborted, its answer is not used.
+ * Resolves with an error message when the file times out. On a busy machine even a small file takes seconds of wall
+ * time, so the process must also have used that much CPU time. Node 20 does not report CPU time per thread.
+ * The result is ignored if the wait is aborted.
  */
 async function tooSlow(
   { timeoutMs, clock = systemClock, processorMs = ownProcessorMs }: Omit<ParserOptions, 'startThread'>,
@@ -143,7 +138,7 @@ async function tooSlow(
   } catch {
     return '';
   }
-  await nextTurn(); // an answer that arrived while this thread was busy still counts
+  await nextTurn(); // accept a result that arrived while this thread was busy
   return `takes longer than ${timeoutMs / 1_000} s to parse`;
 }
 

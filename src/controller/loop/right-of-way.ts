@@ -1,23 +1,22 @@
 import { type Clock, NO_LONGER } from '../../base/clock.ts';
 
 /**
- * Gives changed specs the right of way over routine looks. An operator who changed a file waits for the result, and
- * nobody waits for a routine look. All passes share one thread, so a routine look that begins now would delay the
- * operator.
+ * Pauses periodic resyncs while a changed spec is handled. An operator is waiting for that change, and all
+ * reconciliations share one thread, so starting a resync would delay it.
  */
 export interface RightOfWay {
-  /** Takes the right of way until the returned function is called, or for `MOST_MS` at most. */
+  /** Pauses resyncs until the returned function is called, for at most `MOST_MS`. */
   take(): () => void;
   isTaken(): boolean;
 }
 
 /**
- * The longest right of way, since a provider that does not answer must not stop the routine looks. Our choice: several
- * times as long as a pass takes.
+ * Limits the pause, so that an unresponsive provider cannot block resyncs. Several times the duration of a
+ * reconciliation.
  */
 const MOST_MS = 1_000;
 
-/** `onFree` is called when nothing has the right of way any more. No timer runs after `signal` aborts. */
+/** `onFree` is called when the last pause ends. No timer runs after `signal` aborts. */
 export function createRightOfWay(clock: Clock, signal: AbortSignal, onFree: () => void): RightOfWay {
   const holders = new Set<AbortController>();
   const end = (): void => {

@@ -3,10 +3,7 @@ import { describeComplaint } from '../../model/complaint.ts';
 import type { ClusterName } from '../../model/ids.ts';
 import type { SourceView } from './source-view.ts';
 
-/**
- * Emits an event for each difference between a listing and the one before. `before` is null at the first listing of a
- * term.
- */
+/** Emits an event for each difference from the previous listing. `before` is null for the first listing of a term. */
 export function emitSourceChanges(before: SourceView | null, view: SourceView, sink: EventSink): void {
   if (view.vanished && !before?.vanished) sink.emit('SKP107');
   if (!view.vanished && before?.vanished) sink.emit('SKP108');

@@ -6,33 +6,33 @@ import type { ClusterName } from '../../model/ids.ts';
 import type { Source } from '../../model/record.ts';
 import type { Folder } from './walk-tree.ts';
 
-/** What the specs directory said at one listing. A name is in at most one of the first three maps. */
+/** One listing of the specs directory. A name is in at most one of the first three maps. */
 export interface SourceView {
   readonly documents: ReadonlyMap<ClusterName, Desired>;
-  /** Broken documents whose name could be read. */
+  /** Invalid specs whose name could be read. */
   readonly brokenNames: ReadonlyMap<ClusterName, readonly Complaint[]>;
-  /** Names that more than one document claims. */
+  /** Names declared by more than one spec. */
   readonly conflicts: ReadonlyMap<ClusterName, readonly Source[]>;
-  /** All complaints, by file or directory. Paths are relative; `.` is the specs directory itself. */
+  /** All validation errors, by file or directory. Paths are relative; `.` is the specs directory itself. */
   readonly fileComplaints: ReadonlyMap<string, readonly Complaint[]>;
   /** File or directory → why it could not be read. All of these are in `fileComplaints` too. */
   readonly unread: ReadonlyMap<string, string>;
-  /** Files and directories with mistakes that may hide a document. A file that clearly is something else hides none. */
+  /** Files and directories whose errors may hide a spec. Excludes files that are clearly something else. */
   readonly hiding: ReadonlySet<string>;
   /** Every file that was read, by path. */
   readonly files: ReadonlyMap<string, ParsedFile>;
   readonly folders: ReadonlyMap<string, Folder>;
-  /** True: nothing changed while the directory was read. */
+  /** True if nothing changed while the directory was read. */
   readonly steady: boolean;
-  /** True: the listing is steady, and nothing hides a document. */
+  /** True if the listing is steady and no error may hide a spec. */
   readonly complete: boolean;
-  /** True: the directory itself is missing. Then nothing else is known. */
+  /** True if the directory itself is missing. Nothing else is known then. */
   readonly vanished: boolean;
-  /** Wall time at which the listing began, ms since the epoch. */
+  /** Wall time at which the listing started, in ms since the epoch. */
   readonly listedAt: number;
   /** The same moment on the monotonic clock. */
   readonly listedMono: number;
-  /** The git commit that is checked out there. Null: it is not known. */
+  /** The checked-out git commit, or null if unknown. */
   readonly commit: string | null;
 }
 
@@ -101,8 +101,8 @@ const withoutCompose = (files: readonly ListedFile[]): readonly ListedFile[] =>
   );
 
 /**
- * Keeps the expanded form of each parsed document. The parser returns the same object for an unchanged file, so the
- * object is the key.
+ * Caches the expanded form of each parsed spec, keyed by object identity. The parser returns the same object for an
+ * unchanged file.
  */
 const expanded = new WeakMap<object, Desired>();
 

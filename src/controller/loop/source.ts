@@ -19,16 +19,16 @@ export interface Parser {
 }
 
 export interface Source {
-  /** Reads the whole directory. Nothing that it finds there makes it reject. */
+  /** Reads the whole directory. Never rejects because of its contents. */
   list(): Promise<SourceView>;
   /**
-   * The paths to watch for a change of what was last listed: links on the way to the directory, and all directories
-   * that were walked.
+   * The paths to watch for changes to the last listing: symlinks leading to the directory, and every directory that was
+   * walked.
    */
   watchPaths(): Promise<readonly string[]>;
-  /** How `commit` relates to `other` in the history of what was last listed. Never rejects. */
+  /** The ancestry of `commit` relative to `other` in the last listed checkout. Never rejects. */
   ageOf(commit: string, other: string): Promise<Age>;
-  /** Who wrote a document, by the path that it has in the directory. Null: git does not say. Never rejects. */
+  /** The author of a spec, by its relative path. Null if git cannot tell. Never rejects. */
   authorOf(path: string): Promise<Authorship | null>;
 }
 
@@ -38,23 +38,22 @@ export interface SourceOptions {
   readonly files: FileAccess;
   readonly parser: Parser;
   readonly ageOf: AgeOf;
-  /** Left out: nobody asks. */
+  /** Omitted if authorship is not needed. */
   readonly authorOf?: AuthorOf;
   readonly clock: Clock;
 }
 
 /**
- * How often a changing directory is read. A swap takes a moment. A directory that still changes after that is listed as
+ * Maximum attempts to read a changing directory. A swap is brief; a directory that keeps changing is listed as
  * incomplete.
  */
 const TRIES = 4;
-/** How often a directory is read while git holds its lock. A checkout of a large repository takes some 2 s. */
+/** Maximum attempts while git holds its lock. Checking out a large repository takes about 2 s. */
 const LOCKED_TRIES = 120;
 const BETWEEN_TRIES_MS = 15;
 const PARSED_AT_ONCE = 4;
 /**
- * How long until skep parses a file again on which the parser gave up: first as long as between two listings, then
- * longer each time. Our choice.
+ * Backoff before retrying a file whose parse was aborted. Starts at the listing interval and grows with each failure.
  */
 const GIVEN_UP_MS = { atFirst: 10_000, atMost: 300_000 } as const;
 
@@ -65,29 +64,27 @@ const LOCKED = {
   steady: false,
 } satisfies Partial<Walk>;
 
-/** What is known of a file. */
 interface CachedFile {
   /** The hash of the file's content. */
   readonly hash: string;
   readonly parsed: Parsed;
   readonly stamp: string;
-  /** How many listings in a row read it under this stamp. */
+  /** The number of consecutive listings that read the file with this stamp. */
   readonly times: number;
   /**
-   * How often in a row the parser gave up on the file, and when skep tries it again, on the monotonic clock. Null: it
-   * did not give up.
+   * The number of consecutive aborted parses, and the monotonic time of the next retry. Null if the parse completed.
    */
   readonly givenUp: { readonly times: number; readonly until: number } | null;
 }
 
 /**
- * A file that was read twice under one stamp need not be read again. Once is not enough: the file may be written again
- * right after the first read, within the same tick of the file system's clock (some milliseconds).
+ * A file that was read twice with the same stamp need not be read again. Once is not enough: it may be rewritten right
+ * after the first read, within one tick of the file system's clock (a few milliseconds).
  */
 const isSettled = (known: CachedFile, stamp: string): boolean => known.stamp === stamp && known.times >= 2;
 
 export function createSource({ directory, files, parser, ageOf, authorOf, clock }: SourceOptions): Source {
-  /** The known files by path. Only those of the last listing are kept. */
+  /** The files of the last listing, by path. */
   let cache = new Map<string, CachedFile>();
   let directories: readonly string[] = [];
   let checkout: Checkout | null = null;
@@ -128,7 +125,7 @@ export function createSource({ directory, files, parser, ageOf, authorOf, clock 
     const files = await mapLimit(walked, PARSED_AT_ONCE, async ({ path, size, stamp, bytes }): Promise<ListedFile> => {
       const known = cache.get(path);
       if (!bytes) {
-        // The file was not read, since it is too large or known already.
+        // The file was not read, because it is too large or already cached.
         if (!known || size > MAX_FILE_BYTES)
           return { path, parsed: { documents: [], complaints: [tooLarge(path, size)] } };
         next.set(path, known);

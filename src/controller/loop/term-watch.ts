@@ -3,31 +3,34 @@ import type { ClusterRecord, Intent } from '../../model/record.ts';
 import { isElsewhere } from '../plan/lifecycle/other-writer.ts';
 import type { Leadership } from './lease.ts';
 
-/** The clusters that this process was seen to keep, each with the place of the lease under which it did. */
+/** The clusters that this process has managed, each with the location of the lease it held. */
 export type KeptClusters = Map<ClusterName, string>;
 
 /**
- * Tells a former controller from one that lives. Both left a record that is not this controller's own. It takes a cluster over
+ * Distinguishes a record left by a former controller from one written by a running controller. This controller takes
+ * over a cluster:
  *
- * - from one with the same lease, which has ended, or with an older skep, which does not say where its lease is: at the first look of a term.
- * - from one whose lease is in another place, if its own place is new: somebody moved, or lost the lease file. A restart makes no place new.
- * - when an operator says so.
+ * - at the first observation of a term, from a stopped controller with the same lease, or from an older skep that does
+ *   not record its lease location.
+ * - from a controller whose lease is elsewhere, if this lease location is new: skep was moved, or the lease file was
+ *   lost. A restart does not count as new.
+ * - when an operator requests it.
  *
- * To take it over it needs a higher term than the one on the record. All other records are the work of a controller that may live. To outbid that
- * one would go on for ever, each in its turn, so the planner holds the cluster instead.
- * @param kept is changed: one for the whole life of the process
+ * A takeover needs a higher term than the record's. Any other record may belong to a running controller. The two would
+ * outbid each other forever, so the planner holds the cluster instead.
+ * @param kept mutated; one map for the lifetime of the process
  */
 export function createTermWatch(
   { term, isFirst }: Pick<Leadership, 'term' | 'isFirst'>,
   here: NonNullable<ClusterRecord['keeper']>,
   kept: KeptClusters,
 ) {
-  /** Clusters that this controller kept at some time under this term. Their records may have the term itself. */
+  /** Clusters that this controller has managed during this term. Their records may carry the current term. */
   const keptNow = new Set<ClusterName>();
   const takesOver = (cluster: ClusterName): boolean => isFirst && kept.get(cluster) !== here.place;
   return {
     takesOver,
-    /** The term on the record that this controller has to exceed before it keeps the cluster. Null: there is none. */
+    /** The record's term that this controller must exceed before managing the cluster, or null if there is none. */
     toExceed(cluster: ClusterName, record: ClusterRecord | null, asked: readonly Intent[]): number | null {
       const isOther = record !== null && isElsewhere(record, here);
       const isAsked = asked.some(({ kind }) => kind === 'resume') && (isOther || (record?.term ?? 0) > term);
@@ -36,7 +39,7 @@ export function createTermWatch(
       if (!isOther) keptNow.add(cluster);
       return null;
     },
-    /** @param record as a pass left it */
+    /** @param record the record after a reconciliation */
     noteLeft(cluster: ClusterName, record: ClusterRecord | null): void {
       if (record === null || record.keeper?.place === here.place) kept.set(cluster, here.place);
     },

@@ -15,24 +15,27 @@ import { createRestTracker } from './until-rest.ts';
 import { createWorkQueue, type Taken } from './work-queue.ts';
 import { type Outcome, runWorkers } from './workers.ts';
 
-/** How long to wait after a hint: providers send hints in bursts, also about skep's own changes. */
+/** Debounce delay for provider hints, which arrive in bursts, including for skep's own changes. */
 const HINT_MS = 100;
 /**
- * How long effects may go on when the controller ends. The rest of the 5 s that an end may take is for writing statuses
- * and releasing the lease.
+ * How long side effects may continue at shutdown. The rest of the 5 s shutdown budget is for writing statuses and
+ * releasing the lease.
  */
 const WIND_DOWN_MS = 4_000;
-/** How long the rest of the loop may take to end. A provider that still does not answer is left behind. */
+/** How long the rest of the loop may take to stop. A provider call that is still pending is abandoned. */
 const LEAVE_MS = 300;
-/** With `--once`: the time between the first and the second look at a cluster at rest. */
+/** With `--once`: delay before the reconciliation that confirms a settled cluster. */
 const SECOND_LOOK_MS = 250;
 const RESYNC_SPREAD = 0.1;
-/** Routine looks are due together, once a second by default: waking up for each of a thousand costs a sixth of their CPU. */
+/**
+ * Resyncs are grouped into this many slots per period, one per second by default. Waking up separately for each of
+ * 1,000 clusters costs a sixth of their CPU time.
+ */
 const STEPS = 60;
 
 /**
- * Works as the lease holder for one term. Null: the term ended before the work was done.
- * @param kept what this process kept under earlier terms; it is changed
+ * Runs as the leader for one term. Returns null if the term ended before the work was done.
+ * @param kept the clusters that this process managed in earlier terms; mutated
  */
 export async function runTerm(
   options: ControllerOptions,
@@ -109,12 +112,12 @@ export async function runTerm(
       runBeside(),
     ];
     checkRest();
-    // When one part breaks, the others end first. Then the error is thrown.
+    // If one part fails, stop the others before rethrowing.
     await Promise.allSettled(parts.map((part) => part.catch(end)));
     await Promise.all(parts);
   }
 
-  /** Clusters are kept also when this breaks. */
+  /** A failure of the background task does not stop reconciliation. */
   async function runBeside(): Promise<void> {
     try {
       await options.whileLeading?.(queue.depth, stop.signal);
@@ -123,10 +126,7 @@ export async function runTerm(
     }
   }
 
-  /**
-   * Cuts off what is still under way some time after the controller was told to end. Resolves even when something does
-   * not stop.
-   */
+  /** Cancels in-flight work after the shutdown grace period. Resolves even if some work does not stop. */
   async function windDown(): Promise<void> {
     if (!stop.signal.aborted) await new Promise((go) => stop.signal.addEventListener('abort', go, { once: true }));
     await rest(clock, WIND_DOWN_MS, AbortSignal.any([workersEnded.signal, cutOff]));
@@ -134,13 +134,16 @@ export async function runTerm(
     await rest(clock, LEAVE_MS, allEnded.signal);
   }
 
-  /** Reads the statuses of former holders, once: a thousand take half a second. Returns when each deletion began. */
+  /**
+   * Reads the statuses of previous leaders, only once because 1,000 take half a second. Returns the start time of each
+   * deletion.
+   */
   async function readStatuses(): Promise<ReadonlyMap<string, number>> {
     const deletions = await statuses.list((file) => {
       fleet.begin(file);
       const { phase } = file.status;
-      // A holder may have died after it deleted a cluster and before it wrote so. Then only the status file still knows
-      // the name.
+      // A leader may have crashed between deleting a cluster and writing its status. Then only the status file has the
+      // name.
       if (phase !== 'Deleted') queue.add(file.metadata.name as ClusterName, phase === 'Ready' ? 'resync' : 'operation');
       return deletionTold(file);
     });
@@ -212,8 +215,8 @@ export async function runTerm(
 }
 
 /**
- * The outcome of `pass`. When its signal aborts, the pass is left behind, so that a call that ignores the signal cannot
- * delay the end.
+ * Returns the outcome of `pass`, or abandons it when its signal aborts, so that a call that ignores the signal cannot
+ * delay shutdown.
  */
 function orCutOff(pass: Promise<Outcome>, { signal, sink }: PassContext): Promise<Outcome> {
   return new Promise((resolve, reject) => {

@@ -1,14 +1,14 @@
 import type { ClusterName } from '../../model/ids.ts';
 import type { Outcome, Rest } from './workers.ts';
 
-/** A cluster must be found at rest this often: the first time may be just before something else begins. */
+/** Consecutive times a cluster must be found settled. The first may be just before another change starts. */
 const TIMES = 2;
 
-/** For `--once`: knows whether every cluster is at rest. */
+/** Tracks whether every cluster is settled, for `--once`. */
 export interface RestTracker {
-  /** Notes the outcome of a pass. True: look at this cluster once more soon. */
+  /** Records the outcome of a reconciliation. Returns true if the cluster should be checked again soon. */
   note(cluster: ClusterName, outcome: Outcome): boolean;
-  /** Call this when something changed for the cluster: it has to come to rest again. */
+  /** Call when the cluster has changed and must settle again. */
   forget(cluster: ClusterName): void;
   allRest(clusters: Iterable<ClusterName>): boolean;
   results(clusters: Iterable<ClusterName>): readonly RestedCluster[];

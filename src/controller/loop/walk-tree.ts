@@ -3,7 +3,7 @@ import { mapLimit } from '../../base/concurrency.ts';
 import { MAX_FILE_BYTES } from '../../model/cluster-spec/text.ts';
 import { codeOf, type FileAccess, type FileStat } from './file-access.ts';
 
-/** What one walk over the specs directory found. Paths of files and troubles are relative to it, with `/`. */
+/** The result of one walk of the specs directory. Paths of files and errors are relative to it, separated by `/`. */
 export type Walk =
   | { readonly kind: 'vanished' }
   | {
@@ -14,9 +14,9 @@ export type Walk =
       readonly troubles: ReadonlyMap<string, string>;
       /** All directories that were walked, by path. `.` is the root. */
       readonly folders: ReadonlyMap<string, Folder>;
-      /** True: nothing that was read changed before the end of the walk. */
+      /** True if nothing that was read changed before the walk finished. */
       readonly steady: boolean;
-      /** True: a link leads nowhere. It may have been made before its target, so another walk is worth it. */
+      /** True if a symlink is dangling. Its target may be about to appear, so a retry is worthwhile. */
       readonly isLoose: boolean;
     };
 
@@ -26,7 +26,7 @@ export interface Folder {
   readonly real: string;
   /** As in `FileAccess`. */
   readonly id: string;
-  /** True: the directory is empty. git makes no empty directories, except for a submodule that was not fetched. */
+  /** True if the directory is empty. git creates no empty directories, except for an unfetched submodule. */
   readonly isBare: boolean;
 }
 
@@ -35,36 +35,31 @@ export interface WalkedFile {
   readonly size: number;
   /** As in `FileAccess`. */
   readonly stamp: string;
-  /** Null: the file was not read, since it is larger than `MAX_FILE_BYTES` or known already. */
+  /** Null if the file was not read, because it exceeds `MAX_FILE_BYTES` or is already cached. */
   readonly bytes: Uint8Array | null;
 }
 
 /**
- * The deepest nesting of directories. Deeper trees are a mistake. A tree that is linked into itself does not get here:
- * each directory is entered once.
+ * Maximum directory depth; a deeper tree is an error. Symlink cycles never reach it, because each directory is entered
+ * once.
  */
 const MAX_DEPTH = 32;
-/** The most files in a specs directory. A larger tree is not a directory of specs. */
+/** Maximum number of files. A larger tree is not a specs directory. */
 const MAX_FILES = 10_000;
 /**
- * How many entries are looked at together. Node passes only four at a time to the system. The others wait there, and
- * not for a turn of an event loop that is busy with passes: 1,000 files, 64 at a time, took some 16 turns of such a
- * loop.
+ * Maximum concurrent stat calls. Node runs only four at a time, but the rest then wait in its thread pool instead of
+ * waiting for a busy event loop. With a limit of 64, 1,000 files took about 16 event loop turns.
  */
 const LOOKED_AT_ONCE = 1_024;
-/**
- * How many files are read together. Each keeps a file open, and a process may have 1,024 open by default (`ulimit -n`).
- */
+/** Maximum concurrent reads. Each holds a file descriptor, and the default limit is 1,024 (`ulimit -n`). */
 const READ_AT_ONCE = 64;
 
 /**
- * Reads every `*.yaml` and `*.yml` (in upper or lower case) below `directory`. It follows links and leaves out names
- * that begin with a dot. A file or directory that is reached in two ways counts once.
- * At the end it checks everything again. A link that leads elsewhere now, or a file or directory that was changed or
- * replaced, makes the walk unsteady. Such a file may have been read in half, so it is reported as trouble and not as a
- * file.
- * @param isKnown whether the content of the file at this relative path is known for this stamp. Then the file is not
- * read.
+ * Reads every `*.yaml` and `*.yml` (case-insensitive) under `directory`. Follows symlinks and skips dotfiles. A file or
+ * directory that is reachable by two paths counts once.
+ * Finally rechecks everything. A retargeted symlink, or a modified or replaced file or directory, makes the walk
+ * unsteady. Such a file may have been read partially, so it is reported as an error instead.
+ * @param isKnown whether the file at this relative path is cached for this stamp. If so, it is not read.
  */
 export async function walkTree(
   access: FileAccess,
@@ -87,7 +82,7 @@ export async function walkTree(
 
   function trouble(path: string, error: unknown): void {
     const code = codeOf(error);
-    // The entry disappeared between two looks, so another walk is worth it.
+    // The entry disappeared during the walk, so a retry is worthwhile.
     if (code === 'ENOENT' || code === 'ENOTDIR') steady = false;
     troubles.set(path, `cannot be read (${code})`);
   }
@@ -133,7 +128,7 @@ export async function walkTree(
     return { is: 'file', real, stat: await access.stat(real) } as const;
   }
 
-  /** Returns the real path behind a link. Null: the link leads nowhere. */
+  /** Resolves a symlink. Returns null if it is dangling. */
   async function follow(path: string, at: string): Promise<string | null> {
     try {
       return await access.realpath(at);

@@ -4,14 +4,11 @@ import { type FSWatcher, watch } from 'chokidar';
 import { describeError, type EventSink } from '../../base/events.ts';
 
 /**
- * Hints that something in the watched paths may have changed. Hints may be lost: they make skep fast, and the regular
- * listing makes it correct.
+ * Emits hints that a watched path may have changed. Hints only reduce latency and may be lost; the periodic listing
+ * ensures correctness.
  */
 interface FileWatch {
-  /**
-   * Watches these paths from now on, without what is below their sub-directories. True: the watcher was changed for
-   * that.
-   */
+  /** Replaces the set of watched paths, non-recursively. Returns true if the watcher was recreated. */
   set(paths: readonly string[]): Promise<boolean>;
   close(): Promise<void>;
 }
@@ -22,11 +19,11 @@ export type WatchFiles = (onHint: () => void) => FileWatch;
 const DATA_LINK = '..data';
 
 /**
- * Watches links themselves, not their targets: so a swapped link gives a hint, and the next listing names the
- * directories behind it.
- * A watcher sees nothing more after its directory was removed or another one was mounted over it. So a path whose inode
- * changed is watched anew. The old watcher is closed first, since chokidar shares its state of a path among watchers,
- * also when that state is out of date. The listing that follows sees what happens in between.
+ * Watches symlinks, not their targets. A swapped link produces a hint, and the next listing returns the directories
+ * behind it.
+ * A watcher goes silent when its directory is removed or mounted over, so it is recreated when a path's inode changes.
+ * The old watcher is closed first, because chokidar shares per-path state among watchers, even if stale. The next
+ * listing covers the gap.
  */
 export function watchFiles(sink: EventSink): WatchFiles {
   return (onHint) => {
@@ -40,7 +37,7 @@ export function watchFiles(sink: EventSink): WatchFiles {
         depth: 0,
         followSymlinks: false,
         ignoreInitial: true,
-        // Otherwise chokidar waits 100 ms to join an unlink and an add into one change.
+        // Otherwise chokidar waits 100 ms to merge an unlink and an add into one change.
         atomic: false,
         ignorePermissionErrors: true,
         ignored: (path) => !isWanted.has(path) && isHidden(path),
@@ -48,8 +45,8 @@ export function watchFiles(sink: EventSink): WatchFiles {
       next.on('error', (error) => sink.emit('SKP110', { what: describeError(error) }));
       await new Promise<void>((resolve) => next.once('ready', resolve));
       next.on('all', onHint);
-      // The events of the kernel for the directory itself. chokidar's own events leave out a write that closely follows
-      // another change of the same name, and sometimes a swapped link.
+      // Raw kernel events for the directory. chokidar's own events omit a write that closely follows another change to
+      // the same name, and sometimes a swapped symlink.
       next.on('raw', (_, path) => {
         if (path && !isHidden(path)) onHint();
       });

@@ -3,7 +3,7 @@ import { createAlarmHeap } from './alarm-heap.ts';
 import { createFifoSet, type FifoSet } from './fifo-set.ts';
 import { createRightOfWay } from './right-of-way.ts';
 
-/** A changed spec or an intent comes first, then an operation under way, then a routine look. */
+/** Highest first: a changed spec or an intent, an operation in progress, a periodic resync. */
 export const PRIORITIES = ['spec', 'operation', 'resync'] as const;
 export type Priority = (typeof PRIORITIES)[number];
 
@@ -13,69 +13,64 @@ export interface Taken<K> {
 }
 
 /**
- * A queue of keys that need a visit. A key does not say what happened: the worker that takes it looks. No key is out
- * twice at the same time. Several requests for one key become one, with the highest priority and the earliest time.
+ * A queue of keys to reconcile. A key carries no event data; the worker observes the current state. A key is never
+ * processed by two workers at once. Requests for the same key are merged, with the highest priority and the earliest
+ * time.
  */
 export interface WorkQueue<K extends string> {
   add(key: K, priority: Priority): void;
   addAfter(key: K, ms: number, priority: Priority): void;
-  /**
-   * The next key: first come, first served within a priority. Null once `signal` is aborted. Call `done` after the
-   * visit.
-   */
+  /** Returns the next key, FIFO within a priority, or null once `signal` aborts. Call `done` after processing it. */
   take(signal: AbortSignal): Promise<Taken<K> | null>;
-  /** Ends the visit. A request that was made during the visit becomes the next one. */
+  /** Marks the key as processed. A request made in the meantime is now scheduled. */
   done(key: K): void;
   /**
-   * Routine looks wait until the returned function is called, and also while a changed spec is visited, but for a
-   * second at most.
+   * Pauses resyncs until the returned function is called, for at most one second. Processing a changed spec pauses them
+   * too.
    */
   giveWay(): () => void;
-  /** Counts a failed visit and delays all requests except `spec` by `delayMs`, however many hints arrive. */
+  /** Counts a failure and delays all requests except `spec` by `delayMs`, however many hints arrive. */
   fail(key: K, delayMs: number): void;
-  /**
-   * Forgets the failures of the key and their delay. A `spec` request does this too, since the change may be the cure.
-   */
+  /** Resets the key's failure count and backoff. A `spec` request does this too, because the change may be the fix. */
   forget(key: K): void;
-  /** How many visits failed in a row. */
+  /** The number of consecutive failures. */
   failures(key: K): number;
   depth(): QueueDepth;
 }
 
 export interface QueueDepth {
-  /** How many keys wait for a worker. */
+  /** The number of keys waiting for a worker. */
   readonly waiting: number;
-  /** How long the first of them has waited. */
+  /** How long the oldest of them has waited. */
   readonly oldestMs: number;
-  /** How many keys are out. */
+  /** The number of keys being processed. */
   readonly out: number;
 }
 
-/** A request to visit a key. */
 interface VisitRequest {
   /** When the key is due, on the monotonic clock in ms. */
   readonly at: number;
   readonly priority: Priority;
 }
 
-/** Once `signal` aborts, the queue has no timer and gives out no keys. */
+/** Once `signal` aborts, the queue cancels its timer and returns no more keys. */
 export function createWorkQueue<K extends string>(clock: Clock, signal: AbortSignal): WorkQueue<K> {
   const ready: Readonly<Record<Priority, FifoSet<K>>> = {
     spec: createFifoSet(),
     operation: createFifoSet(),
     resync: createFifoSet(),
   };
-  /** Since when each of these keys waits for a worker, the oldest first; on the monotonic clock in ms. */
+  /** When each key became ready (monotonic ms), oldest first. */
   const readySince = new Map<K, number>();
-  /** Requests that are not due yet, and requests for keys that are out. */
+  /** Requests that are not due yet, or whose key is being processed. */
   const later = new Map<K, VisitRequest>();
-  /** When each of these requests is due. An alarm is out of date when its key got an earlier time since, or is out. */
+  /** The due times of those requests. An alarm is stale if its key was rescheduled earlier or is being processed. */
   const alarms = createAlarmHeap<K>();
   const out = new Set<K>();
   const troubles = new Map<K, { readonly failures: number; readonly notBefore: number }>();
   const takers = new Set<(taken: Taken<K> | null) => void>();
   const way = createRightOfWay(clock, signal, () => serve());
-  /** The keys that are out for a changed spec, each with the function that ends its right of way. */
+  /** Keys being processed for a changed spec, each with the function that ends its pause of resyncs. */
   const awaited = new Map<K, () => void>();
   let alarm: { readonly at: number; readonly cancel: AbortController } | null = null;
 

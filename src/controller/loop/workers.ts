@@ -5,22 +5,24 @@ import type { Random } from '../../base/random.ts';
 import { backoffMs } from './backoff.ts';
 import type { Taken, WorkQueue } from './work-queue.ts';
 
-/** How a pass ended. */
+/** The result of a reconciliation. */
 export interface Outcome {
-  /** How many ms until the next look at this cluster. Null: until the next resync. */
+  /** Delay in ms until the next reconciliation. Null to wait for the next resync. */
   readonly nextMs: number | null;
-  /** True: back off before the next look, and for `nextMs` at least. */
+  /** If true, back off before the next reconciliation, for at least `nextMs`. */
   readonly failed: boolean;
-  /** Whoever failed the pass said when to ask again: `nextMs` counts, and no back-off. */
+  /** The error specified its own retry delay: use `nextMs` without backoff. */
   readonly isExact?: true;
   /**
-   * Null: the cluster is still changing. Otherwise it is at rest: `ok` when that is as wanted, else held or stalled,
-   * with the reason. For `--once`.
+   * For `--once`. Null while the cluster is changing. Otherwise it is settled: `ok` if in the desired state, else held
+   * or stalled, with the reason.
    */
   readonly rest: Rest | null;
 }
 
-/** How long until the next look, ms; null: until the next resync. `retryMs`: the back-off of a failed pass. */
+/**
+ * Delay in ms until the next reconciliation, or null to wait for the resync. `retryMs` is the backoff after a failure.
+ */
 export function delayOf({ nextMs, failed, isExact }: Outcome, retryMs: number): number | null {
   return failed && !isExact ? Math.max(retryMs, nextMs ?? 0) : nextMs;
 }
@@ -33,9 +35,9 @@ export interface Rest {
 export interface WorkersOptions<K extends string> {
   readonly count: number;
   readonly queue: WorkQueue<K>;
-  /** Runs one pass. It may throw only when skep has a bug. `retryMs`: the back-off if the pass fails. */
+  /** Runs one reconciliation, and throws only on a bug. `retryMs` is the backoff if it fails. */
   readonly visit: (taken: Taken<K>, retryMs: number) => Promise<Outcome>;
-  /** How many ms until the key is looked at again at the latest. Null: the cluster is no longer known. */
+  /** Maximum delay in ms until the key is reconciled again. Null if the cluster is no longer known. */
   readonly resyncMs: (key: K) => number | null;
   readonly onOutcome: (key: K, outcome: Outcome) => void;
   readonly clock: Clock;
@@ -43,7 +45,7 @@ export interface WorkersOptions<K extends string> {
   readonly sink: EventSink;
 }
 
-/** Runs until `signal` aborts and all passes under way have ended. Never rejects. */
+/** Runs until `signal` aborts and all running reconciliations have finished. Never rejects. */
 export async function runWorkers<K extends string>(options: WorkersOptions<K>, signal: AbortSignal): Promise<void> {
   setMaxListeners(0, signal); // one listener for each worker that waits
   await Promise.all(Array.from({ length: options.count }, () => runWorker(options, signal)));
@@ -71,7 +73,7 @@ async function visitSafely<K extends string>(
   try {
     return await visit(taken, retryMs);
   } catch (error) {
-    // A pass that is cut off at shutdown ends by throwing. That is no bug.
+    // A reconciliation that is cancelled at shutdown throws. That is not a bug.
     if (signal.aborted) return { nextMs: null, failed: false, rest: null };
     const what = describeError(error);
     sink.emit('SKP409', { cluster: taken.key, what, stack: error instanceof Error ? error.stack : undefined });

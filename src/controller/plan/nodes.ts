@@ -7,26 +7,23 @@ import { areTheirs, traitsOf } from '../../model/provider-traits.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
 import type { Member, SwarmView } from '../../model/swarm/swarm-view.ts';
 
-/**
- * The node labels in which skep notes what it did with a node, and in which operators tell skep what to leave alone.
- */
+/** Node labels record what skep has done to a node, and let operators tell skep which nodes to leave alone. */
 
-/** The intent of an outdated node that skep paused so that tasks move only once. */
+/** The intent label of an outdated node that skep paused so that tasks move only once. */
 export const HOLD_BACK = 'hold-back';
 
-/** The intent that skep wrote on a member: `remove` of `remove:7`. */
+/** The kind of the member's intent label, e.g. `remove` for `remove:7`. */
 export const intentOf = (member: Member): string | null => member.labels[LABEL.intent]?.split(':')[0] ?? null;
 
-/** The member joined and skep has not admitted it yet: it has no labels and is not active. */
+/** The member has joined but is not admitted yet: it has no labels and is not active. */
 export const isJoining = (member: Member): boolean => member.labels[LABEL.pool] === undefined;
 
-/** `skep.hold=<why>`: an operator wants skep to leave this node alone. */
+/** The value of `skep.hold=<reason>`, with which an operator stops skep from changing the node. */
 export const keptByLabel = (member: Member | null): string | null => member?.labels[LABEL.hold] ?? null;
 
 /**
- * The labels of an admitted node of this pool. Labels of skep and the spec replace labels of the same name that others
- * put there.
- * @param retired keys that the spec declared and no longer declares
+ * The desired labels of an admitted node. Labels from skep and the spec override foreign labels with the same key.
+ * @param retired keys that have been removed from the spec
  */
 export function labelsFor(
   pool: DesiredPool,
@@ -39,15 +36,15 @@ export function labelsFor(
   return { ...foreign, ...ownLabels(pool, machine, member) };
 }
 
-/** Those labels that skep sets, with those of the spec, and the labels in which operators tell skep something. */
+/** The labels set by skep and the spec, plus the `skep.hold` and `skep.data` labels set by operators. */
 export function ownLabels(
   pool: DesiredPool,
   machine: Pick<Machine, 'zone'>,
   member: Pick<Member, 'labels'>,
 ): Readonly<Record<string, string>> {
   const { [LABEL.hold]: hold, [LABEL.data]: data } = member.labels;
-  // The spec's labels cannot have skep's keys, so the order changes nothing. They come last, since V8 took twenty times
-  // as long for keys that are written after a spread.
+  // Spec labels cannot use skep's keys, so the order does not affect the result. They come last because V8 was 20 times
+  // slower with keys written after a spread.
   return {
     [LABEL.pool]: pool.name,
     [LABEL.zone]: machine.zone,
@@ -59,12 +56,12 @@ export function ownLabels(
   };
 }
 
-/** A machine and the member that its own engine names (safety.md 1). */
+/** A machine and the swarm member that its own engine reports (safety.md 1). */
 export interface Node {
   readonly machine: Machine;
-  /** Null: the swarm lists no member for the machine, or skep cannot tell which one it is. */
+  /** Null if the swarm lists no member for the machine, or the member cannot be identified. */
   readonly member: Member | null;
-  /** Null: its pool is not declared. */
+  /** Null if the machine's pool is not in the spec. */
   readonly pool: DesiredPool | null;
   readonly stage: Stage;
 }
@@ -74,8 +71,8 @@ interface Joined extends Omit<Node, 'stage' | 'member'> {
 }
 
 /**
- * The stages of a node between its first boot and its end. The first row that fits counts. The first table asks the
- * machine, the second one the member as the swarm lists it.
+ * The lifecycle stages of a node. The first matching row wins. The first table checks the machine, the second the
+ * member as listed by the swarm.
  */
 const MACHINE_STAGES = [
   ['unseen', 'the look at its machine failed', ({ state }) => state === 'unknown'],
@@ -113,8 +110,8 @@ type Row<T> = readonly [stage: string, means: string, fits: (one: T) => boolean]
 export type Stage = (typeof MACHINE_STAGES)[number][0] | (typeof MEMBER_STAGES)[number][0] | 'outside' | 'serving';
 
 /**
- * `outside`: the engine answers and the swarm lists no member for it. `serving`: no row fits, and nothing is wrong with
- * the node.
+ * `outside` means that the engine responds but the swarm lists no member for it. `serving` means that no row matches
+ * and the node is healthy.
  */
 function stageOf(machine: Machine, member: Member | null, pool: DesiredPool | null): Stage {
   const ofMachine = MACHINE_STAGES.find(([, , fits]) => fits(machine));
@@ -125,26 +122,26 @@ function stageOf(machine: Machine, member: Member | null, pool: DesiredPool | nu
 
 const isGoing = (member: Member): boolean => ['remove', 'replace'].includes(intentOf(member) ?? '');
 
-/** The declared drain is not set on the node yet, or another skep wrote its intent. */
+/** The pool's `drain` availability has not been applied to the node yet, or another skep wrote its intent label. */
 const isUnsettled = ({ member, pool }: Joined): boolean =>
   intentOf(member) !== null || (pool?.availability === 'drain' && member.labels[LABEL.availability] === undefined);
 
-/** The node serves, or would serve if it had tasks. Budgets count such nodes. */
+/** The node is able to run tasks. Disruption budgets count these nodes. */
 export const isAvailable = ({ stage }: Node): boolean => stage === 'serving' || stage === 'held-back';
 
 export const isAdmitted = ({ member }: Node): boolean => member !== null && !isJoining(member);
 
-/** skep began to drain the node, whatever happened to it since. */
+/** skep has started draining the node, regardless of its current stage. */
 export const isLeaving = ({ member }: Pick<Node, 'member'>): boolean => member !== null && isGoing(member);
 
 /**
- * skep is bringing the machine up to date. Its engine stops for that, for as long as it takes. While such a machine
- * cannot be reached, it is not known as stale, and heals like any other.
+ * The machine is being upgraded in place, so its engine may be stopped for any length of time. An unreachable machine
+ * is not known to be stale, and is healed like any other.
  */
 export const isBeingUpgraded = ({ machine, member }: Pick<Node, 'machine' | 'member'>): boolean =>
   machine.stale !== undefined && isLeaving({ member });
 
-/** All machines with their members, by name. */
+/** All machines with their members, sorted by name. */
 export function nodesOf(
   { machines }: Pick<InfrastructureView, 'machines'>,
   swarm: SwarmView | null,
@@ -165,8 +162,8 @@ export function nodesOf(
 }
 
 /**
- * While an engine cannot say which member it is, the host name tells it, if exactly one member has that name and no
- * engine claims that member.
+ * Matches by hostname when the engine cannot report its node ID, provided that exactly one unclaimed member has that
+ * name.
  */
 function byHint(machine: Machine, members: readonly Member[], claimed: ReadonlySet<string>): Member | null {
   if (!isMute(machine)) return null;
@@ -175,23 +172,23 @@ function byHint(machine: Machine, members: readonly Member[], claimed: ReadonlyS
 }
 
 /**
- * The engine does not answer, or cannot say which member it is: it is locked, has an error such as an expired
- * certificate, or is on its way into the swarm.
+ * The engine is unreachable or cannot report its node ID: it is locked, is still joining, or has an error such as an
+ * expired certificate.
  */
 export const isMute = ({ engine }: Machine): boolean =>
   engine === null || (engine.nodeId === null && engine.swarm !== 'inactive' && engine.swarm !== 'active');
 
 /**
- * The node's certificate ended while its engine was off, so it was not renewed. These words are from swarmkit
- * (ca/certificates.go) and moby (daemon/cluster/errors.go). They use other words for a certificate that is not valid
- * yet because a clock is behind.
+ * The node's certificate expired while its engine was off and could not renew it. The messages come from swarmkit
+ * (ca/certificates.go) and moby (daemon/cluster/errors.go). A certificate that is not yet valid because of clock skew
+ * has a different message.
  */
 export const isExpired = ({ engine }: Machine): boolean =>
   engine?.swarm === 'error' && /not valid after|certificates have expired/.test(engine.error ?? '');
 
 /**
- * Members that belong to no machine of the cluster. A machine that cannot say which member it is keeps all members of
- * its name.
+ * Members that belong to no machine of the cluster. A machine that cannot report its node ID claims all members with
+ * its hostname.
  */
 export function membersWithoutMachine(nodes: readonly Node[], swarm: SwarmView): readonly Member[] {
   const owned = new Set(nodes.map((n) => n.member?.id));
@@ -200,19 +197,21 @@ export function membersWithoutMachine(nodes: readonly Node[], swarm: SwarmView):
 }
 
 /**
- * Whether skep made this member: it has skep's labels, or it still joins under a name that skep gives. Other members
- * are strangers.
+ * Whether skep created this member: it has skep's labels, or is still joining under a hostname that skep assigns. All
+ * other members are unmanaged.
  */
 export function isOurs(member: Member, spec: ClusterSpec): boolean {
   if (!isJoining(member) || intentOf(member) !== null) return true;
   return member.availability === 'pause' && traitsOf(spec).isHostname(member.hostname, spec);
 }
 
-/** Why the swarm is to forget a member without a machine. A server that was there before skep is only out of service. */
+/**
+ * The reason for removing a member that has no machine. A user-provided server still exists and is only out of service.
+ */
 export const whyGone = ({ spec }: ClusterSpec): string =>
   areTheirs(spec.provider) ? 'it is out of service' : 'its machine is gone';
 
-/** The text for a machine that runs while its engine is silent. */
+/** Describes a running machine whose engine is unreachable. */
 export function describeSilence(machine: Machine): string {
   const { id, detail, isPaused, silence } = machine;
   if (isPaused) return `${id} is paused, and ${CURES.unpause(id)} ends that`;

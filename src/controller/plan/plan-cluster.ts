@@ -28,46 +28,49 @@ import { inOrder, type PlanFacts, situationOf } from './situation.ts';
 import { withNames } from './with-names.ts';
 
 /**
- * Plans what to do now about one cluster: the first safe batch, what is held, and what skep waits for. Pure.
+ * Plans one cluster: the next safe batch of steps, the holds and the waits. Pure function.
  *
- * It asks these questions in order. The first that has an answer ends the plan.
+ * The stages run in order. The first one that produces a result ends planning.
  *
- * 1. **Record**: can it be read, and did no newer skep or later term write it? Is there none yet? Is a deletion marked on it?
- *    `record.ts`, `lifecycle/other-writer.ts`
- * 2. **Spec**: which one is in force, the document or the last good one, because the file is broken, behind or claimed twice?
- *    `lifecycle/spec-in-force.ts`
- * 3. **Situation**: what was seen becomes nodes with a stage, and the swarm as skep believes it: a member whose machine is gone
- *    counts as down. All that follows plans from this. `situation.ts`, `nodes.ts`
- * 4. **Pause**: an operator paused the cluster, so skep only accepts the document, and gives a service its tasks back that it has stopped
- *    for work on its data. `lifecycle/spec-in-force.ts`, `backups/paused.ts`
- * 5. **Recovery**: managers that were given up are back, or an operator agreed to a recovery or asked for a backup.
- *    `recovery/returned.ts`, `recovery/recovery.ts`
- * 6. **Absence**: the document is missing, so skep waits, holds or deletes. Until then it keeps the cluster and removes nothing.
- *    `lifecycle/may-be-deleted.ts`, `lifecycle/deletion.ts`
- * 7. **Life**: everything else. Each part returns steps, holds and waits, and they are merged. A batch changes a member only once:
- *    the first part that changes it wins. `plan-life.ts`
- *    - **Healing**: start stopped machines, replace nodes that look bad, under the brake. `healing/heal.ts`, `healing/brake.ts`
- *    - **Rollout**: replace or upgrade outdated nodes, restart servers, remove surplus nodes. `rollout/rollout.ts`
- *    - **Pools**: change what the machines share, make those that pools lack. `pools/machines.ts`
- *    - **Members**: start the swarm, join and admit nodes, promote and demote managers, keep labels, availability and options as
- *      declared. `members/members.ts`, `members/managers.ts`, `members/upkeep.ts`
- *    - **Drains**: drain nodes that go, without hurting services or data, and remove them. `members/removal.ts`, `drains/drain.ts`
- *    - **Sizes**: how many nodes pools with a range have from the next pass on. `pools/sizes.ts`
- *    - **Services**: spread them again when nothing else is to be done; open the ports that follow them. `services/rebalance.ts`,
+ * 1. **Record**: check that it exists, is readable, was not written by a newer skep or a later term, and is not marked
+ * for deletion. `record.ts`, `lifecycle/other-writer.ts`
+ * 2. **Spec**: use the spec file, or the last valid spec if the file is invalid, lagging or duplicated.
+ * `lifecycle/effective-spec.ts`
+ * 3. **Situation**: classify nodes by stage and correct the swarm's view, so that a member whose machine is gone counts
+ * as down. This is the input of all later stages. `situation.ts`, `nodes.ts`
+ * 4. **Pause**: if the cluster is paused, only accept the spec and resume services that were stopped for a data
+ * operation. `lifecycle/effective-spec.ts`, `backups/paused.ts`
+ * 5. **Recovery**: handle managers that return after being declared lost, a confirmed recovery, or a requested backup.
+ * `recovery/returned.ts`, `recovery/recovery.ts`
+ * 6. **Absence**: if the spec is missing, wait, hold or delete. Until deletion, keep managing the cluster but remove
+ * nothing. `lifecycle/may-be-deleted.ts`, `lifecycle/deletion.ts`
+ * 7. **Normal operation**: merge the steps, holds and waits of the parts below. A batch changes each member at most
+ * once, and the first part wins. `plan-active-cluster.ts`
+ *    - **Healing**: start stopped machines and replace unhealthy nodes, limited by the circuit breaker.
+ *      `healing/heal.ts`, `healing/circuit-breaker.ts`
+ *    - **Rollout**: replace or upgrade outdated nodes, reboot servers, remove surplus nodes. `rollout/rollout.ts`
+ *    - **Pools**: update shared infrastructure and create missing machines. `pools/machines.ts`
+ *    - **Members**: initialize the swarm, join and admit nodes, promote and demote managers, reconcile labels,
+ *      availability and options. `members/members.ts`, `members/managers.ts`, `members/upkeep.ts`
+ *    - **Drains**: safely drain and remove nodes. `members/removal.ts`, `drains/drain.ts`
+ *    - **Sizes**: choose the size of autoscaled pools for the next reconciliation. `pools/sizes.ts`
+ *    - **Services**: rebalance when the cluster is idle, and open published ports. `services/rebalance.ts`,
  *      `services/ports.ts`
- *    - **Stacks**: deploy compose stacks that differ, and judge them. The docker client works beside the passes, and the next look
- *      tells how it went. Each service carries the hash of what was declared in the label `skep.deployed`, so a crash repeats
- *      nothing. `stacks/stacks.ts`
- *    - **Jobs**: begin services of stacks whose time has come. Each run is noted on the record before it begins. `jobs/jobs.ts`
- *    - **Backups**: advance the backup, restore or move in progress, or start the next one. `backups/backups.ts`, `moves/moves.ts`
- *    - **Network repair**: restore missing overlay entries and DNS records, with `care.network: Mend`. `network/mend.ts`
- * 8. **Record** again: what was accepted and learnt is written first in the batch. `record.ts`
+ *    - **Stacks**: deploy changed stacks and evaluate their health. The Docker CLI runs in the background, and a later
+ *      observation reports the result. The label `skep.deployed` holds each service's declared hash, so nothing is
+ *      redeployed after a crash. `stacks/stacks.ts`
+ *    - **Jobs**: start scheduled jobs that are due. Each run is persisted before it starts. `jobs/jobs.ts`
+ *    - **Backups**: advance the backup, restore or move in progress, or start the next one. `backups/backups.ts`,
+ *      `moves/moves.ts`
+ *    - **Network repair**: restore missing overlay entries and DNS records, with `care.network: Mend`.
+ *      `network/repair.ts`
+ * 8. **Record** again: the accepted spec and updated state are written as the first step of the batch. `record.ts`
  */
 export function planCluster(declared: Declared, observed: Observed, facts: PlanFacts): Plan {
   const record = observed.record.ok ? observed.record.value : null;
   const named = withNames(planInOrder(declared, inOrder(observed), facts), observed.cluster);
   const plan = record && areTheirs(record.spec.spec.provider) ? withTheirs(named) : named;
-  // A document that is there makes older confirmations void, also when little else can be done now.
+  // A spec that is present invalidates earlier deletion confirmations, even if the plan is otherwise blocked.
   if (record === null || record.deletion !== null || declared.kind === 'absent' || otherWriter(record, facts))
     return plan;
   if (plan.batch.some((s) => s.kind === 'write-record')) return plan;
@@ -85,13 +88,13 @@ export function planCluster(declared: Declared, observed: Observed, facts: PlanF
 }
 
 /**
- * Whether another controller kept the cluster until now. If that one still lives, it sees by the next write that it no
- * longer does.
+ * Whether this controller is taking over from another one. If the other is still running, it detects the takeover from
+ * the next write.
  */
 const isToTake = ({ keeper, term }: ClusterRecord, facts: PlanFacts): boolean =>
   facts.takesOver === true && (keeper ? keeper.place !== facts.keeper?.place : term > 0);
 
-/** skep neither makes nor ends machines that the document lists, and the steps must say so to people. */
+/** Marks steps on user-provided servers, so that their descriptions do not claim to create or delete a machine. */
 function withTheirs(plan: Plan): Plan {
   const batch = plan.batch.map((step): Step => {
     if (step.kind === 'grow-pool') return { ...step, areTheirs: true };
@@ -120,14 +123,13 @@ function planInOrder(declared: Declared, observed: Observed, facts: PlanFacts): 
   const at = situationOf(force.desired, record, infrastructure, observed, facts, isDocumented);
   const differences = differencesOf(force.desired, infrastructure, at, observed.stacks);
   /**
-   * The document is accepted even when nothing else is done. Otherwise a later deletion would use the policy of the
-   * spec before.
+   * The spec is accepted even if nothing else is done. Otherwise a later deletion would use the previous spec's policy.
    */
   const accepting = (): readonly Step[] => {
     const next = nextRecord(at, { ready: false });
     return next ? [recordStep(next, whyWritten(record, next))] : [];
   };
-  /** Nothing is changed, but a service that stands still for work on its data gets its tasks back. */
+  /** A plan that changes nothing, except for resuming services that were stopped for a data operation. */
   const only = (otherwise: readonly Step[], holds: Plan['holds']): Plan => {
     const still = planStoppedServices(at);
     if (still === null) return { ...EMPTY, batch: otherwise, differences, holds };
@@ -139,7 +141,7 @@ function planInOrder(declared: Declared, observed: Observed, facts: PlanFacts): 
   if (pause) return only(accepting(), [...force.holds, pause]);
 
   const returned = planReturned(at);
-  // A manager that cannot leave its old swarm must not keep skep from everything else.
+  // A manager that cannot leave its old swarm must not block all other work.
   const isBeside = declared.kind === 'document' && returned?.batch.every(({ kind }) => kind === 'leave') === true;
   const exception = (isBeside ? null : returned) ?? planRecovery(at) ?? planBackupStop(at);
   if (exception) {
@@ -161,8 +163,7 @@ function planInOrder(declared: Declared, observed: Observed, facts: PlanFacts): 
       const deletion = { markedAt: observed.now, because: verdict.because };
       return { ...EMPTY, batch: [recordStep(stamp({ ...record, deletion }, facts), verdict.because)] };
     }
-    // Until the cluster may be deleted, skep keeps it as it was last declared and begins nothing that removes
-    // something.
+    // Until deletion is allowed, reconcile against the last accepted spec but start no removals.
     const kept = life();
     const holds = verdict.kind === 'held' ? [verdict.hold] : [];
     const waits = verdict.kind === 'wait' ? [verdict.wait] : [];
@@ -184,7 +185,7 @@ function planInOrder(declared: Declared, observed: Observed, facts: PlanFacts): 
   };
 }
 
-/** Whoever reads the plan of a change has to know before what will wait for a person. */
+/** Lists held stacks in the diff, so that the reader of a plan knows in advance what needs an operator. */
 const heldStacks = ({ stacks = [] }: Pick<Plan, 'stacks'>): Plan['differences'] =>
   stacks.flatMap(({ name, state, because }) =>
     state === 'Held' ? [{ sign: '!', subject: `stack ${name}`, change: `is held: ${because}` }] : [],
@@ -192,10 +193,7 @@ const heldStacks = ({ stacks = [] }: Pick<Plan, 'stacks'>): Plan['differences'] 
 
 const EMPTY: Plan = { batch: [], holds: [], waits: [], asDeclared: false, differences: [], drift: [] };
 
-/**
- * What people are told about the next try. The worker's back-off decides when a failed look is really repeated. Our
- * choice.
- */
+/** The retry delay shown to users. The worker's backoff decides when a failed observation is actually retried. */
 const RETRY_MS = 2_000;
 const waiting = (what: string): Plan => ({ ...EMPTY, waits: [{ what, recheckMs: RETRY_MS }] satisfies Wait[] });
 

@@ -31,7 +31,7 @@ import { isEmpty, isLive, labelHold, merge, recheckAfter, type Situation, SLOW_R
 import { planStacks } from './stacks/stacks.ts';
 import { volumeLocations } from './stacks/volume-locations.ts';
 
-/** Decides which nodes go, since they look bad, are outdated or are too many, and which stay. */
+/** Decides which nodes leave (unhealthy, outdated or surplus) and which stay. */
 function decideNodes(at: Situation) {
   const { nodes } = at;
   const sick = triage(at);
@@ -51,13 +51,18 @@ function decideNodes(at: Situation) {
   };
 }
 
-/** The wait when no other part says what is missing. Our choice: as rarely as after a failed look. */
+/**
+ * The fallback wait when no other part reports what is missing. Rechecked at about the rate of a failed observation.
+ */
 const NOT_WHOLE: Wait = {
   what: 'the machines are not those that are declared, or not all in the swarm',
   recheckMs: 1_000,
 };
 
-/** Plans a cluster that is to live: its infrastructure, machines, swarm and nodes, and the end of surplus nodes. */
+/**
+ * Plans a cluster in normal operation: its infrastructure, machines, swarm and nodes, including the removal of surplus
+ * nodes.
+ */
 export function planLife(all: Situation): Omit<Plan, 'differences'> {
   const at = withoutForgotten(all);
   const { desired, record, infrastructure } = at;
@@ -97,7 +102,7 @@ export function planLife(all: Situation): Omit<Plan, 'differences'> {
   const jobs = planJobs(all, stacks);
   const next = nextRecord(at, {
     ready,
-    // Before the cluster is Ready for the first time this is noted together with being Ready, in one write.
+    // Until the cluster is first Ready, this is persisted together with readiness, in one write.
     applied: ready || (record.firstReadyAt !== null && upkeep !== null && isEmpty(upkeep) && shared.state === 'ready'),
     corrected: [...(upkeep?.corrected ?? []), ...mending.corrected, ...stacks.corrected],
     health: healed.notes,
@@ -155,15 +160,15 @@ function soonest(...times: readonly (number | null)[]): Pick<Plan, 'lookAgainMs'
 }
 
 /**
- * Whether there are as many machines as declared. Comparing totals is enough: a missing machine is either being made or
- * already reported.
+ * Whether the number of machines matches the spec. Comparing totals is enough, because a missing machine is either
+ * being created or already reported.
  */
 const isAsMany = ({ pools }: Desired, { machines }: InfrastructureView): boolean =>
   machines.length === pools.reduce((sum, p) => sum + p.count, 0);
 
 /**
- * Puts the write of the record first. A changed spec or number of nodes is written alone, before any step follows from
- * it. Steps that make machines wait too, since the names of machines contain the revision under which they were planned.
+ * Puts the record write first. A changed spec or pool size is persisted alone, before any step that depends on it.
+ * Machine creation is deferred too, because machine names contain the record revision under which they were planned.
  */
 function noteFirst(
   steps: readonly Step[],
@@ -177,15 +182,15 @@ function noteFirst(
   return [recordStep(next, whyWritten(record, next)), ...rest];
 }
 
-/** Whether a pool has another number of nodes from now on. */
+/** Whether any pool's size is changing. */
 const isResized = ({ pools }: Desired, sizes: PoolSizes = {}): boolean =>
   pools.some(({ name, count }) => (sizes[name]?.count ?? count) !== count);
 
 const NO_SURGE: ReadonlyMap<string, number> = new Map();
 
 /**
- * safety.md 5: a node with `skep.hold` is never changed. That includes a node that joins with the label, and one whose
- * drain is no longer wanted.
+ * safety.md 5: a node labelled `skep.hold` is never changed. This includes a node that joins with the label, and one
+ * whose drain has been cancelled.
  */
 const keptJoining = (staying: readonly Node[]): readonly Hold[] =>
   staying.flatMap(({ machine, member }) => {
@@ -200,13 +205,10 @@ const unique = (holds: readonly Hold[]): Hold[] => [
 const infrastructureDrift = ({ differences }: SharedInfrastructure): readonly Drift[] =>
   differences.map((difference) => ({ what: 'infrastructure', difference, answer: 'put right', count: 0 }));
 
-/**
- * How often skep looks at a machine that boots, without a hint, in ms. Our choice: hints make skep fast, this makes it
- * reliable.
- */
+/** Polling interval for a booting machine. Hints provide low latency, and polling provides reliability. */
 const BOOT_RECHECK_MS = 400;
 
-/** What will happen by itself. What needs an operator is a hold, not a wait. */
+/** Waits for changes that complete on their own. Anything that needs an operator is a hold instead. */
 export function progressOf(at: Situation): readonly Wait[] {
   const waits = at.nodes.flatMap((node) => [...machineWaits(node, at.now), ...memberWaits(node, at)]);
   const left = at.left.filter(
@@ -248,11 +250,11 @@ function memberWaits({ machine, member, pool }: Node, { record, now }: Situation
 }
 
 /**
- * The durations that end with this look: startups of nodes that are admitted or promoted now, and drains whose machines
- * are removed now. A duration of zero is no sample, since forecasts imagine it so. A startup that took longer than it may
- * is none either, since that node was labelled anew, not made.
- * While a cluster is made nothing is noted: its machines boot all at once and wait for each other, which no later one
- * does.
+ * Duration samples that complete in this reconciliation: startups of nodes being admitted or promoted, and drains of
+ * machines being removed. Zero durations are dropped because forecasts produce them. Startups beyond the timeout are
+ * dropped because that node was relabelled, not created.
+ *
+ * Nothing is sampled during cluster creation, when machines boot together and wait for each other.
  */
 function durationsSeen({ nodes, record, now }: Situation, steps: readonly Step[]): readonly Sample[] {
   if (record.firstReadyAt === null) return [];
@@ -279,8 +281,8 @@ function durationsSeen({ nodes, record, now }: Situation, steps: readonly Step[]
 }
 
 /**
- * Whether the machine was made while the rollout settled: it was admitted only after that, so its startup looks too
- * long.
+ * Whether the machine was created during the rollout's settle time. Its admission was delayed, which inflates its
+ * startup duration.
  */
 const hasWaited = ({ createdAt }: Machine, pool: DesiredPool, { rollout }: ClusterRecord): boolean =>
   rollout?.state === 'well' && createdAt < rollout.since + pool.rollout.settleMs;

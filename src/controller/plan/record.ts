@@ -19,47 +19,47 @@ import { founderName } from './pools/machines.ts';
 import { isSpentIntent } from './rollout/pace.ts';
 import type { PlanFacts, Situation } from './situation.ts';
 
-/** The last intent of a kind, which is the one that counts. Null: there is none. */
+/** The latest intent of a kind, which supersedes earlier ones, or null. */
 export const latestIntent = ({ intents }: ClusterRecord, kind: Intent['kind']): Intent | null =>
   intents.filter((intent) => intent.kind === kind).at(-1) ?? null;
 
-/** The recovery intents that still matter: the last one, and all after which a manager was told to go on alone. */
+/** The recovery intents that are still relevant: the latest one, and all that forced a new cluster on a manager. */
 export const recoveriesIn = (record: ClusterRecord): readonly Intent[] =>
   record.intents.filter((i) => i === latestIntent(record, 'recover') || isBegun(i.recovery));
 
-/** Whether the intent still says how many nodes its pool has at least. The last intent for a pool counts. */
+/** Whether the intent still sets a minimum size for its pool. The latest intent for a pool wins. */
 export const isScaling = (intent: Intent, { intents }: ClusterRecord, now: number): boolean =>
   intent.until !== null &&
   intent.until > now &&
   intent === intents.findLast(({ kind, size }) => kind === 'scale' && size?.pool === intent.size?.pool);
 
-/** Whether a server that an operator wants restarted was not restarted since. `skep abort` ends that too. */
+/** Whether any server in a reboot request has yet to reboot. `skep abort` cancels the request. */
 function isRebootAwaited({ at, until, machines = [] }: Intent, { restarts = [], intents }: ClusterRecord, now: number) {
   const isDone = (id: MachineId): boolean => restarts.some((r) => r.machine === id && r.state === 'over' && r.at >= at);
   const isCalledOff = intents.some((intent) => intent.kind === 'abort' && intent.at > at);
   return !isCalledOff && (until === null || now < until) && !machines.every(isDone);
 }
 
-/** The planner fails a request that expires. It does not run while the cluster is paused, hence the second limit. */
+/** The planner fails an expired request, but does not run while the cluster is paused, hence this second time limit. */
 const isDataAwaited = (intent: Intent, record: ClusterRecord, now: number): boolean =>
   now - intent.at < 2 * DAY_MS && pendingRequests(record).some((request) => request.intent === intent);
 
 const DAY_MS = 86_400_000;
 
-/** How many intents are kept at most. Older ones are dropped first. */
+/** Maximum number of retained intents. The oldest are dropped first. */
 const MAX_INTENTS = 20;
 
-/** What is true after this pass. */
+/** The state after this reconciliation. */
 interface After {
   readonly specHash: string;
   readonly asDeclared: boolean;
-  /** The rebalance that the operator asked for is over. */
+  /** The requested rebalance has finished. */
   readonly isSpread: boolean;
 }
 
 /**
- * Returns the intents without those that no longer count. The confirmation of a deletion ends once a later listing
- * shows the document. Pauses end with their time, and of all retries only the last one counts.
+ * Drops intents that no longer apply. A deletion confirmation is dropped once a later listing finds the spec. Pauses
+ * expire, and only the latest retry is retained.
  */
 export function withoutSpent(
   record: ClusterRecord,
@@ -76,7 +76,7 @@ export function withoutSpent(
     if (intent.kind === 'confirm-change') return awaited === null || awaited.has(intent.change ?? '');
     if (intent.kind === 'retry') return intent === lastRetry;
     if (intent.kind === 'rebalance') return !after.isSpread && intent === latestIntent(record, intent.kind);
-    // These end when the plan that follows from them says so.
+    // These are retained until the plan that they trigger completes them.
     if (intent.kind === 'recover') return recoveriesIn(record).includes(intent);
     if (intent.kind === 'backup') return intent === latestIntent(record, intent.kind);
     if (intent.kind === 'abort' || intent.kind === 'rollout') return !isSpentIntent(intent, record, after);
@@ -93,14 +93,14 @@ export function withoutSpent(
 }
 
 /**
- * The held changes that an operator may still confirm. Null: skep cannot tell, e.g. because the change is under way.
+ * Digests of the held changes that an operator can still confirm. Null if unknown, e.g. while a change is in progress.
  */
 const awaitedIn = ({ underWay, held = [] }: SharedInfrastructure): ReadonlySet<string> | null =>
   underWay ? null : new Set(held.map(({ digest }) => digest));
 
 export const ACCEPTED = 'its document was accepted';
 
-/** The first thing that skep makes for a cluster: a record of its owner and of the accepted document. */
+/** The initial record, with the owner and the accepted spec. It is the first resource created for a cluster. */
 export function firstRecord(desired: Desired, facts: PlanFacts): ClusterRecord {
   return {
     format: 1,
@@ -132,39 +132,39 @@ export function firstRecord(desired: Desired, facts: PlanFacts): ClusterRecord {
 
 export interface Learnt {
   readonly ready: boolean;
-  /** True: labels, availability and options are all as declared. */
+  /** True if labels, availability and options all match the spec. */
   readonly applied?: boolean;
   /** The subjects that this batch corrects. */
   readonly corrected?: readonly string[];
-  /** Left out: as it was. */
+  /** Unchanged if omitted. */
   readonly health?: readonly HealthNote[];
-  /** Left out: as it was. */
+  /** Unchanged if omitted. */
   readonly rollout?: Rollout | null;
-  /** Left out: as it was. */
+  /** Unchanged if omitted. */
   readonly rebalance?: Rebalance | null;
-  /** The rebalance that the operator asked for is over. */
+  /** The requested rebalance has finished. */
   readonly isSpread?: boolean;
-  /** The compose stacks as they are noted now. Left out: as it was. */
+  /** The persisted state of each stack. Unchanged if omitted. */
   readonly stacks?: ClusterRecord['deployments'];
-  /** Left out: as it was. */
+  /** Unchanged if omitted. */
   readonly volumes?: ClusterRecord['volumes'];
-  /** Null: the document wants no backups. Left out: as it was. */
+  /** Null if the spec has no backups. Unchanged if omitted. */
   readonly backups?: BackupsNote | null;
-  /** Left out: as it was. */
+  /** Unchanged if omitted. */
   readonly jobs?: ClusterRecord['jobs'] | undefined;
-  /** The durations that end with this batch. */
+  /** Duration samples that complete with this batch. */
   readonly samples?: readonly Sample[];
-  /** Left out: as it was. */
+  /** Unchanged if omitted. */
   readonly restarts?: readonly Restart[];
-  /** Left out: as it was. */
+  /** Unchanged if omitted. */
   readonly renewals?: readonly Renewal[];
-  /** Left out: as it was. */
+  /** Unchanged if omitted. */
   readonly sizes?: PoolSizes | undefined;
 }
 
 /**
- * Returns the record as it should be now: the accepted document, what skep learnt, and no intents that ended. Null: the
- * record says so already.
+ * Returns the record with the accepted spec and the updates applied, and finished intents removed. Null if nothing
+ * changed.
  */
 export function nextRecord(at: Situation, learnt: Learnt): ClusterRecord | null {
   const { record, desired, swarm, now, facts } = at;
@@ -199,7 +199,7 @@ export function nextRecord(at: Situation, learnt: Learnt): ClusterRecord | null 
     spec: desired.spec,
     specHash: desired.specHash,
     generation: accepted ? record.generation : record.generation + 1,
-    // A new commit without a change of this document is no reason to write the record.
+    // A commit that does not change this spec should not cause a record write.
     source: accepted && record.source.path === desired.source.path ? record.source : desired.source,
     founder: lost ? manager.id : record.founder,
     swarmId: record.swarmId ?? swarmId,
@@ -228,14 +228,14 @@ export function nextRecord(at: Situation, learnt: Learnt): ClusterRecord | null 
         )
       : record.intents,
     firstReadyAt: record.firstReadyAt ?? (learnt.ready ? now : null),
-    // Machines that failed to start under the old document may start under the new one.
+    // Machines that failed to start under the old spec may start under the new one.
     health: (learnt.health ?? record.health).filter((n) => accepted || n.kind !== 'startup'),
     rollout: learnt.rollout === undefined ? record.rollout : learnt.rollout,
     rebalance: learnt.rebalance === undefined ? record.rebalance : learnt.rebalance,
     durations: accepted ? durationsAfter(record.durations, learnt.samples ?? []) : record.durations,
     applied: appliedAfter(record, desired, learnt.applied ?? false),
-    // Under a changed document skep corrects at once what others kept changing back under the old one. The acceptance
-    // itself is written alone.
+    // A new spec resets the correction counters, so that drift that kept recurring is corrected immediately. The
+    // acceptance itself is written alone.
     corrections: accepted ? correctionsAfter(record.corrections, learnt.corrected ?? [], now) : {},
   };
   const whole = accepted && learnt.stacks ? { ...next, deployments: learnt.stacks } : next;
@@ -243,14 +243,14 @@ export function nextRecord(at: Situation, learnt: Learnt): ClusterRecord | null 
   return stamp(whole, facts);
 }
 
-/** The security settings as the swarm says them, or last said them. Docker's defaults are not noted. */
+/** The swarm's current or last known security settings. Docker's defaults are not persisted. */
 function securityAfter({ swarmId, security }: ClusterRecord, view: SwarmView | null): Pick<ClusterRecord, 'security'> {
   if (!view?.security || view.id !== (swarmId ?? view.id)) return security ? { security } : {};
   const { autolock, rootRotations = security?.rootRotations ?? 0 } = view.security;
   return autolock || rootRotations !== 0 ? { security: { autolock, rootRotations } } : {};
 }
 
-/** Until all is applied, nodes may still have labels of the spec before. */
+/** Until the spec is fully applied, nodes may still have labels from the previous spec. */
 function appliedAfter({ applied, specHash }: ClusterRecord, desired: Desired, isApplied: boolean): Applied {
   const declared = labelKeys(desired.spec);
   if (isApplied) return { specHash: desired.specHash, labels: declared };
@@ -264,13 +264,13 @@ function appliedAfter({ applied, specHash }: ClusterRecord, desired: Desired, is
 
 type Writer = Pick<PlanFacts, 'term' | 'writer' | 'owner' | 'keeper'>;
 
-/** The record as its next revision, written by this lease holder. */
+/** Returns the record as its next revision, written by this lease holder. */
 export function stamp(record: ClusterRecord, facts: Writer): ClusterRecord {
   const { term, writer, owner, keeper } = facts;
   return { ...record, revision: record.revision + 1, term, writer, owner, ...(keeper && { keeper }) };
 }
 
-/** Why the record is written, for people. The first record and every change of its spec accept a document. */
+/** The user-facing reason for a record write. The first record and every spec change count as accepting a spec. */
 export function whyWritten(record: ClusterRecord, next: ClusterRecord): string {
   return record.specHash === next.specHash ? LEARNT : ACCEPTED;
 }

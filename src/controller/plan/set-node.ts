@@ -3,7 +3,9 @@ import type { Member } from '../../model/swarm/swarm-view.ts';
 
 export type SetNode = Extract<Step, { kind: 'set-node' }>;
 
-/** The step that gives a member this availability and these labels, if nobody has changed it since the look. */
+/**
+ * A step that sets a member's availability and labels, provided that its version is unchanged since it was observed.
+ */
 export const setNode = (
   { id: node, version, hostname }: Member,
   to: Pick<SetNode, 'availability' | 'labels' | 'why'>,

@@ -13,69 +13,66 @@ import type { Member, SwarmView } from '../../model/swarm/swarm-view.ts';
 import { withoutOutdated } from './moves/outdated.ts';
 import { membersWithoutMachine, type Node, nodesOf } from './nodes.ts';
 
-/** What a plan needs besides what is declared and what was seen. */
+/** Planner inputs other than the declared and the observed state. */
 export interface PlanFacts {
   readonly owner: string;
-  /** Term of the lease under which this pass runs. */
+  /** The lease term under which this reconciliation runs. */
   readonly term: number;
-  /** This controller. Left out: a command plans. */
+  /** This controller. Undefined when a CLI command runs the planner. */
   readonly keeper?: Keeper;
-  /** True: it may take the cluster from a controller whose lease is in another place. */
+  /** True if this controller may take over from one that uses a different lease location. */
   readonly takesOver?: boolean;
   /** Minor version of this skep, e.g. `0.1`. */
   readonly writer: string;
-  /** Wall time of the listing that `declared` comes from, ms since the epoch. */
+  /** When the specs were listed to produce `declared`, in ms since the epoch. */
   readonly listedAt: number;
-  /** How many deletions of other clusters of this owner began within the last hour. */
+  /** Number of deletions of this owner's other clusters that started within the last hour. */
   readonly deletionsLastHour: number;
   readonly maxDeletions: number;
   /**
-   * Since when the cluster's status says that a look fails, in ms since the epoch. Null: no look fails, or it is not
-   * known.
+   * Since when observation has been failing according to the status, in ms since the epoch. Null if it is not failing,
+   * or if unknown.
    */
   readonly silentSince: number | null;
-  /** True: the plan looks ahead, and begins no jobs. */
+  /** True for a forecast, which starts no jobs. */
   readonly isForecast?: true;
-  /** What an unconfirmed deletion waits for. Left out: for nothing, as when a plan looks ahead. */
+  /** The grace period of an unconfirmed deletion. Undefined if there is none, as in a forecast. */
   readonly announced?: Announced;
 }
 
-/** Before a cluster is deleted, its status says so for the whole grace time. */
+/** A pending deletion must be announced in the status for the whole grace period. */
 interface Announced {
   readonly graceMs: number;
-  /** When it will be deleted, as its status says, in ms since the epoch. Null: its status says no such thing. */
+  /** The deletion time announced in the status, in ms since the epoch, or null. */
   readonly deletesAt: number | null;
 }
 
-/** One cluster as every part of the planner sees it. Made once for each plan. */
+/** The input of every planner stage. Built once per plan. */
 export interface Situation {
-  /** The spec in force. */
+  /** The effective spec. */
   readonly desired: Desired;
   readonly record: ClusterRecord;
   readonly infrastructure: InfrastructureView;
-  /** The swarm as skep believes it: see `believed`. Null: there is none, or it did not answer. */
+  /** The swarm view, corrected by `believed`. Null if there is no swarm or it is unreachable. */
   readonly swarm: SwarmView | null;
-  /** Why the swarm did not answer. Null: it did. */
+  /** Why the swarm is unreachable. Null if it responded. */
   readonly silence: Problem | null;
-  /** All nodes, with their members as the swarm lists them. */
+  /** All nodes, with their members as listed by the swarm. */
   readonly nodes: readonly Node[];
-  /** Members without a machine, as the swarm lists them. */
+  /** Members without a machine, as listed by the swarm. */
   readonly left: readonly Member[];
   readonly now: number;
-  /** What is known of the compose stacks besides the swarm. */
+  /** Stack information from sources other than the swarm. */
   readonly stacks: readonly ObservedStack[];
   /** See `Observed`. */
   readonly data?: ObservedData | undefined;
   readonly facts: PlanFacts;
   readonly isDocumented: boolean;
-  /**
-   * False: skep begins nothing that removes something, because the document is missing or the infrastructure is not yet as
-   * declared.
-   */
+  /** False if no removal may start, because the spec is missing or the infrastructure does not match it yet. */
   readonly mayShrink: boolean;
 }
 
-/** A situation in which the swarm answers. */
+/** A situation in which the swarm is reachable. */
 export interface LiveSituation extends Situation {
   readonly swarm: SwarmView;
 }
@@ -111,15 +108,14 @@ export function situationOf(
   };
 }
 
-/** True: the provider will not change the machines any more, so skep may judge and remove machines as they are now. */
+/** True once the provider has finished changing machines, so that skep can evaluate and remove them. */
 export const isCarried = ({ namedBy }: Desired, { shared }: InfrastructureView): boolean =>
   namedBy !== 'provider' || shared.state === 'ready';
 
 /**
- * The swarm as skep believes it. The swarm's list lags behind what the provider says of machines. A manager whose
- * machine is gone or stopped counts as unreachable, so that no change of the managers counts on it. A worker whose
- * machine is gone counts as down, also while a new leader has not heard of all members yet, so that nothing waits for
- * it.
+ * Corrects the swarm's node list, which lags behind the provider. A manager whose machine is gone or stopped counts as
+ * unreachable, so that no manager change relies on it. A worker whose machine is gone counts as down even while a new
+ * leader still lists it as unknown, so that nothing waits for it.
  */
 function believed(swarm: SwarmView, nodes: readonly Node[], left: readonly Member[]): SwarmView {
   const gone = new Set(left);
@@ -132,10 +128,7 @@ function believed(swarm: SwarmView, nodes: readonly Node[], left: readonly Membe
   return { ...swarm, members };
 }
 
-/**
- * What was seen, with machines, members and services sorted by id. So a plan does not depend on the order in which they
- * were listed.
- */
+/** Sorts machines, members and services by ID, so that plans do not depend on listing order. */
 export function inOrder(observed: Observed): Observed {
   const { infrastructure, swarm } = observed;
   return {
@@ -158,12 +151,12 @@ export function inOrder(observed: Observed): Observed {
 }
 
 function byId<T extends { readonly id: string }>(items: readonly T[]): readonly T[] {
-  // A forecast goes on from items that are sorted already.
+  // Fast path: a forecast passes items that are already sorted.
   if (items.every((item, i) => i === 0 || (items[i - 1] as T).id <= item.id)) return items;
   return [...items].sort((a, b) => (a.id < b.id ? -1 : 1));
 }
 
-/** What one part of the planner returns: steps to take now, holds, and waits. */
+/** The result of one part of the planner. */
 export interface Part {
   readonly steps: readonly Step[];
   readonly holds: readonly Hold[];
@@ -173,8 +166,8 @@ export interface Part {
 export const NOTHING: Part = { steps: [], holds: [], waits: [] };
 
 /**
- * Merges several parts into one. A batch changes each member only once, because a second step would meet a newer
- * version of the member. The first part that changes a member wins, and the next look decides about the rest.
+ * Merges parts. A batch changes each member at most once, because a second step would have a stale version. The first
+ * part wins, and the next reconciliation plans the rest.
  */
 export function merge(...parts: readonly Partial<Part>[]): Part {
   const changed = new Set<string>();
@@ -190,7 +183,7 @@ export function merge(...parts: readonly Partial<Part>[]): Part {
   return { steps, holds: parts.flatMap((p) => p.holds ?? []), waits: parts.flatMap((p) => p.waits ?? []) };
 }
 
-/** The member that a step changes. Null: none. A constraint changes its service, not the member. */
+/** The member that a step changes, or null. A constraint changes the service, not the member. */
 const changedBy = (step: Step): string | null =>
   'node' in step && step.kind !== 'constrain-service' ? step.node : null;
 
@@ -204,19 +197,16 @@ export const labelHold = (what: string, hostname: string, why: string): Hold => 
   release: CURES.takeHoldOff(hostname),
 });
 
-/**
- * How often skep looks at what changes quickly, without a hint, in ms. Our choice: hints make skep fast, this makes it
- * reliable.
- */
+/** Polling interval for fast-changing state. Hints provide low latency, and polling provides reliability. */
 const RAFT_RECHECK_MS = 150;
 /**
- * How often skep looks at what may take long. A member is called Down 10–15 s after its machine went (measured), so
- * looking more often gains nothing.
+ * Polling interval for slow changes. A member is marked Down 10–15 s after its machine is gone (measured), so faster
+ * polling gains nothing.
  */
 export const SLOW_RECHECK_MS = 1_000;
 
 /**
- * The longer something lasts, the more rarely skep looks at it. So its end is noticed late by at most a tenth of its
+ * The polling interval grows with the elapsed time, so that completion is detected late by at most a tenth of the
  * duration.
  */
 export const recheckAfter = (lastedMs: number): number =>

@@ -1,7 +1,7 @@
 import { withName } from '../../model/commands.ts';
 import type { Plan } from '../../model/plan.ts';
 
-/** Puts the name of the cluster into every command that a plan names. */
+/** Inserts the cluster name into every command that the plan suggests. */
 export function withNames(plan: Plan, cluster: string): Plan {
   const { sizes, stacks, jobs } = plan;
   return {

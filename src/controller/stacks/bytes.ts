@@ -1,6 +1,6 @@
 const UNITS = 'bkmgtp';
 
-/** `500M`, as Docker reads it: in powers of 1024. */
+/** Parses a size such as `500M` as Docker does, in powers of 1024. */
 export function bytesIn(text: string): number {
   const [, number = '0', unit = 'b'] = /^([\d.]+)\s*([bkmgtp])?i?b?$/i.exec(text.trim()) ?? [];
   return Math.round(Number(number) * 1024 ** UNITS.indexOf(unit.toLowerCase()));

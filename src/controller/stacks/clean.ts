@@ -5,9 +5,9 @@ import { STACK_LABEL } from '../../model/stack.ts';
 interface Named {
   readonly ID?: string;
   readonly Id?: string;
-  /** Of a network. */
+  /** Set for networks. */
   readonly Name?: string;
-  /** Of a config or a secret. */
+  /** Set for configs and secrets. */
   readonly Spec?: { readonly Name: string };
 }
 interface Service {
@@ -17,15 +17,16 @@ interface Service {
 
 const KINDS = ['configs', 'secrets', 'networks'] as const;
 
-/** Removes these services of a stack. Succeeds for one that is gone. */
+/** Removes these services. Ignores any that no longer exist. */
 export async function removeServices(engine: Engine, names: readonly string[], signal: AbortSignal): Promise<void> {
   for (const name of names) await remove(engine, `/services/${segment(name)}`, signal);
 }
 
 /**
- * Removes configs, secrets and networks of a stack that its files do not declare any more and that no service names,
- * neither now nor in the spec to which a rollback would return. Other stacks may use what is declared for them only.
- * Returns what Docker did not let go: a network has tasks for some seconds after its last service.
+ * Removes a stack's configs, secrets and networks that are no longer declared and that no service references, in its
+ * current spec or its rollback spec. Declared but unused ones stay, because other stacks may use them.
+ * Returns the names that Docker refused to remove: a network still has tasks for a few seconds after its last service
+ * is removed.
  */
 export async function removeUnused(
   engine: Engine,
@@ -34,7 +35,7 @@ export async function removeUnused(
   signal: AbortSignal,
 ): Promise<readonly string[]> {
   const listed = await Promise.all(KINDS.map((kind) => listOf<Named>(engine, kind, stack, signal)));
-  // Listed last: a service that came since then may name any of these.
+  // List services last, because a service created in the meantime may reference any of these.
   const services = await allServices(engine, signal);
   const inUse = JSON.stringify(services.map(({ Spec, PreviousSpec }) => [Spec, PreviousSpec]));
   const refused: string[] = [];
@@ -52,7 +53,7 @@ export async function removeUnused(
   return refused;
 }
 
-/** Why a stack without services cannot go: what others use of it, by names. Null: that is not so. */
+/** Describes the stack's resources that other services use, which block its removal. Null if there are none. */
 export async function usedByOthers(engine: Engine, stack: string, signal: AbortSignal): Promise<string | null> {
   const [services, ...listed] = await Promise.all([
     allServices(engine, signal),
@@ -72,7 +73,7 @@ export async function usedByOthers(engine: Engine, stack: string, signal: AbortS
 
 const nameOf = ({ Name, Spec }: Named): string => Name ?? Spec?.Name ?? '';
 
-/** Everything of one kind that belongs to a stack. */
+/** Lists a stack's resources of one kind. */
 export async function listOf<T>(
   engine: Engine,
   kind: 'configs' | 'secrets' | 'networks' | 'services',

@@ -2,41 +2,44 @@ import { isAlias, isMap, isNode, isScalar, isSeq, LineCounter, type Node, parseD
 import type { WrittenService } from './written-fields.ts';
 
 /**
- * One compose file as its author wrote it. The docker client decides whether a file is good, but it says neither in which
- * file nor in which service a mistake is. This says so. Pure.
+ * The source text of one Compose file. The Docker CLI validates the file, but does not report the file or service of an
+ * error. This locates it. Pure.
  */
 export interface ComposeText {
-  /** What is wrong, with its line. */
+  /** Errors, with line numbers. */
   readonly mistakes: readonly string[];
-  /** Variables that the file names, each with where it first does. */
+  /** The referenced variables, each with its first location. */
   readonly variables: readonly Variable[];
-  /** Texts that begin with a line break and a blank, each up to the `$` of its first variable. */
+  /** Strings that start with a newline and a space, each truncated after the `$` of its first variable. */
   readonly begun: readonly string[];
-  /** Its services as they are written. */
+  /** The services as written. */
   services(): Readonly<Record<string, WrittenService>>;
-  /** Where this stands, or what is nearest above it: anchors and merged maps are followed. `word`: part of the text that is meant. */
+  /**
+   * Locates `path`, or its nearest ancestor, following anchors and merge keys. `word` narrows the search to a value
+   * that contains it.
+   */
   find(path: readonly string[], word?: string): Place;
 }
 
 interface Place {
   readonly line: number;
   readonly column: number;
-  /** How much of the path, and of the word, the file has. */
+  /** How many segments of the path, plus the word, were found. */
   readonly depth: number;
 }
 
 interface Variable {
   readonly name: string;
   readonly line: number;
-  /** The file says what counts without a value. */
+  /** Whether the reference has a default value. */
   readonly hasDefault: boolean;
-  /** The words with which the file demands a value, and whether an empty one will do. */
+  /** For a required variable: its error message, and whether an empty value is allowed. */
   readonly demand: { readonly why: string; readonly mayBeEmpty: boolean } | null;
 }
 
 type Values = Readonly<Record<string, string>>;
 
-/** `docker stack` refuses these options of a service. */
+/** Service options that `docker stack` rejects, with the alternative for each. */
 const REFUSED: Values = {
   extends: 'write its options into the service, or name several files under compose',
   volume_driver: 'name the driver under the top-level volumes',
@@ -115,7 +118,7 @@ export function readCompose(text: string, path: string): ComposeText {
       depth += 1;
     }
     if (word === undefined || node === null) return { ...place, depth };
-    let last: Node | null = null; // of two that are the same, the second is one too many
+    let last: Node | null = null; // use the last match, because of two duplicates the second is the error
     visit(node, {
       Scalar(_, scalar) {
         if (String(scalar.value).includes(word)) last = scalar;
@@ -125,7 +128,7 @@ export function readCompose(text: string, path: string): ComposeText {
   }
 }
 
-/** Docker has read the file before. */
+/** The limit can be high, because Docker has already parsed the file. */
 const MOST_ALIASES = 10_000;
 
 type Documented = ReturnType<typeof parseDocument>;
@@ -133,7 +136,7 @@ type Documented = ReturnType<typeof parseDocument>;
 const resolved = (node: unknown, document: Documented): Node | null =>
   isAlias(node) ? (node.resolve(document) ?? null) : isNode(node) ? node : null;
 
-/** The entry of a map, also from one that `<<` merges into it. */
+/** Finds an entry in a map, including maps merged into it with `<<`. */
 function pairIn(
   map: Node | null,
   key: string,
@@ -153,7 +156,10 @@ function pairIn(
   return null;
 }
 
-/** `stacks/shop.yaml:12`, or with the column: where this stands in these files. A later one overrides those before it. */
+/**
+ * Locates `path` in these files, e.g. `stacks/shop.yaml:12`, optionally with the column. Later files override earlier
+ * ones.
+ */
 export function placeIn(
   files: readonly { readonly shown: string; readonly read: ComposeText }[],
   path: readonly string[],
@@ -166,10 +172,10 @@ export function placeIn(
   return [place?.shown, place?.line, ...(hasColumn ? [place?.column] : [])].join(':');
 }
 
-/** As the docker client finds them: it reads a default also without braces. */
+/** Matches variable references as the Docker CLI does, which accepts a default even without braces. */
 const REFERENCE = /\$(?:\$|([_a-z][_a-z0-9]*(?::?[-?][^}]*)?)|\{([^}]*)\})/gi;
 
-/** Variables that must have a value and have none. `env`: the file with the values, as the document names it. */
+/** Reports required variables that have no value. `env` is the env file as named in the cluster spec. */
 export const missingIn = (
   { variables }: ComposeText,
   path: string,
@@ -186,7 +192,7 @@ export const missingIn = (
 const whereTo = (env: string | null): string =>
   env === null ? 'name a file that has it under env of the stack' : `write it into ${env}`;
 
-/** Variables without a value, each with its place. */
+/** Lists the unset variables with their locations. */
 export const emptyIn = ({ variables }: ComposeText, path: string, values: Values): readonly string[] =>
   variables.flatMap(({ name, line, demand, hasDefault }) =>
     demand !== null || hasDefault || values[name] !== undefined ? [] : `${name} (${path}:${line})`,

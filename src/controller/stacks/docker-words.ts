@@ -1,13 +1,13 @@
 import { MAX_STDERR } from '../../base/run-program.ts';
 import { withoutValues } from '../../docker/without-values.ts';
 
-/** What the docker client prints, as skep passes it on. Pure. */
+/** Formats the Docker CLI's error output for users. Pure. */
 
 const MAX_COMPLAINT = 600;
 
 /**
- * Why docker refuses something, in one line. It is cut last: half a password is not found any more.
- * @param ran the client, which failed
+ * Returns Docker's error as one line. Truncates after redacting, because half a password would no longer match.
+ * @param ran the result of the failed command
  */
 export function complaintOf({ said, stderr = said }: Said, values: Readonly<Record<string, string>> = {}): string {
   if (stderr.length >= MAX_STDERR) return 'docker refuses it, in more words than can be passed on';
@@ -19,19 +19,19 @@ export function complaintOf({ said, stderr = said }: Said, values: Readonly<Reco
 }
 
 interface Said {
-  /** The last lines in one. */
+  /** The last lines of output, joined into one. */
   readonly said: string;
   readonly stderr?: string;
 }
 
-/** Docker's refusals that say what is wrong and not what helps. */
+/** Adds remediation advice to Docker errors that lack it. */
 export const withCure = (problem: string): string =>
   problem
     .replace(
       /failed to update (config|secret) (\S+): .*only updates to Labels are allowed.*/,
       '$1 $2 has another content now, and Docker cannot change it: give it another name, or leave `name:` out',
     )
-    // The engine repeats the whole value, and parts of it.
+    // The engine's error quotes the whole value, and parts of it.
     .replace(
       /(?:Error response from daemon: )?(?:rpc error: .*? desc = )?expanding env failed: expanding env "([^="]*).*/,
       'Docker takes the {{ in a value of $1 for a template: for a plain {{ write {{"{{"}}',

@@ -1,15 +1,15 @@
 import { decodeText, isText } from '../../base/text-file.ts';
 
 /**
- * Files of variables, as `docker compose` reads them: docs.docker.com, "Syntax for environment files in Docker Compose". Two
- * things differ. A name without a value is a mistake, since there is no shell that could have one. And `$word` stays when
- * there is no such variable: it is part of a password or its hash, which Docker would cut. Messages name the file, the line
- * and the variable, and never a value. Pure.
+ * Parses env files as `docker compose` does (docs.docker.com, "Syntax for environment files in Docker Compose"), with
+ * two differences. A name without a value is an error, because there is no shell to inherit it from. An undefined
+ * `$word` is preserved, because it is part of a password or hash that Docker would truncate. Messages name the file,
+ * line and variable, but never a value. Pure.
  */
 
 type Values = Readonly<Record<string, string>>;
 
-/** The first line and the first column are 1. */
+/** Lines and columns start at 1. */
 export interface Position {
   readonly line: number;
   readonly column: number;
@@ -39,9 +39,9 @@ export interface EnvAssignment {
 }
 
 /**
- * Throws a sentence for people.
- * @param file as they know it
- * @param remark is told what they should know, though the file can be read
+ * Throws an error with a user-facing message.
+ * @param file the file name to show in messages
+ * @param remark receives warnings
  */
 export function readEnvFile(bytes: Buffer, file: string, remark: (text: string) => void = () => {}): Values {
   const values: Record<string, string> = Object.create(null);
@@ -129,24 +129,24 @@ function decoded(bytes: Buffer, file: string): string {
 
 const ESCAPES: Values = { a: '\x07', b: '\b', f: '\f', n: '\n', r: '\r', t: '\t', v: '\v', '\\': '\\', $: '$$' };
 
-/** `\0` begins an octal number of three digits more. Docker loses the zero of a shorter one, and so does this. */
+/** `\0` starts an octal escape with three more digits. Like Docker, this drops the zero of a shorter one. */
 const unescaped = (value: string): string =>
   value.replace(/\\(?:0(\d{0,3})|([abfnrtv$\\]))/g, (_, octal?: string, char = '') => {
     if (octal === undefined) return ESCAPES[char] ?? '';
     return /^[0-3][0-7]{2}$/.test(octal) ? String.fromCharCode(Number.parseInt(octal, 8)) : `\\${octal}`;
   });
 
-/** What is known where a value stands. */
+/** The context for interpolating one value. */
 interface Context {
-  /** Of the variable that gets the value. */
+  /** The variable being assigned. */
   readonly name: string;
-  /** From further up in the file. */
+  /** The variables defined earlier in the file. */
   readonly values: Values;
   readonly mistake: (why: string) => Error;
   readonly remark: (why: string) => void;
 }
 
-/** Puts values where `$NAME` and `${NAME}` stand. */
+/** Substitutes `$NAME` and `${NAME}`. */
 function filled(value: string, context: Context): string {
   const { name, values, mistake, remark } = context;
   let done = '';
@@ -177,7 +177,7 @@ const REFERENCE = /\$(\$|\{|[_a-z][_a-z0-9]*)/i;
 const noVariable = (name: string): string =>
   `the value of ${name} has a \${ that begins no variable; for a plain $ write $$`;
 
-/** The place of the brace that closes the one at `from`. */
+/** The index of the brace that closes the one at `from`. */
 function endOfBraces(text: string, from: number): number | null {
   let open = 0;
   for (let at = from; at < text.length; at += 1) {
@@ -188,7 +188,10 @@ function endOfBraces(text: string, from: number): number | null {
   return null;
 }
 
-/** `NAME`, or a name with what counts when it has a value (`+`), or has none (`-`, `?`). A colon: or an empty one. */
+/**
+ * Evaluates `NAME`, optionally with a modifier for when it is set (`+`) or unset (`-`, `?`). With a colon, an empty
+ * value counts as unset.
+ */
 function inBraces(inner: string, context: Context): string {
   const { name, values, mistake, remark } = context;
   const [, key, colon, sign, word = ''] = /^([_a-z][_a-z0-9]*)(?:(:?)([-+?])(.*))?$/is.exec(inner) ?? [];

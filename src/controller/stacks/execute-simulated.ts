@@ -5,7 +5,7 @@ import type { Stacks } from '../../providers/stacks.ts';
 import type { CarryOutOptions } from './execute.ts';
 import { stackServices } from './stack-services.ts';
 
-/** Does what the planner decided for one stack in a swarm that has no engines. Returns why it failed. Null: it did not. */
+/** Executes a stack step in a simulated swarm. Returns the error message, or null on success. */
 export async function carryOutSimulated(
   ref: ClusterRef,
   stacks: Stacks,

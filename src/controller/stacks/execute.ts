@@ -37,34 +37,34 @@ export interface CarryOutOptions {
   readonly run: RunProgram;
   readonly env: Readonly<Record<string, string | undefined>>;
   readonly unseal: Unseal;
-  /** Renders a stack that the document names. Null: it does not name it any more. */
+  /** Renders a stack. Returns null if the cluster spec no longer declares it. */
   readonly render: (ref: ClusterRef, stack: string, signal: AbortSignal) => Promise<Result<Rendered, string> | null>;
 }
 
-/** An update of one service takes 0.1 s, and a registry that does not answer some seconds for each image. */
+/** Updating a service takes 0.1 s, and an unresponsive registry adds a few seconds per image. */
 const LIMIT_MS = 10 * 60_000;
 
-/** How long one question to a manager may take. On AWS, the way there alone takes some seconds. Our choice. */
+/** Timeout for one request to a manager. On AWS, reaching the manager alone takes a few seconds. */
 const ENGINE_LIMIT_MS = 60_000;
-/** How many questions are asked at the same time: one of each kind. */
+/** Number of concurrent requests: one per resource kind. */
 const AT_ONCE = 4;
 
 interface Client {
-  /** That of a manager. */
+  /** A manager's engine. */
   readonly engine: Engine;
-  /** In memory, and only skep may read it. */
+  /** An in-memory directory that only skep can read. */
   readonly folder: string;
-  /** Runs the docker client. `values`: what must not stand in a complaint. */
+  /** Runs the Docker CLI. `values` are redacted from error messages. */
   docker(
     args: readonly string[],
     input?: string,
     values?: Readonly<Record<string, string>>,
   ): Promise<{ readonly problem: string | null; readonly stderr: string }>;
-  /** Gives the client the logins for these images. */
+  /** Gives the CLI the registry credentials for these images. */
   logIn(images: readonly string[]): Promise<void>;
 }
 
-/** Does with the docker client what the planner decided for one stack. */
+/** Executes a stack step with the Docker CLI. */
 export function createCarryOut({ run, env, unseal, render }: CarryOutOptions): CarryOut {
   const findLogins = createLogins(run, env);
 
@@ -79,7 +79,7 @@ export function createCarryOut({ run, env, unseal, render }: CarryOutOptions): C
     if (rendered === null) return failed('the document does not name it any more');
     if (!rendered.ok) return failed(rendered.problem);
     const file = await copied(rendered.value.file, folder, signal);
-    // Asked after the copies were made: so they are what the hash was made from.
+    // Check the hash after copying, to ensure that the copies match it.
     const now = await render(ref, stack, signal);
     if (!now?.ok || now.value.desired.hash !== hash) return failed('its files changed meanwhile');
     await restoreStackLabels(
@@ -134,7 +134,7 @@ export function createCarryOut({ run, env, unseal, render }: CarryOutOptions): C
     return { problem, notices: [...withoutDigest(after), ...remarksIn(stderr, file)] };
   }
 
-  /** The docker client reads configs and secrets from files: these copies are decrypted, and only skep may read them. */
+  /** The Docker CLI reads configs and secrets from files. Creates decrypted copies that only skep can read. */
   async function copied(file: StackFile, folder: string, signal: AbortSignal): Promise<StackFile> {
     let count = 0;
     return withFiles(file, async (path) => {
@@ -216,7 +216,10 @@ export function createCarryOut({ run, env, unseal, render }: CarryOutOptions): C
 const DONE: WorkResult = { problem: null };
 const failed = (problem: string): WorkResult => ({ problem });
 
-/** A deployment of what is deployed already starts no task of these services. They keep the login that it brought. */
+/**
+ * Force-updates these services, because redeploying an unchanged service starts no tasks. They retain the registry
+ * credentials from the deployment.
+ */
 async function beginAnew(
   deployed: WorkResult,
   services: readonly string[] = [],
@@ -229,7 +232,10 @@ async function beginAnew(
   return deployed;
 }
 
-/** Docker stops at the first service that it refuses. Says which of these did not get what was declared, if it is more than that one. */
+/**
+ * Docker stops at the first service that it rejects. Lists the services that were not deployed, if there is more than
+ * one.
+ */
 async function leftOut(
   engine: Engine,
   stack: string,
@@ -248,7 +254,7 @@ async function remove(stack: string, { engine, docker }: Client, signal: AbortSi
   return problem === null ? DONE : failed((await usedByOthers(engine, stack, signal)) ?? problem);
 }
 
-/** A directory in memory where there is one, so that no decrypted secret gets to a disk. */
+/** An in-memory directory if available, so that decrypted secrets never reach a disk. */
 const memory = (): Promise<string> =>
   access('/dev/shm').then(
     () => '/dev/shm',

@@ -108,7 +108,7 @@ function checkUnknown(name: string, redact: Redact): string | null {
 const whereToSet = ({ on }: UserLabel): string =>
   on.service ? 'set it under deploy.labels of the service' : 'it is a node label';
 
-/** What is allowed instead. Null: the value is valid. */
+/** Returns a hint with the allowed values, or null if the value is valid. */
 function checkValue(value: string, allowed: LabelValues): string | null {
   if ('description' in allowed) return allowed.accepts?.(value) === false ? `allowed: ${allowed.description}` : null;
   if (allowed.includes(value)) return null;

@@ -1,14 +1,15 @@
 import { isUtf8 } from 'node:buffer';
 
 /**
- * A file that a compose file names under `env_file`. The docker client reads it by itself, with other rules than `env` has: a value
- * ends with its line and keeps its quotes. Its complaints repeat what stands there, so people get these. Pure.
+ * Diagnoses a file listed under `env_file`. The Docker CLI parses it with different rules than `env`: a value ends at
+ * the line end and retains its quotes. The CLI's errors quote the file's content, so skep reports these messages
+ * instead. Pure.
  */
 
-/** Go's scanner takes no longer line (bufio.MaxScanTokenSize). */
+/** The line limit of Go's scanner (bufio.MaxScanTokenSize). */
 const LONGEST_LINE = 65_536;
 
-/** What the client refuses in it, without a value. `file`: as people know it. */
+/** Describes what the CLI rejects in the file, without any value. `file` is the name to show. */
 export function mistakeIn(bytes: Buffer, file: string): string {
   let line = 0;
   for (let from = 0; from < bytes.length; line += 1) {

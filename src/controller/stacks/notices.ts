@@ -1,8 +1,8 @@
 import type { StackFile } from './stack-file.ts';
 
-/** What a swarm does otherwise than the files say, and what docker remarks when all went well. For people. Pure. */
+/** Warnings about options that Swarm does not honor, and those that a successful Docker command prints. Pure. */
 
-/** `docker stack` reads these options of a service and does nothing about them. */
+/** Service options that `docker stack` accepts but ignores. */
 const IGNORED = new Set([
   'build',
   'cgroup_parent',
@@ -24,7 +24,7 @@ const IGNORED = new Set([
   'userns_mode',
 ]);
 
-/** One sentence for all options that a swarm ignores. */
+/** One warning that lists all ignored options. */
 export function ignoredIn({ services }: StackFile): readonly string[] {
   const users = new Map<string, string[]>();
   for (const [name, service] of Object.entries(services))
@@ -35,14 +35,14 @@ export function ignoredIn({ services }: StackFile): readonly string[] {
   return [`a swarm ignores these options: ${all.join('; ')}`];
 }
 
-/** Images whose digest docker did not find are told from the services. */
+/** Filtered out, because missing digests are reported from the deployed services. */
 const NO_DIGEST =
   /image \S+ could not be accessed on a registry to record\s+its digest\.[\s\S]*?versions of the image\./g;
-/** Told by `ignoredIn`, with the services. */
+/** Filtered out, because `ignoredIn` reports these with their services. */
 const UNSUPPORTED = /^Ignoring (unsupported|deprecated) options:.*$/gm;
 const ADDRESS = /^ignoring IP-address \((.+):(\d+):\d+\/\w+\)/;
 
-/** What a docker client printed that succeeded. */
+/** Extracts the warnings from the stderr of a successful Docker command. */
 export function remarksIn(stderr: string, { services }: StackFile): readonly string[] {
   const lines = stderr
     .replace(NO_DIGEST, '')
@@ -70,7 +70,7 @@ export function remarksIn(stderr: string, { services }: StackFile): readonly str
   }
 }
 
-/** The client logs some remarks as `time="…" level=warning msg="…"`. */
+/** The CLI logs some warnings as `time="…" level=warning msg="…"`. */
 function messageIn(line: string): string {
   const quoted = /^time=.* msg=("(?:\\.|[^\\"])*")/.exec(line)?.[1];
   return quoted === undefined ? line : (JSON.parse(quoted) as string);

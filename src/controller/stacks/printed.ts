@@ -1,14 +1,14 @@
 import { isMap, isScalar, isSeq, parseDocument, type Scalar, visit } from 'yaml';
 
 /**
- * What `docker stack config` printed. Go's library for YAML wrote it, and another one reads it here: this is where one
- * would take a value of the other for something else. Pure.
+ * Parses the output of `docker stack config`. Go's YAML library writes it and a different library reads it, so this
+ * handles the values on which they disagree. Pure.
  */
 
-/** No key stands twice in what a program wrote, and to look for that takes long. */
+/** Generated YAML has no duplicate keys, and checking for them is slow. */
 const PRINTED = { uniqueKeys: false } as const;
 
-/** @param begun texts that begin with a line break and a blank. One that ends with `$` may go on otherwise */
+/** @param begun the source strings that start with a newline and a space. One that ends with `$` is a prefix. */
 export function readPrinted(printed: string, begun: readonly string[] = []): unknown {
   const document = parseDocument(printed, PRINTED);
   visit(document, {
@@ -20,20 +20,21 @@ export function readPrinted(printed: string, begun: readonly string[] = []): unk
 }
 
 function meantBy({ value, source, type, range }: Scalar, printed: string, begun: readonly string[]): unknown {
-  // Go writes a text without quotes when it can hold no such number, e.g. the commit 12e4567.
+  // Go leaves a string unquoted if it overflows as a number, e.g. the commit 12e4567.
   if (typeof value === 'number' && !Number.isFinite(value)) return source;
   const isNumbered = type === 'BLOCK_LITERAL' && /^\|[-+]?\d/.test(printed.slice(range?.[0], (range?.[0] ?? 0) + 3));
   if (typeof value !== 'string' || !isNumbered) return value;
-  // Such a block has a number when the text begins with a blank, or with a line break. Go forgets to write that one.
+  // A block has an indentation indicator if its text starts with a space or a newline. Go drops that leading newline.
   const whole = `\n${value}`;
   const isLost = begun.some((one) => (one.endsWith('$') ? whole.startsWith(one.slice(0, -1)) : whole === one));
   return value.startsWith(' ') && value.includes('\n') && !isLost ? value : whole;
 }
 
 /**
- * The first value that docker reads otherwise from the file that skep made than from those of the stack, e.g.
- * `services.web.environment.COMMIT`. Null: none.
- * @param printed what `docker stack config` makes of the stack's files; `again`: of the file that skep made
+ * Returns the path of the first value that does not survive the round trip through skep's generated file, e.g.
+ * `services.web.environment.COMMIT`, or null.
+ * @param printed the output of `docker stack config` for the stack's files
+ * @param again its output for the file that skep generated
  */
 export function firstChanged(printed: string, again: string): string | null {
   if (printed === again && !BREAKS.test(printed)) return null;
@@ -43,14 +44,14 @@ export function firstChanged(printed: string, again: string): string | null {
   return (broken ?? all.find(([place, letters]) => after.get(place) !== letters))?.[0] ?? null;
 }
 
-/** skep hands on neither. The values of such files are in `environment`. */
+/** skep drops both fields. The values from `env_file` are already in `environment`. */
 const ASIDE = /^(version|services\.[^.]+\.env_file\.\d+)$/;
-/** These end a line for Go, which writes them as they are, and for nobody else. */
+/** Only Go treats these as line breaks, and it writes them unescaped. */
 const BREAKS = /[\u2028\u2029]/;
 
 const lettersIn = (printed: string) => [...lettersOf(parseDocument(printed, PRINTED).contents, printed, '')];
 
-/** Each value as it is written, with its place. */
+/** Yields the path and source text of each scalar. */
 function* lettersOf(node: unknown, printed: string, place: string): Generator<readonly [string, string]> {
   const below = (key: unknown): string => (place === '' ? String(key) : `${place}.${key}`);
   if (isMap(node))

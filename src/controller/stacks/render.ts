@@ -19,23 +19,26 @@ import { PASSING, stackConfig } from './stack-config.ts';
 import { desiredFrom, filesIn, type StackFile, type Written, withDigests } from './stack-file.ts';
 import { updateGapsIn } from './update-gaps.ts';
 
-/** The files of one stack, merged and with all variables filled in. */
+/** One stack's files, merged and interpolated. */
 export interface Rendered {
   readonly file: StackFile;
   readonly desired: DeclaredStack;
   readonly specs?: Readonly<Record<string, DeclaredSpec>>;
   readonly written?: Written;
-  /** What a swarm does otherwise than the files say. */
+  /** Warnings about where Swarm's behavior differs from the files. */
   readonly notices: readonly string[];
-  /** What makes requests fail at each update, and what ends it: a line each. Left out: not looked for. */
+  /** Advice on avoiding failed requests during updates, one line each. Undefined if not checked. */
   readonly updateGaps?: readonly string[];
-  /** The variables that were filled in. */
+  /** The variables used for interpolation. */
   readonly values: Readonly<Record<string, string>>;
 }
 
-/** Renders the stack again only when one of its files, or what the document says of it, has changed. */
+/** Renders stacks, and caches each until its files or its declaration change. */
 export interface Renderer {
-  /** `key`: names the stack. `document`: the absolute path of its document. A failure is a sentence for people. */
+  /**
+   * `key` identifies the stack, and `document` is the absolute path of its cluster spec. A failure is a user-facing
+   * message.
+   */
   render(
     key: string,
     stack: StackDeclaration,
@@ -54,7 +57,10 @@ interface CachedStack {
   readonly result: Result<Rendered, string>;
 }
 
-/** @param specs the specs directory. Stacks may use files below it only, so that no document reads what else is on this host. */
+/**
+ * @param specs the specs directory. Stacks may only use files under it, so that a spec cannot read other files on this
+ *   host.
+ */
 export function createRenderer(specs: string, run: RunProgram, unseal: Unseal): Renderer {
   const known = new Map<string, CachedStack>();
 
@@ -81,7 +87,8 @@ export function createRenderer(specs: string, run: RunProgram, unseal: Unseal): 
       const path = resolve(folder, shown);
       const bytes = await read(path);
       const text = decodeText(bytes);
-      // UTF-16 without its mark is good UTF-8, with a zero beside each letter. Of both docker says "control characters".
+      // UTF-16 without a BOM is valid UTF-8 with a NUL next to each letter. Docker reports both cases as "control
+      // characters".
       if (!isText(bytes) || text.includes('\0')) return fail(`${shown} is no UTF-8 text: save it as UTF-8`);
       files.push({ path, shown, text });
     }
@@ -160,7 +167,7 @@ async function isUnchanged({ stamps }: CachedStack): Promise<boolean> {
   return same.every(Boolean);
 }
 
-/** Empty: there is no such file. */
+/** Returns an empty string if the file does not exist. */
 async function stampOf(path: string): Promise<string> {
   const seen = await stat(path).catch(() => null);
   return seen === null ? '' : [seen.dev, seen.ino, seen.size, seen.mtimeMs, seen.ctimeMs].join(':');
@@ -172,15 +179,15 @@ export const envFilesIn = ({ services }: StackFile): readonly string[] =>
 const slowly = promisify<string | Buffer, string, number, object, Buffer>(scrypt);
 
 /**
- * The digest stands in a name that others can see. For a secret it is made slowly (some 10 ms), so that a short secret
- * cannot be guessed from it. An encrypted file tells nothing anyway.
+ * The digest becomes part of a visible name. Secrets use a slow hash (about 10 ms), so that a short secret cannot be
+ * brute-forced. An encrypted file does not need that.
  */
 async function digestOf(bytes: Buffer, isSecret: boolean): Promise<string> {
   if (!isSecret || isSealed(bytes)) return createHash('sha256').update(bytes).digest('hex').slice(0, 10);
   return (await slowly(bytes, 'skep', 5, { N: 4_096 })).toString('hex');
 }
 
-/** Messages of node's own checks repeat what they were given, so they are not passed on. What is aborted has a number as its code. */
+/** Hides the messages of Node's argument checks, which quote their input. An abort error has a numeric code. */
 export function describeTrouble(error: unknown): string {
   if (isNoClient(error)) return NO_CLIENT;
   const { code, path, message } = error as NodeJS.ErrnoException;

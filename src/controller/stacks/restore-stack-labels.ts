@@ -9,8 +9,8 @@ interface Service {
 }
 
 /**
- * Returns services to their stack after somebody removed or changed the stack label. Without it the docker client would
- * try to create them, and fail on the name. Touches only a service that skep deployed from these very files.
+ * Restores the stack label on services where it was removed or changed. Otherwise the Docker CLI would try to create
+ * them and hit a name conflict. Only modifies services that skep deployed from these exact files.
  */
 export async function restoreStackLabels(
   engine: Engine,

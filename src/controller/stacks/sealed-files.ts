@@ -1,14 +1,14 @@
 import type { RunProgram } from '../../base/run-program.ts';
 import { only } from '../../docker/client-env.ts';
 
-/** Files that sops has encrypted. The sops program decrypts them, with the keys that it finds where skep runs. */
+/** Decrypts sops-encrypted files by running the sops binary, with the keys available where skep runs. */
 
-/** Returns the content of an encrypted file. Rejects with a sentence for people. */
+/** Returns the decrypted content of a file. Rejects with a user-facing message. */
 export type Unseal = (path: string, signal: AbortSignal) => Promise<Buffer>;
 
 const LIMIT_MS = 30_000;
 
-/** sops writes its own part, named `sops`, and values such as `ENC[AES256_GCM,…]` in every format. */
+/** In every format, sops writes a `sops` section and values such as `ENC[AES256_GCM,…]`. */
 export function isSealed(bytes: Buffer): boolean {
   return bytes.includes('ENC[AES256_GCM,') && bytes.includes('sops');
 }

@@ -3,7 +3,7 @@ import type { DeclaredData } from '../../model/stack.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
 import { isDiscarded, isLocalFolder, isLocalVolume, OWN_DRIVER } from '../../model/swarm/local-thing.ts';
 
-/** What the services of a stack keep on the nodes where they run, as their files declare it. Pure. */
+/** Determines from a stack's files which data its services store on their nodes. Pure. */
 
 export interface ComposeVolume {
   readonly name?: string;
@@ -13,7 +13,7 @@ export interface ComposeVolume {
 }
 type Volumes = Readonly<Record<string, ComposeVolume | null>>;
 
-/** The fields of a service that matter here. */
+/** The relevant fields of a service. */
 interface Service {
   readonly image?: string;
   readonly volumes?: readonly {
@@ -35,13 +35,13 @@ interface Service {
 interface Mounts {
   readonly volumes: readonly string[];
   readonly folders: readonly string[];
-  /** Volumes of other drivers than Docker's own. */
+  /** Volumes that use a plugin driver. */
   readonly pluginData: readonly string[];
-  /** Volumes without a name, by their paths in the container. Docker removes them with their task. */
+  /** Anonymous volumes, by container path. Docker removes them with their task. */
   readonly nameless: readonly string[];
 }
 
-/** As Docker names them. What lies on another machine, in memory or may go is left out. */
+/** A service's mounts, by their Docker names. Excludes remote, in-memory and discardable data. */
 export function mountsOf(stack: string, service: Service, declared: Volumes = {}): Mounts {
   const found = {
     volumes: [] as string[],
@@ -64,7 +64,10 @@ export function mountsOf(stack: string, service: Service, declared: Volumes = {}
   return found;
 }
 
-/** Null: it keeps none, or its data may go. Global services have theirs on every node. */
+/**
+ * Returns null if the service has no local data, its data is discardable, or it is global and so has data on every
+ * node.
+ */
 export function dataOf(
   stack: string,
   service: Service,

@@ -2,9 +2,11 @@ import { fail } from '../../base/result.ts';
 import { type ObservedStack, STACK_LABEL } from '../../model/stack.ts';
 import type { LivingService } from './registry/images.ts';
 
-/** Ports of the routing mesh, each of which belongs to one service of the swarm. Pure. */
+/** Detects conflicts over routing mesh ports, each of which belongs to one service in the swarm. Pure. */
 
-/** A stack that publishes a port of one before it is wrong: Docker would refuse it half way. */
+/**
+ * Marks a stack invalid if it publishes a port of an earlier stack. Docker would fail partway through its deployment.
+ */
 export function withoutSharedPorts(looks: readonly ObservedStack[]): readonly ObservedStack[] {
   const owners = new Map<string, { readonly stack: string; readonly service: string }>();
   return looks.map((look) => {
@@ -24,7 +26,7 @@ export function withoutSharedPorts(looks: readonly ObservedStack[]): readonly Ob
   });
 }
 
-/** Which of these ports a service has that does not belong to the stack, for people. Null: none. */
+/** Returns an error message if a service outside the stack uses one of these ports, or else null. */
 export function takenPort(stack: string, ports: readonly string[], living: readonly LivingService[]): string | null {
   for (const { Spec } of living) {
     if (Spec.Labels?.[STACK_LABEL] === stack) continue;

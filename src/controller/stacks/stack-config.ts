@@ -8,45 +8,49 @@ import { mistakeIn } from './listed-env-file.ts';
 import { firstChanged } from './printed.ts';
 import { parseStackFile, type StackFile, textOf, type Written } from './stack-file.ts';
 
-/** What `docker stack config` makes of compose files: one file with all values filled in. */
+/** The result of `docker stack config`: one merged and interpolated file. */
 export interface StackConfig {
   readonly file: StackFile;
-  /** What the client printed besides. */
   readonly stderr: string;
   readonly notices: readonly string[];
   readonly written: Written;
 }
 
 export interface ComposeFiles {
-  /** That of the document. */
+  /** The directory of the cluster spec. */
   readonly folder: string;
   readonly files: readonly {
     /** Absolute. */
     readonly path: string;
-    /** As the document names it. */
+    /** The path as written in the cluster spec. */
     readonly shown: string;
     readonly text: string;
   }[];
-  /** The file of the values, as the document names it. */
+  /** The env file as written in the cluster spec. */
   readonly env: string | null;
   readonly values: Readonly<Record<string, string>>;
-  /** Reads another file that the compose files name. */
+  /** Reads a file that the Compose files reference. */
   readonly read: (path: string) => Promise<Buffer>;
 }
 
-/** `docker stack config` takes some 20 ms and asks no engine. */
+/** `docker stack config` takes about 20 ms and does not contact an engine. */
 const LIMIT_MS = 20_000;
 const LATE = 'docker stack config did not end in time';
-/** What says nothing of the files, and may be otherwise the next time. */
+/** Transient errors, which are not caused by the files. */
 export const PASSING: readonly string[] = [LATE, NO_CLIENT];
-/** It needs neither an engine nor logins. */
+/** The command needs neither an engine nor credentials. */
 const NOWHERE = '/nonexistent';
-/** A file that the client reads by itself, under `env_file`. Its contents may follow, in full length. */
+/**
+ * Matches an error about an `env_file`, which the CLI reads itself. The rest of the message may quote the file in full.
+ */
 const LISTED = /^(?:invalid env file \((.*?)\): |open (.*): no such file)/;
 
 const PATH = /\b((?:services|networks|volumes|configs|secrets)(?:\.[\w-]+)*) (?:Additional property (\S+))?/;
 
-/** The docker client judges the files. A refusal is said with file, line, service and option, as far as skep finds them. */
+/**
+ * Validates and merges the files with the Docker CLI. Errors name the file, line, service and option where skep can
+ * locate them.
+ */
 export async function stackConfig(
   { folder, files, env, values, read }: ComposeFiles,
   run: RunProgram,
@@ -95,7 +99,7 @@ export async function stackConfig(
   );
   return ok({ file, stderr: ran.stderr ?? '', notices, written });
 
-  /** The client says neither which file it means nor which line, and often a path such as `services.web.ports.0`. */
+  /** Locates an error. The CLI names neither the file nor the line, but often a path such as `services.web.ports.0`. */
   async function blamed(said: string): Promise<string> {
     const [, at = '', extra] = PATH.exec(said) ?? [];
     const place = (found: typeof texts): string =>

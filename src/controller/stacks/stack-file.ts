@@ -7,7 +7,7 @@ import { type ComposeVolume, dataOf } from './service-data.ts';
 import { waitingJob } from './waiting-job.ts';
 import { contentOf, fieldsOf, type WrittenService } from './written-fields.ts';
 
-/** What `docker stack config` wrote, as far as skep reads it. All else is passed on unchanged. Pure. */
+/** The fields of the `docker stack config` output that skep reads. All others are passed through unchanged. Pure. */
 export interface StackFile {
   readonly services: Readonly<Record<string, ComposeService>>;
   readonly configs?: Readonly<Record<string, ComposeFile>>;
@@ -20,7 +20,7 @@ export interface ComposeService {
   readonly image?: string;
   readonly environment?: Readonly<Record<string, string | null>>;
   readonly deploy?: ComposeDeploy;
-  /** Of its containers. */
+  /** Container labels. */
   readonly labels?: Readonly<Record<string, string>>;
   readonly ulimits?: Readonly<Record<string, unknown>>;
   readonly healthcheck?: Readonly<Record<string, unknown>>;
@@ -70,15 +70,15 @@ export interface ComposeNetwork {
   readonly ipam?: { readonly config?: readonly { readonly subnet?: string }[] };
 }
 
-/** Service → what each compose file says of it. */
+/** Service → its definition in each Compose file. */
 export type Written = Readonly<Record<string, readonly WrittenService[]>>;
 
 /** Docker allows 64 characters in the name of a config. */
 const LONGEST_NAME = 64;
 
 /**
- * Without the version of the format: older ones do not know the names that skep gives to configs. A limit of zero is left
- * out by `docker stack config`, and `docker stack deploy` would miss it.
+ * Drops the format version, because older versions do not support the names that skep gives to configs. Restores
+ * ulimits of zero, which `docker stack config` omits but `docker stack deploy` needs.
  */
 export const parseStackFile = (printed: string, begun?: readonly string[]): StackFile => {
   const read = readPrinted(printed, begun) as Partial<StackFile> & { readonly version?: string };
@@ -93,11 +93,11 @@ export const parseStackFile = (printed: string, begun?: readonly string[]): Stac
 const limitOf = (limit: unknown): unknown =>
   typeof limit === 'object' && limit !== null ? { soft: 0, hard: 0, ...limit } : limit;
 
-/** The files whose content configs and secrets are made from. */
+/** The source files of the configs and secrets. */
 export const filesIn = ({ configs = {}, secrets = {} }: StackFile): readonly string[] =>
   [...Object.values(configs), ...Object.values(secrets)].flatMap(({ file }) => file ?? []);
 
-/** Configs, secrets and networks that the file declares, as Docker names them. */
+/** The Docker names of the declared configs, secrets and networks. */
 export const namesIn = (stack: string, { configs = {}, secrets = {}, networks = {} }: StackFile): ReadonlySet<string> =>
   new Set(
     [configs, secrets, networks].flatMap((all) =>
@@ -105,7 +105,7 @@ export const namesIn = (stack: string, { configs = {}, secrets = {}, networks = 
     ),
   );
 
-/** The same file with other paths for the content of configs and secrets. */
+/** Returns the file with the source paths of configs and secrets replaced. */
 export async function withFiles(file: StackFile, change: (path: string) => Promise<string>): Promise<StackFile> {
   async function changed(all: StackFile['configs'] = {}) {
     const entries = Object.entries(all).map(
@@ -117,8 +117,8 @@ export async function withFiles(file: StackFile, change: (path: string) => Promi
 }
 
 /**
- * Docker cannot change the content of a config or a secret. So each gets a name that ends with the digest of its file,
- * and a changed file makes a new one. A name that the file gives by itself stays, and a label tells the content.
+ * Configs and secrets are immutable in Docker, so each name gets its content digest as a suffix, and a changed file
+ * creates a new object. An explicit name is preserved, and the digest goes in a label.
  */
 export function withDigests(stack: string, file: StackFile, digests: ReadonlyMap<string, string>): StackFile {
   const named = (all: StackFile['configs'] = {}) =>
@@ -132,8 +132,8 @@ export function withDigests(stack: string, file: StackFile, digests: ReadonlyMap
 }
 
 /**
- * @param written left out: what changes in a service need not be named
- * @param declared the file before its images got digests
+ * @param written omit if the changed fields of a service need not be reported
+ * @param declared the file before its images were pinned to digests
  */
 export function desiredFrom(stack: string, file: StackFile, written?: Written, declared = file): DeclaredStack {
   const services = Object.entries(file.services).map(([key, service]): DesiredService => {
@@ -159,7 +159,7 @@ const digest = (value: unknown): string => sha256(canonicalJson(value)).slice(0,
 
 const isLive = ({ deploy }: ComposeService): boolean => deploy?.labels?.[LABEL.replicas] === 'live';
 
-/** Networks, volumes, configs and secrets that a service names. Where the files of configs are does not matter. */
+/** The networks, volumes, configs and secrets that a service references, without the paths of their source files. */
 function usedBy(service: ComposeService, { networks = {}, volumes = {}, configs = {}, secrets = {} }: StackFile) {
   const named = (kind: 'configs' | 'secrets') =>
     ((service[kind] ?? []) as readonly { readonly source: string }[]).map(({ source }) => source);
@@ -183,9 +183,9 @@ const portsOf = ({ ports = [] }: ComposeService): readonly string[] =>
   );
 
 /**
- * The file for `docker stack deploy`. Each service says in a label what was declared.
- * @param names of the services that it has, as Docker names them. Docker leaves the others as they are
- * @param images by the service's name, where it is not the declared one
+ * Builds the file for `docker stack deploy`. Each service gets labels that record what was declared.
+ * @param names the Docker names of the services to include. Docker leaves the others unchanged.
+ * @param images image overrides, by service name
  * @param written see `desiredFrom`
  */
 export function fileToDeploy(
@@ -226,15 +226,15 @@ export function fileToDeploy(
 }
 
 /**
- * As the docker client reads it: JSON, which it takes for YAML. It would fill in variables once more, so each `$` is
- * doubled, and the values of each `env_file` are there already.
+ * Serializes the file as JSON, which the Docker CLI parses as YAML. Escapes each `$` to prevent a second interpolation,
+ * and drops `env_file`, whose values are already inlined.
  */
 export function textOf(file: StackFile): string {
   const services = mapValues(file.services, ({ env_file: _, ...service }) => service);
   return JSON.stringify(doubled({ ...file, services })).replace(ESCAPED_IN_YAML, escaped);
 }
 
-/** JSON takes these as they are. YAML refuses them, or takes them for the end of a line. */
+/** JSON leaves these characters unescaped, but YAML rejects them or treats them as line breaks. */
 const ESCAPED_IN_YAML = /[\x7f-\x9f\u2028\u2029\ufeff\ufffe\uffff]/g;
 const escaped = (char: string): string => `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`;
 

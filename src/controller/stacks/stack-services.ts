@@ -6,7 +6,7 @@ import { bytesIn } from './bytes.ts';
 import { mountsOf } from './service-data.ts';
 import { type ComposeService, fileToDeploy, type StackFile, type Written } from './stack-file.ts';
 
-/** The fields of a service that a simulated swarm heeds, as `docker stack config` writes them. */
+/** The service fields that a simulated swarm honors, in the format of `docker stack config`. */
 interface Service {
   readonly image?: string;
   readonly volumes?: ComposeService['volumes'];
@@ -34,7 +34,7 @@ const FAILURES: Readonly<Record<string, (image: string) => string>> = {
 
 const MODES = ['global', 'replicated-job', 'global-job'] as const;
 
-/** The services of a deployment, for a swarm without engines. Pure. */
+/** Converts a deployment into services for a simulated swarm. Pure. */
 export function stackServices(
   { file, written }: { readonly file: StackFile; readonly written?: Written },
   { stack, kept, services: names, anew = [], pinFirst = [] }: Extract<StackStep, { readonly kind: 'deploy' }>,

@@ -21,44 +21,44 @@ import { desiredFrom } from './stack-file.ts';
 import { withoutClient } from './without-client.ts';
 
 /**
- * Compose stacks, as the docker client deploys them. What it does runs beside the passes, so that a slow registry keeps
- * no cluster from being healed. The next look tells how it went.
+ * Deploys Compose stacks with the Docker CLI. The work runs in the background, so that a slow registry cannot block
+ * self-healing. The next observation reports the result.
  */
 export interface Stacks {
-  /** What is known of each declared stack, and of those in `noted` that the document does not name any more. */
+  /** Observes each declared stack, and those in `noted` that the spec no longer declares. */
   look(ref: StacksRef, noted: RecordedStacks, signal: AbortSignal): Promise<readonly ObservedStack[]>;
-  /** Begins the work, and ends other work for this stack first. */
+  /** Starts the step, after cancelling any other work on this stack. */
   begin(ref: ClusterRef, provider: Provider, step: StackStep, signal: AbortSignal): void;
-  /** Clusters whose compose files, or the images that they follow, have changed since the last look. */
+  /** Clusters whose Compose files or followed images changed since the last observation. */
   changed(): Promise<readonly ClusterName[]>;
-  /** Calls back when work has ended. */
+  /** Calls `onHint` when work finishes. */
   hints(onHint: (cluster: ClusterName) => void, signal: AbortSignal): void;
-  /** Ends all work. */
+  /** Cancels all work. */
   close(): Promise<void>;
 }
 
 type StacksRef = Pick<ClusterRef, 'cluster' | 'spec' | 'path'> & {
-  /** When a person last asked to try again, ms since the epoch. Missing: never. */
+  /** When an operator last requested a retry, in ms since the epoch. Undefined if never. */
   readonly retriedAt?: number | undefined;
 };
 
-/** What the record knows of stacks, by name. */
+/** The stacks on the record, by name. */
 export type RecordedStacks = Readonly<Record<string, Pick<StackRecord, 'images'>>>;
 
 export interface StacksOptions {
-  /** How compose files are read. Left out: by the docker client. */
+  /** Defaults to rendering with the Docker CLI. */
   readonly renderer?: Renderer;
-  /** The specs directory. Documents are relative to it. */
+  /** The specs directory. The paths of cluster specs are relative to it. */
   readonly specs: string;
   readonly env: Readonly<Record<string, string | undefined>>;
   readonly run: RunProgram;
-  /** Left out: no registry is asked, and the digests of the record count. */
+  /** If omitted, no registry is queried and the record's digests are used. */
   readonly followed?: FollowedImages;
 }
 
-/** How many stacks of a cluster are rendered at the same time. */
+/** Maximum concurrent renders per cluster. */
 const RENDERED_AT_ONCE = 4;
-/** How many docker clients work at the same time, over all clusters. */
+/** Maximum concurrent Docker CLI operations across all clusters. */
 const AT_ONCE = 4;
 
 interface UnderWay {
@@ -78,7 +78,7 @@ export function createStacks({ specs, env, run, renderer, followed }: StacksOpti
   const gate = createGate(AT_ONCE);
   const keyOf = (cluster: ClusterName, stack: string): string => `${cluster} ${stack}`;
 
-  /** Null: the document does not name it. */
+  /** Returns null if the spec does not declare the stack. */
   async function render(
     { cluster, spec, path, retriedAt }: StacksRef,
     name: string,
@@ -95,7 +95,7 @@ export function createStacks({ specs, env, run, renderer, followed }: StacksOpti
     }
     const images = noted[name]?.images ?? {};
     const context = { noted: images, isInsecure: insecureRegistries(spec), retriedAt, signal };
-    // What a simulated cluster deploys is in no registry.
+    // The images of a simulated cluster are in no registry.
     const follower = isSimulated(spec.spec.provider) ? undefined : followed;
     const { digests, notices } = (await follower?.follow(key, tagsIn(rendered.value.file), context)) ?? {
       digests: images,
@@ -111,7 +111,7 @@ export function createStacks({ specs, env, run, renderer, followed }: StacksOpti
 
   const renderNow: CarryOutOptions['render'] = (ref, name, signal) => render(ref, name, {}, signal);
   let client: Promise<CarryOut> | null = null;
-  /** Loaded late, since only deploying needs a client for Docker. */
+  /** Loaded lazily, because only deployments need the Docker client. */
   async function loadClient(): Promise<CarryOut> {
     const { createCarryOut } = await import('./execute.ts');
     return createCarryOut({ run, env, unseal, render: renderNow });

@@ -1,9 +1,9 @@
 import { LABEL } from '../../model/swarm/labels.ts';
 import type { ComposeFile, ComposeNetwork, StackFile } from './stack-file.ts';
 
-/** What Docker leaves as it is when a stack is deployed again, though the files say otherwise. Pure. */
+/** Detects changes to immutable resources, which Docker silently ignores when a stack is redeployed. Pure. */
 
-/** As the engine lists them. */
+/** The existing resources, as the engine lists them. */
 export interface Living {
   readonly networks: readonly LivingNetwork[];
   readonly configs: readonly LivingFile[];
@@ -26,7 +26,7 @@ export interface LivingFile {
   };
 }
 
-/** Why the stack would not be what its files say. Null: nothing stands in the way. */
+/** Returns why the deployed stack would differ from its files, or null if it would not. */
 export function unchangeable(stack: string, file: StackFile, living: Living): string | null {
   const reasons = [
     ...Object.entries(file.networks ?? {}).flatMap(([key, network]) => {
@@ -51,7 +51,7 @@ function networkDifference(
   if (internal !== Internal) return `is ${Internal ? '' : 'not '}internal, and its file says otherwise`;
   if (attachable !== Attachable) return `is ${Attachable ? '' : 'not '}attachable, and its file says otherwise`;
   const options = Options ?? {};
-  // Docker adds options of its own, such as the numbers of the overlay.
+  // Docker adds its own options, such as the overlay's VXLAN IDs.
   const different = Object.keys({ ...wanted, ...('encrypted' in options && { encrypted: '' }) }).filter(
     (key) => (wanted[key] === undefined ? undefined : String(wanted[key])) !== options[key],
   );

@@ -2,12 +2,12 @@ import { durationMs } from '../../model/cluster-spec/duration.ts';
 import { mountsOf } from './service-data.ts';
 import type { ComposeService, StackFile } from './stack-file.ts';
 
-/** Docker's default for `stop_grace_period`. With less, requests and queries that last longer are cut off. */
+/** Docker's default `stop_grace_period`. A shorter one cuts off long requests and queries. */
 const GRACE = '10s';
-/** How proxies are told, by labels, on which port a service answers: Traefik and Docker Flow Proxy. */
+/** Matches the labels that tell a proxy a service's port: Traefik and Docker Flow Proxy. */
 const PROXIED = /\.port$/;
 
-/** The fields of `deploy` that matter here. */
+/** The relevant fields of `deploy`. */
 interface Deploy {
   readonly mode?: string;
   readonly replicas?: number;
@@ -16,8 +16,8 @@ interface Deploy {
 }
 
 /**
- * What in these files makes requests fail at each update of a service, and the lines that end it: a line each. Empty: nothing does.
- * Services that keep data are left out, since two of their tasks must not run at the same time. Pure.
+ * Returns advice, one line each, for services whose requests may fail during updates. Empty if there are none. Skips
+ * stateful services, which must not run two tasks at once. Pure.
  */
 export function updateGapsIn(
   stack: string,
@@ -45,7 +45,7 @@ function curesOf(service: ComposeService): readonly string[] {
     update_config: update = {},
   } = (service.deploy ?? {}) as Deploy;
   const port = portOf(ports, labels);
-  // Two tasks cannot have the same port of one node.
+  // Two tasks cannot bind the same host port.
   if (port === null || mode !== 'replicated' || replicas === 0 || ports.some((one) => one.mode === 'host')) return [];
   const test = `[CMD, wget, -qO, /dev/null, "http://127.0.0.1:${port}/"]`;
   return [
@@ -59,7 +59,7 @@ function curesOf(service: ComposeService): readonly string[] {
   ];
 }
 
-/** The port on which a service answers in its container. Null: nobody reaches it from outside of its stack, as far as the file says. */
+/** The container port that a service listens on. Null if the file does not expose the service outside its stack. */
 function portOf(ports: NonNullable<ComposeService['ports']>, labels: Readonly<Record<string, string>>): number | null {
   const [published] = ports.filter(({ protocol = 'tcp' }) => protocol === 'tcp');
   const proxied = Object.entries(labels).find(([name]) => PROXIED.test(name))?.[1];

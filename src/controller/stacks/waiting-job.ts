@@ -8,8 +8,8 @@ interface Deploy {
 }
 
 /**
- * How a service with `skep.schedule` is deployed: it has no tasks until its time comes, and a task that ends is not started
- * again unless its file says so. A global service has no number, so Docker starts it with the deployment. Pure.
+ * Adjusts `deploy` for a service with `skep.schedule`: it has no tasks until it is due, and an exited task is not
+ * restarted unless the file says so. A global service has no replica count, so Docker starts it on deployment. Pure.
  */
 export function waitingJob<T extends Deploy>(deploy: T): T {
   const { labels = {}, mode = 'replicated', restart_policy: restart, replicas } = deploy;
@@ -21,7 +21,7 @@ export function waitingJob<T extends Deploy>(deploy: T): T {
       replicas: 0,
       labels: { ...labels, ...(count > 1 && { [LABEL.runReplicas]: String(count) }) },
     }),
-    // Each run is an update for Docker: all tasks at once, and no way back when they end.
+    // To Docker, each run is a service update. Update all tasks at once, and do not roll back when they exit.
     ...(!mode.endsWith('-job') && {
       restart_policy: { condition: 'none', ...restart },
       update_config: { parallelism: 0, failure_action: 'continue' },

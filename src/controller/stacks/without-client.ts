@@ -4,8 +4,8 @@ import { parse } from 'yaml';
 import type { RunProgram } from '../../base/run-program.ts';
 
 /**
- * Reads compose files where there is no docker client, for simulated clusters only. Variables, several files and short
- * forms are read as `docker stack config` reads them. Nothing is checked, and `env_file` is not read.
+ * Emulates `docker stack config` for simulated clusters when the Docker CLI is not installed. Handles variables,
+ * multiple files and short syntax. Does not validate, and does not read `env_file`.
  */
 export const withoutClient =
   (run: RunProgram): RunProgram =>
@@ -25,7 +25,7 @@ export const withoutClient =
 type Values = Readonly<Record<string, string>>;
 type Fields = Record<string, unknown>;
 
-/** What these files declare together. Later ones override earlier ones. Pure. */
+/** Merges the files. Later ones override earlier ones. Pure. */
 function composeIn(files: readonly { readonly path: string; readonly text: string }[], values: Values): Fields {
   const folder = dirname(files[0]?.path ?? '/');
   return files.reduce<Fields>((all, { path, text }) => merged(all, fileIn(path, text, values, folder)), {});
@@ -68,7 +68,7 @@ function merged(before: Fields, after: Fields): Fields {
   return { ...before, ...Object.fromEntries(both) };
 }
 
-/** The short forms that skep would have to know otherwise. */
+/** Expands the short syntax of the fields that skep reads. */
 function longForm(service: Fields): Fields {
   const { deploy, ports, volumes, configs, secrets, environment, networks, env_file: envFile } = service;
   const changed: Fields = {
@@ -132,7 +132,10 @@ function filled(value: unknown, values: Values): unknown {
   return Object.fromEntries(Object.entries(value).map(([key, one]) => [key, filled(one, values)]));
 }
 
-/** `$$`, `$NAME`, or `${NAME}` with what counts when it has no value (`-`, `?`) or has one (`+`). A colon: or an empty one. */
+/**
+ * `$$`, `$NAME` or `${NAME}`, optionally with a modifier for when it is unset (`-`, `?`) or set (`+`). With a colon, an
+ * empty value counts as unset.
+ */
 const VARIABLE = /\$(?:(\$)|([a-z_]\w*)|\{([a-z_]\w*)(?:(:?)([-?+])((?:[^{}]|\{[^{}]*\})*))?\})/gi;
 
 const withValues = (text: string, values: Values): string =>

@@ -2,22 +2,22 @@ import { canonicalJson, sha256 } from '../../model/hash.ts';
 import type { WrittenFields } from '../../model/stack.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
 
-/** A service as the author of a compose file wrote it, before any variable is filled in. */
+/** A service as written in a Compose file, before interpolation. */
 export type WrittenService = Readonly<Record<string, unknown>>;
 
-/** Configs or secrets, as the whole file declares them. */
+/** The top-level configs or secrets. */
 type Contents = Readonly<
   Record<string, { readonly name?: string; readonly file?: string; readonly labels?: Readonly<Record<string, string>> }>
 >;
 
-/** Enough to see that a field has changed, and too little to guess what it says. */
+/** Long enough to detect a change, and too short to reveal the value. */
 const DIGITS = 3;
 const digest = (value: unknown): string => sha256(canonicalJson(value)).slice(0, DIGITS);
 
 /**
- * What the files say of a service, field by field, for comparing two versions. It is made from their text alone, so nothing
- * of `env`, of an `env_file` or of a secret is in it. Image and replicas stand there as they are written, and
- * digests for all else. Later files add to those before them. Pure.
+ * Fingerprints a service field by field, to compare two versions. Uses only the source text, so it contains nothing
+ * from `env`, an `env_file` or a secret. Image and replicas are stored as written, all other fields as digests. Later
+ * files add to earlier ones. Pure.
  */
 export function fieldsOf(written: readonly WrittenService[]): WrittenFields {
   const fields: Record<string, string> = {};
@@ -35,7 +35,7 @@ export function fieldsOf(written: readonly WrittenService[]): WrittenFields {
   return fields;
 }
 
-/** The configs and secrets of a service, whose content is in files. A change of one is a change of the service. */
+/** Fingerprints a service's file-based configs and secrets. A change to one counts as a change to the service. */
 export function contentOf(
   service: Readonly<Record<string, unknown>>,
   file: { readonly configs?: Contents; readonly secrets?: Contents },
@@ -50,12 +50,12 @@ export function contentOf(
     fields: Object.fromEntries(
       used.map(({ name, one }) => [name, digest([one.name, one.labels?.[LABEL.content]])] as const),
     ),
-    // One with a name of its own keeps that name.
+    // An explicitly named config or secret is not renamed.
     renamed: used.flatMap(({ name, one }) => (one.labels?.[LABEL.content] === undefined ? name : [])),
   };
 }
 
-/** Docker takes `NAME: value` and `- NAME=value`. */
+/** Docker accepts both `NAME: value` and `- NAME=value`. */
 function variablesOf(environment: unknown): Readonly<Record<string, unknown>> {
   if (!Array.isArray(environment)) return asMap(environment);
   return Object.fromEntries(

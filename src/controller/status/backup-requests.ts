@@ -8,7 +8,7 @@ import type { StatusInput } from './status-input.ts';
 
 type Request = NonNullable<ClusterStatus['backupRequests']>[number];
 
-/** The requested backups and restores, from the record: so a success is reported only once it is stored. */
+/** The requested backups and restores. Read from the record, so a success is reported only after it is persisted. */
 export function backupRequestsOf(input: StatusInput): Pick<ClusterStatus, 'backupRequests'> {
   const { record, observed, before } = input;
   if (!record) return before?.status.backupRequests ? { backupRequests: before.status.backupRequests } : {};

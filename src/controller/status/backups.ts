@@ -9,7 +9,7 @@ import type { StatusInput } from './status-input.ts';
 
 type Backups = NonNullable<ClusterStatus['backups']>;
 
-/** How the backups fare. A pass that did not look at them says what the last one said. */
+/** The status of each service's backups. Repeats the previous status if this reconciliation did not evaluate them. */
 export function backupsOf({ plan, before, desired }: StatusInput): Backups {
   if (!desired?.spec.spec.backups) return [];
   if (!plan.backups) return before?.status.backups ?? [];
@@ -31,10 +31,10 @@ export function backupsOf({ plan, before, desired }: StatusInput): Backups {
   );
 }
 
-/** How many services a sentence names at most. */
+/** Maximum number of services named in a message. */
 const MOST_SAID = 5;
 
-/** Where the document names no store. Otherwise each service has a state, and a notice of its own. */
+/** The notice for a spec without a backup repository. With one, each service has its own state and notices. */
 export function withoutStore({ swarm }: Pick<Observed, 'swarm'>, desired: Desired | null): Notice[] {
   if (!desired || !lacksStore(desired.spec) || !swarm.ok) return [];
   const names = worthABackup(swarm.value?.services ?? []);
@@ -93,7 +93,7 @@ function stateNotice(cluster: string, { service, state, because }: Backups[numbe
   }
 }
 
-/** A silent node may still be taking writes, so only an operator decides to restore elsewhere. */
+/** An unreachable node may still be taking writes, so only an operator may decide to restore elsewhere. */
 function lostNodeNotice(cluster: string, backup: Backups[number], nodes: ClusterStatus['nodes']): Notice[] {
   const { service, state, node, snapshot, restoreTo } = backup;
   const isUp = nodes.some(({ name, state }) => name === node && state !== 'down');

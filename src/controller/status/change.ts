@@ -3,11 +3,11 @@ import { changesOf } from '../../model/spec-changes.ts';
 import { CHANGED_LINES, type ClusterStatus } from '../../model/status/status.ts';
 import type { StatusInput } from './status-input.ts';
 
-/** What the document changed when it was last accepted: in this pass, or before it. */
+/** The most recently accepted spec change, from this reconciliation or an earlier one. */
 export function changeOf({ record, observed, before, author }: StatusInput): Pick<ClusterStatus, 'change'> {
   const last = observed.record.ok ? observed.record.value : null;
   const known = before?.status.change;
-  // A cluster that is made now has no earlier version, whatever had its name before.
+  // A new cluster has no previous version, even if its name was used before.
   if (observed.record.ok && last === null) return {};
   if (!record || !last || record.specHash === last.specHash) return known ? { change: known } : {};
   const all = changesOf(last.spec, record.spec);

@@ -39,14 +39,14 @@ function healthyCondition(
 }
 
 /**
- * A look within this time is called "in a moment". With its exact time, the sentence and the status file would change
- * at each look.
+ * A reconciliation due within this time is described without a timestamp, which would change the status file every
+ * time.
  */
 const SOON_MS = 2_000;
 
 /**
- * What skep does or waits for, since when, and when it looks again. Every command that shows a cluster shows this
- * sentence.
+ * The one-sentence summary that every command shows for a cluster: what skep is doing or waiting for, since when, and
+ * when it reconciles next.
  */
 export function becauseOf(verdict: Verdict, ask: StatusInput): string {
   if (verdict.ready) return `${verdict.message}.`;
@@ -63,7 +63,7 @@ function readyCondition({ ready, reason, message }: Verdict, ask: StatusInput): 
   return dated({ type: 'Ready', status: ready ? 'True' : 'False', reason, message }, ask);
 }
 
-/** A condition keeps the time of its last change of status. */
+/** Adds `lastTransitionTime`, which changes only when the condition's status does. */
 function dated(condition: Omit<Condition, 'lastTransitionTime'>, { before, observed }: StatusInput): Condition {
   const last = before?.status.conditions.find((c) => c.type === condition.type);
   const lastTransitionTime = last && last.status === condition.status ? last.lastTransitionTime : isoTime(observed.now);

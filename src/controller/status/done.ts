@@ -7,16 +7,16 @@ import type { StatusInput } from './status-input.ts';
 
 type Done = NonNullable<ClusterStatus['done']>[number];
 
-/** What people want to know of afterwards. All other steps lead to one of these, or set what was declared. */
+/** The steps shown in the recent actions. All other steps lead up to one of these, or just apply the spec. */
 const TOLD: readonly StepKind[] = [
   ...(['start-machine', 'remove-machine', 'remake-machine', 'restart-machine', 'force-new-cluster'] as const),
   ...(['mend-way', 'restart-service', 'rebalance-service', 'remove-images', 'deploy', 'remove-deployment'] as const),
 ];
 
-/** The same step for the same reason shares an entry with the last one so long after it. Our choice. */
+/** Within this window, the same kind of step for the same reason is merged into the previous entry. */
 const TOGETHER_MS = 3_600_000;
 
-/** The last things that skep did for a cluster, latest first. */
+/** skep's most recent actions on a cluster, newest first. */
 export function doneOf({ done = [], before, observed, record, plan }: StatusInput): Pick<ClusterStatus, 'done'> {
   /** The same files were already being deployed, so another deployment is only a retry. */
   function isUnfinished(stack: string): boolean {
@@ -44,13 +44,15 @@ function withStep(
   if (!last || now - fromIsoTime(last.at) > TOGETHER_MS) return [entry, ...known];
   if (step.kind === 'deploy' && last.what === entry.what)
     return last.why === entry.why && isUnfinished(step.stack) ? known : [entry, ...known];
-  // A step may be taken again before its effect is seen.
+  // A step may be repeated before its effect is observed.
   if (last.what === entry.what) return known;
   if (last.why !== entry.why || verbOf(last) !== verbOf(entry)) return [entry, ...known];
   return [{ ...entry, others: (last.others ?? 0) + 1 }, ...rest];
 }
 
-/** A machine that is gone leaves only its member to be removed. One that skep removed is told of already. */
+/**
+ * Removing a member is reported only if its machine vanished. If skep removed the machine, that is already reported.
+ */
 function isTold(step: Step, known: readonly Done[]): boolean {
   if (step.kind !== 'remove-member') return TOLD.includes(step.kind);
   return !known.some(({ what }) => what.endsWith(` ${step.hostname}`));

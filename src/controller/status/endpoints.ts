@@ -4,7 +4,7 @@ import { traitsOf } from '../../model/provider-traits.ts';
 import { type Publication, publicationsOf } from '../../model/swarm/published-ports.ts';
 import type { SwarmView } from '../../model/swarm/swarm-view.ts';
 
-/** Where people reach what runs on the cluster, one text a port. */
+/** The endpoints of the cluster's services, one string per port. */
 export function endpointsOf(desired: Desired | null, { infrastructure, swarm: look }: Observed): string[] {
   if (desired === null) return [];
   const swarm = look.ok ? look.value : null;
@@ -26,17 +26,17 @@ export function endpointsOf(desired: Desired | null, { infrastructure, swarm: lo
 const shown = (port: string): string => port.replace('/tcp', '');
 const servicesOf = ({ services }: Publication): string => ` (${services.join(', ')})`;
 
-/** `8080:80` binds every address of the host, as it does in Docker. The status says so. */
+/** `8080:80` binds all host addresses, as in Docker. The status makes that explicit. */
 function declared(publish: string): string {
   const parts = publish.split(':');
   const [host, from, to] = parts.length === 3 ? parts : ['0.0.0.0', ...parts];
   return `${host}:${from} -> ${to}`;
 }
 
-/** The addresses of the nodes that answer on a port, where people reach nodes directly. */
+/** The addresses of the nodes that serve a port, for providers whose nodes are reached directly. */
 function onNodes(one: Publication, { members, services, tasks }: SwarmView, { spec }: Desired): readonly string[] {
   const { reachedAt } = traitsOf(spec);
-  // In host mode only the nodes with a task answer, otherwise all.
+  // In host mode, only nodes with a task serve the port. Otherwise all nodes do.
   const inHostMode = services.filter(
     ({ name, hostPorts }) => one.services.includes(name) && hostPorts.includes(one.port),
   );

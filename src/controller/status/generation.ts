@@ -6,9 +6,9 @@ interface Generations {
 }
 
 /**
- * Counts the changes of the spec for readers. A document that is not accepted yet is one ahead of the record. When it
- * is judged and refused, it still counts as observed, since kstatus reads the generation before `Stalled`.
- * The generation never goes back while there is a record, also when a refused document is taken back.
+ * Computes the spec generation. A spec that is not yet accepted is one ahead of the record. A rejected spec still
+ * counts as observed, because kstatus checks the generation before `Stalled`.
+ * The generation never decreases while a record exists, even if a rejected spec is reverted.
  */
 export function generationsOf({ declared, observed, record, before }: StatusInput, stalled: boolean): Generations {
   const last = before?.metadata.generation ?? 1;

@@ -3,16 +3,16 @@ import type { ClusterStatus } from '../../model/status/status.ts';
 import type { StatusInput } from './status-input.ts';
 import type { Verdict } from './verdict.ts';
 
-/** How many changes a status shows. */
+/** Maximum number of changes in a status. */
 const SHOWN = 10;
 
-/** A change begins when Ready turns False. It ends when Ready turns True or the cluster is gone. */
+/** A change starts when Ready becomes False, and ends when Ready becomes True or the cluster is deleted. */
 export function historyOf(verdict: Verdict, { before, observed, record }: StatusInput): ClusterStatus['history'] {
   const past = before?.status.history ?? [];
   if (!verdict.ready) return past;
   const last = before?.status.conditions.find((c) => c.type === 'Ready');
   const isNew = past.length === 0 || past.at(-1)?.change === 'deleted';
-  // skep founds each swarm on a founder, but for those that people made.
+  // Every swarm that skep created has a founder. An adopted swarm has none.
   const isTheirs = record?.founder === null;
   if (isNew && record?.firstReadyAt && (isTheirs || !before)) {
     const change = isTheirs ? 'adopted' : 'created';

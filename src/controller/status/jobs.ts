@@ -6,7 +6,7 @@ import type { StatusInput } from './status-input.ts';
 
 type Jobs = NonNullable<ClusterStatus['jobs']>;
 
-/** How the jobs fare that run at set times. A pass that did not look at them says what the last one said. */
+/** The status of the scheduled jobs. Repeats the previous status if this reconciliation did not evaluate them. */
 export function jobsOf({ plan, before }: StatusInput): Jobs {
   if (!plan.jobs) return before?.status.jobs ?? [];
   return plan.jobs.map(({ last, next, ...one }) => ({
@@ -16,7 +16,7 @@ export function jobsOf({ plan, before }: StatusInput): Jobs {
   }));
 }
 
-/** Nobody looks for a run that never was. */
+/** Reports missed runs, which would otherwise go unnoticed. */
 export const jobNotices = (cluster: string, jobs: Jobs): Notice[] =>
   jobs.flatMap(({ service, state, because }) =>
     state === 'Missed'

@@ -7,7 +7,7 @@ import { type Counts, countNodes, countPools, strangeMembers } from './nodes-sta
 
 export type StatusCounts = Counts & Pick<ClusterStatus, 'strangers' | 'staleSince'>;
 
-/** What was seen. A part that could not be looked at shows what was last seen there, and since when that is so. */
+/** The observed counts. A part that could not be observed shows its last known values, with `staleSince`. */
 export function seenOf(desired: Desired | null, observed: Observed, last: ClusterStatus | null): StatusCounts {
   const { infrastructure, swarm, now } = observed;
   const record = observed.record.ok ? observed.record.value : null;
@@ -25,7 +25,7 @@ export function seenOf(desired: Desired | null, observed: Observed, last: Cluste
   if (!infrastructure.ok) {
     return { ...kept, pools: desired ? countPools(desired, last.nodes) : last.pools, staleSince };
   }
-  // Without a leader the swarm cannot say how a manager stands in raft, and an older answer must not be shown for it.
+  // Without a leader, the swarm cannot report a manager's Raft state, and a stale one must not be shown.
   const isLeaderless = !swarm.ok && swarm.problem.kind === 'no-leader';
   const heard = new Set<string>(infrastructure.value.machines.flatMap(({ id, engine }) => (engine ? [id] : [])));
   const nodes = countNodes(desired, infrastructure.value, null, record).nodes.map((node) => {
@@ -37,7 +37,7 @@ export function seenOf(desired: Desired | null, observed: Observed, last: Cluste
   return { ...kept, ...stillRunning(last, nodes), managers, nodes, pools: countPools(desired, nodes), staleSince };
 }
 
-/** What ran on a node that is gone no longer counts. Nobody says yet whether it runs elsewhere. */
+/** Excludes tasks on nodes that are gone. Whether they were rescheduled is not known yet. */
 function stillRunning(
   { services, servicesBelowStrength: below }: ClusterStatus,
   nodes: readonly NodeStatus[],

@@ -4,7 +4,7 @@ import { answerTo, isOutage, lastingFaults } from '../plan/network/faults.ts';
 
 type Notice = NonNullable<ClusterStatus['notices']>[number];
 
-/** What becomes trouble on the networks of the swarm: few addresses are left, or only small packets arrive. */
+/** Early warnings for the swarm's networks: address exhaustion and MTU mismatches. */
 export function networkNotices({ infrastructure, now }: Observed): readonly Notice[] {
   if (!infrastructure.ok) return [];
   const { low = [] } = infrastructure.value.network ?? {};

@@ -9,7 +9,7 @@ import { leftBehind } from '../plan/drains/left-behind.ts';
 
 type Notice = NonNullable<ClusterStatus['notices']>[number];
 
-/** How many services a sentence names at most. */
+/** Maximum number of services named in a message. */
 const MOST_SAID = 5;
 
 interface Homeless {
@@ -21,9 +21,9 @@ interface Homeless {
 }
 
 /**
- * Services with a volume that may start on a node that does not have it: for example after their node
- * fails. One that has already done so gets the notice `VolumeLeft` instead. A folder of the host does not count: Docker starts no task on a node that lacks it, and where all have it,
- * they often share it.
+ * Reports services that may be rescheduled to a node without their volume, e.g. after a node failure. A service that
+ * has already moved gets the `VolumeLeft` notice instead. Bind mounts are ignored: Docker starts no task on a node that
+ * lacks the path, and a path that exists on every node is often shared storage.
  */
 export function noHome({ infrastructure, swarm, cluster }: Observed, desired: Desired | null): Notice[] {
   if (!swarm.ok || swarm.value === null) return [];
@@ -57,7 +57,9 @@ export function noHome({ infrastructure, swarm, cluster }: Observed, desired: De
   ];
 }
 
-/** The next deployment of a stack would take out what was changed on its living service. */
+/**
+ * For a stack's service, suggests editing the Compose file, because the next deployment would revert a direct change.
+ */
 function cureOf({ service: { name, deployment, labels }, member: { hostname }, copies }: Homeless): string {
   if (copies.length > 0)
     return `${name} may also have a volume on ${copies.join(', ')}: check which copy has the data, then constrain ${name} to that node`;

@@ -15,7 +15,7 @@ import { describeCut } from '../plan/healing/cut-off.ts';
 import { intentOf, isOurs, membersWithoutMachine, type Node, nodesOf, type Stage } from '../plan/nodes.ts';
 import { type Runs, servicesOf, whatRuns } from './what-runs.ts';
 
-/** The parts of a status that are counted from what was seen. */
+/** The status fields that are derived from the observed state. */
 export type Counts = Pick<
   ClusterStatus,
   'pools' | 'managers' | 'nodes' | 'swarm' | 'services' | 'servicesBelowStrength' | 'pendingTasks'
@@ -63,7 +63,7 @@ export function countPools(desired: Desired | null, nodes: readonly NodeStatus[]
 
 interface At {
   readonly record: ClusterRecord | null;
-  /** Whether there is a swarm and it answered. */
+  /** Whether the swarm exists and responded. */
   readonly looked: boolean;
   /** By node id. */
   readonly runs: ReadonlyMap<string, Runs>;
@@ -93,7 +93,7 @@ function nodeStatus(node: Node, { record, looked, runs, signs }: At): NodeStatus
   };
 }
 
-/** What a status calls each stage of a node. Null: the availability of the node decides. */
+/** The status name of each node stage. Null if the node's availability determines it. */
 const STATES: Readonly<Record<Stage, NodeStatus['state'] | null>> = {
   unseen: 'unknown',
   stopped: 'stopped',
@@ -117,17 +117,17 @@ function stateOf({ machine, member, pool, stage }: Node, looked: boolean): NodeS
   if (stage === 'outside' && !looked && machine.engine?.swarm === 'active') return 'unknown';
   const isMachineSeen = machine.state === 'running' && machine.engine !== null;
   if (isMachineSeen && member && intentOf(member) === 'remove') return 'leaving';
-  // A machine that could not be made yet, or that never started, is no node that stopped.
+  // A machine that is not created yet, or never started, is not reported as stopped.
   if (stage === 'stopped' && machine.neverStarted) return 'booting';
   const state = STATES[stage];
   if (state !== null || member === null) return state ?? 'unknown';
   if (member.availability === 'drain' && pool?.availability !== 'drain') return 'drained';
-  // What a rollout holds back serves as before, until its turn comes.
+  // A node that a rollout has paused keeps serving until its turn.
   if (member.availability === 'pause' && stage !== 'held-back') return 'paused';
   return member.manager?.leader ? 'leader' : 'ready';
 }
 
-/** Members that skep did not bring into the swarm. They are shown and never touched. */
+/** Swarm members that skep did not add. They are reported, but never modified. */
 export function strangeMembers(
   spec: ClusterSpec | null,
   infrastructure: InfrastructureView,
@@ -157,7 +157,7 @@ function swarmStatus(swarm: SwarmView | null): ClusterStatus['swarm'] {
 
 const SHOWN_TASKS = 20;
 
-/** How often each value occurs. */
+/** Counts the occurrences of each value. */
 function counted<T>(values: readonly T[]): ReadonlyMap<T, number> {
   const counts = new Map<T, number>();
   for (const value of values) counts.set(value, (counts.get(value) ?? 0) + 1);

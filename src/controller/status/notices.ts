@@ -23,15 +23,14 @@ import { volumeLeft } from './volume-left.ts';
 export type Notice = NonNullable<ClusterStatus['notices']>[number];
 
 /**
- * Docker renews the nodes' certificates by itself, but never the root certificate. This leaves time to plan its
- * rotation. Our choice.
+ * Docker renews node certificates automatically, but never the root certificate. This leaves time to plan a rotation.
  */
 const ROOT_NOTICE_MS = 90 * 24 * 3_600_000;
 
-/** How many nodes a sentence names at most. */
+/** Maximum number of nodes named in a message. */
 const MOST_SAID = 5;
 
-/** Lists what is no trouble yet and would become some. The texts hold no number that changes with each look. */
+/** Lists conditions that may become problems. Messages contain no numbers that change with every observation. */
 export function noticesOf(observed: Observed, desired: Desired | null, record: ClusterRecord | null): Notice[] {
   return [
     ...noMargin(observed, desired, record),
@@ -66,7 +65,7 @@ function dataNotices(observed: Observed, desired: Desired | null, record: Cluste
   ];
 }
 
-/** Until a cluster is Ready for the first time its managers join one after the other, so a missing margin is normal. */
+/** Managers join one by one until the cluster is first Ready, so zero fault tolerance is normal until then. */
 function noMargin(observed: Observed, desired: Desired | null, record: ClusterRecord | null): Notice[] {
   const swarm = swarmOf(observed);
   const declared = desired?.spec.spec.managers.count ?? 0;
@@ -105,7 +104,7 @@ function newerImages({ infrastructure }: Observed, record: ClusterRecord | null)
   });
 }
 
-/** Nodes have the engine of their image, whatever version is declared. */
+/** Nodes run the engine version of their image, regardless of the declared version. */
 function engineOfImage(observed: Observed, desired: Desired | null): Notice[] {
   const wanted = desired?.spec.spec.engine.version ?? null;
   const image = desired && traitsOf(desired.spec).engineOf(desired.spec);
@@ -131,7 +130,7 @@ function harmfulEngines(observed: Observed, desired: Desired | null): Notice[] {
   });
 }
 
-/** Only a restart of its engine brings such a node back into the networks. */
+/** Only an engine restart reconnects such a node to the overlay networks. */
 function networksLost(observed: Observed, desired: Desired | null): Notice[] {
   const swarm = swarmOf(observed);
   const isContainer = desired !== null && traitsOf(desired.spec).needsOwnEngine;
@@ -143,7 +142,7 @@ function networksLost(observed: Observed, desired: Desired | null): Notice[] {
   }));
 }
 
-/** Machines of which skep cannot know whether they are outdated. A rollout leaves them alone. */
+/** Machines for which skep cannot tell whether they are outdated. Rollouts skip them. */
 function unknownHashes({ infrastructure }: Observed, desired: Desired | null, record: ClusterRecord | null): Notice[] {
   const machines = infrastructure.ok ? infrastructure.value.machines : [];
   const unknown = machines.filter((machine) => {
@@ -168,7 +167,7 @@ function olderAgents({ infrastructure }: Observed): Notice[] {
   return [{ kind: 'OlderAgent', what, cure }];
 }
 
-/** Disks that skep does not remove by itself. While the swarm does not answer, skep cannot know which these are. */
+/** Leftover disks that skep does not remove automatically. They cannot be determined while the swarm is unreachable. */
 function leftDisks(observed: Observed, desired: Desired | null): Notice[] {
   const swarm = swarmOf(observed);
   const disks = observed.infrastructure.ok ? unusedDisks(observed.infrastructure.value) : [];
@@ -181,7 +180,7 @@ function leftDisks(observed: Observed, desired: Desired | null): Notice[] {
   });
 }
 
-/** Hosts of the document that skep took out and does not take again by itself. */
+/** Declared hosts that skep excluded and will not reuse automatically. */
 function hostsAside({ infrastructure, cluster }: Observed): Notice[] {
   const aside = infrastructure.ok ? (infrastructure.value.benched ?? []) : [];
   return aside.map((id) => ({
@@ -191,7 +190,7 @@ function hostsAside({ infrastructure, cluster }: Observed): Notice[] {
   }));
 }
 
-/** Ports that services publish and that lead to no node from outside. */
+/** Published ports that are not reachable from outside. */
 function closedPorts({ infrastructure, swarm }: Observed, desired: Desired | null): Notice[] {
   const ports = infrastructure.ok ? infrastructure.value.ports : undefined;
   const followed = swarm.ok && swarm.value && desired ? followedPorts(desired.spec, swarm.value.services) : null;

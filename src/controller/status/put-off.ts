@@ -3,15 +3,15 @@ import type { ClusterStatus, Condition } from '../../model/status/status.ts';
 import { nextLook } from './conditions.ts';
 import type { StatusInput } from './status-input.ts';
 
-/** How long a status keeps what was last known while looks are put off. As long as a node may be silent by default. */
+/** How long a status shows the last known state while throttled. Equals the default timeout for an unreachable node. */
 const STANDS_MS = 300_000;
 
 type Standing = Pick<ClusterStatus, 'phase' | 'because' | 'conditions' | 'holds' | 'drift' | 'staleSince'>;
 
 /**
- * The parts of the status that stay as they were because the provider only told skep to look later. That is no trouble
- * of the cluster.
- * Null: the status is judged anew, since the look found something, the document changed, or this has lasted too long.
+ * The status fields to carry over while the provider throttles requests, which is not a problem of the cluster.
+ * Returns null if the status must be re-evaluated: the observation found something, the spec changed, or throttling has
+ * lasted too long.
  */
 export function standing(ask: StatusInput): Standing | null {
   const { before, declared, observed, plan } = ask;

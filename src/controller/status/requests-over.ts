@@ -6,7 +6,7 @@ import type { StatusInput } from './status-input.ts';
 
 type Done = NonNullable<ClusterStatus['done']>[number];
 
-/** How the last move and the last restores ended that people asked for. The record has them, so no crash forgets one. */
+/** The results of the last requested move and restores. Read from the record, so they survive a crash. */
 export function requestsOver(record: StatusInput['record']): readonly Done[] {
   const { move, results = [] } = record?.backups ?? {};
   return [...(move?.phase === 'over' ? [moved(move)] : []), ...results.flatMap(restored)];

@@ -4,7 +4,10 @@ import type { Observed } from '../../model/observed.ts';
 import { areTheirs, traitsOf } from '../../model/provider-traits.ts';
 import type { ClusterRecord } from '../../model/record.ts';
 
-/** Describes a cluster that is kept without a document: what still runs, what may cost money, and how to end it. */
+/**
+ * Describes a cluster that is retained without a spec: what still runs, what may incur costs, and how to delete or
+ * release it.
+ */
 export function describeRetained(
   { cluster, spec }: ClusterRecord,
   { infrastructure }: Pick<Observed, 'infrastructure'>,

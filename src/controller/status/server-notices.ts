@@ -12,7 +12,7 @@ import { fullDisks } from '../plan/members/full-disks.ts';
 
 type Notice = NonNullable<ClusterStatus['notices']>[number];
 
-/** How many servers a sentence names at most. */
+/** Maximum number of servers named in a message. */
 const MOST_SAID = 5;
 
 const drain = (node: string): string => SKEP.docker('NAME', `node update --availability drain ${node}`);
@@ -22,7 +22,7 @@ interface Shown {
   readonly sign: Sign;
 }
 
-/** What the servers' systems show. A sentence is about all servers with the same sign, so that many of them make few. */
+/** Notices for host conditions. Servers with the same condition share a notice, to limit their number. */
 export function serverNotices(observed: Observed): readonly Notice[] {
   const { infrastructure, cluster, record } = observed;
   const machines = infrastructure.ok ? infrastructure.value.machines : [];
@@ -83,7 +83,7 @@ function rebootNeeded(shown: readonly Shown[], cluster: string, record: ClusterR
   ];
 }
 
-/** skep restarts only servers that were there before it. */
+/** skep reboots only servers that it did not create. */
 function cureOf({ machine: { id } }: Shown, cluster: string, record: ClusterRecord | null): string {
   const spec = record?.spec.spec;
   if (!spec || !areTheirs(spec.provider)) return `one at a time: ${drain(id)}; restart it; ${CURES.activate(id)}`;
@@ -105,7 +105,7 @@ function sickness({ machine, sign }: Shown): readonly Notice[] {
 
 const diskOf = (machine: MachineId, imagesAt = ''): string => `${machine} ${imagesAt}`;
 
-/** By server and disk: it is fuller than the document allows, and skep has no image to remove from it. */
+/** Disks that exceed the spec's usage threshold and have no image to prune, keyed by server and disk. */
 function stillFull({ infrastructure, swarm, record, stacks = [] }: Observed): ReadonlyMap<string, Notice> {
   if (!infrastructure.ok || !swarm.ok || !record.ok || record.value === null) return new Map();
   const { spec } = record.value;
@@ -124,7 +124,7 @@ function stillFull({ infrastructure, swarm, record, stacks = [] }: Observed): Re
 }
 
 const GB = 1_000_000_000;
-/** With one digit that counts: a number that changes with each look would be news each time. */
+/** Rounds to one significant digit, so that small changes do not produce a new notice each time. */
 const roughly = (bytes: number): number => Number((bytes / GB).toPrecision(1));
 
 const makeRoom = `make room: ${ON_SERVER.showDiskUse()} there shows what uses it`;
@@ -134,7 +134,7 @@ const volumesOn = ({ things }: Machine): string =>
     .slice(0, MOST_SAID)
     .join(', ');
 
-/** What is wrong, and what helps. */
+/** The problem description and the remediation for each host condition. */
 const SICK: Partial<Record<SignName, (sign: Sign, machine: Machine) => readonly [string, string]>> = {
   DiskFull: ({ what }) => [`the disk with ${what || "Docker's data"} is nearly full`, makeRoom],
   InodesFull: ({ what }) => [`the disk with ${what || "Docker's data"} can hardly take more files`, makeRoom],
@@ -173,7 +173,7 @@ function list(shown: readonly Shown[], more: (sign: Sign) => string = () => ''):
   return [...named, ...(shown.length > MOST_SAID ? [`${shown.length - MOST_SAID} more`] : [])].join(', ');
 }
 
-/** The command for each way to install packages that these servers have. */
+/** The command for each package manager that these servers use. */
 function onEach(shown: readonly Shown[], command: (system: 'apt' | 'dnf') => string): string {
   const systems = new Set(shown.map(({ sign }) => sign.system ?? 'apt'));
   return `run on each: ${[...systems].sort().map(command).join('; where there is dnf: ')}`;

@@ -5,7 +5,7 @@ import type { ClusterStatus } from '../../model/status/status.ts';
 
 type Notice = NonNullable<ClusterStatus['notices']>[number];
 
-/** Why a check was skipped, and what lets it run. */
+/** Why a check was skipped, and how to enable it. */
 const REASONS: Readonly<Record<SkippedCheck['reason'], (detail?: string) => readonly [string, string]>> = {
   'not-root': () => [
     'the ssh user is not root',

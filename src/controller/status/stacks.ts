@@ -4,7 +4,7 @@ import type { StatusInput } from './status-input.ts';
 
 type Stacks = NonNullable<ClusterStatus['stacks']>;
 
-/** The compose stacks as people and pipelines see them. A pass that did not look at them says what the last one said. */
+/** The status of the Compose stacks. Repeats the previous status if this reconciliation did not evaluate them. */
 export function stacksOf({ plan, before, observed }: StatusInput): Stacks {
   const last = before?.status.stacks ?? [];
   if (!plan.stacks) return last;
@@ -21,14 +21,14 @@ export function stacksOf({ plan, before, observed }: StatusInput): Stacks {
   });
 }
 
-/** A silence says nothing of a stack. */
+/** A failed observation says nothing about a stack, so show its last known state. */
 const asLastSeen = (before: Stacks[number], why: string): Stacks[number] =>
   before.because.startsWith(why) ? before : { ...before, because: `${why}; before that: ${before.because}` };
 
-/** States that do not change until a person acts. */
+/** States that need an operator's action. */
 const STUCK = ['Failed', 'RolledBack', 'Held'];
 
-/** `StacksReady`, without its time. Null: there are no stacks. */
+/** The `StacksReady` condition without its timestamp. Null if there are no stacks. */
 export function readinessOf(stacks: Stacks): Omit<Condition, 'lastTransitionTime'> | null {
   if (stacks.length === 0) return null;
   const other = stacks.find(({ state }) => STUCK.includes(state)) ?? stacks.find(({ state }) => state !== 'Healthy');

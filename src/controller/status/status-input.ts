@@ -5,18 +5,18 @@ import type { StatusFile } from '../../model/status/status.ts';
 import type { Step } from '../../model/step.ts';
 import type { Told } from './verdict.ts';
 
-/** Everything that a status is made from. */
+/** The inputs for building a status. */
 export interface StatusInput extends Told {
   readonly before: StatusFile | null;
-  /** The spec in force; null when there is none. */
+  /** The effective spec, or null if there is none. */
   readonly desired: Desired | null;
-  /** `told`: no step was taken since the last status, so its forecast still holds. Null: there is no forecast to show. */
+  /** `told` reuses the previous forecast, because no step has run since. Null if there is no forecast to show. */
   readonly forecast: Forecast | 'told' | null;
-  /** The steps that ended well in this pass. Left out: none has ended yet. */
+  /** The steps that succeeded in this reconciliation. Omitted if none has finished yet. */
   readonly done?: readonly Step[];
-  /** Who wrote the document that was accepted in this pass. */
+  /** The author of the spec that this reconciliation accepted. */
   readonly author?: Authorship | null | undefined;
-  /** When skep looks at this cluster again without a hint, in ms since the epoch. Null: at the next resync. */
+  /** The next scheduled reconciliation, in ms since the epoch. Null for the next resync. */
   readonly nextLookAt: number | null;
   readonly controller: { readonly owner: string; readonly id: string; readonly term: number };
 }

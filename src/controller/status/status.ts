@@ -30,10 +30,10 @@ import { upcomingOf } from './upcoming.ts';
 import { judge } from './verdict.ts';
 import { withoutSecrets } from './without-secrets.ts';
 
-/** How many steps of a forecast a status shows at most. */
+/** Maximum number of forecast steps in a status. */
 const SHOWN_STEPS = 200;
 
-/** Makes the status after a pass from what was declared, seen, planned and answered, and from the status before. */
+/** Builds the status from the spec, the observed state, the plan, the step results and the previous status. */
 export function makeStatus(ask: StatusInput): StatusFile {
   const { declared, observed, record, desired, before } = ask;
   const stacks = stacksOf(ask);
@@ -51,8 +51,8 @@ export function makeStatus(ask: StatusInput): StatusFile {
   ];
   const document = declared.kind === 'document' ? declared.desired : null;
   const infrastructure = observed.infrastructure.ok ? observed.infrastructure.value : null;
-  // Without a document, only the record says which provider keeps the cluster and where its document was. Without a
-  // readable record, the last status does.
+  // Without a spec, the provider and the spec's location come from the record. Without a readable record, they come
+  // from the previous status.
   const last = observed.record.ok ? null : (before?.status ?? null);
   const provider = desired?.spec.spec.provider ?? last?.provider ?? null;
   const { generation, observedGeneration } = generationsOf(ask, verdict.stalled);
@@ -110,7 +110,7 @@ export function makeStatus(ask: StatusInput): StatusFile {
           ? ok(keepInfrastructure(observed.infrastructure.value))
           : observed.infrastructure,
         swarm: observed.swarm,
-        // A failed look must not lose what is known about the disks: at the next look a node may be silent.
+        // Preserve the known disk contents when the observation fails, because a node may be unreachable next time.
         ...(observed.infrastructure.ok ? {} : { diskWords: diskWordsIn(before) }),
       },
       controller: ask.controller,
@@ -118,7 +118,7 @@ export function makeStatus(ask: StatusInput): StatusFile {
   };
 }
 
-/** A look that fails says nothing new of it. */
+/** Retains the previous cost if the observation failed. */
 function costSeen({ observed: { infrastructure }, before }: StatusInput): Pick<ClusterStatus, 'cost'> {
   const { prices, machines } = infrastructure.ok ? infrastructure.value : { machines: [] };
   const ids = machines.map(({ id }) => id);
@@ -135,23 +135,21 @@ function withSizes(seen: StatusCounts, sizes: Plan['sizes'] = {}): StatusCounts 
 }
 
 /**
- * When the deletion began, as ISO 8601. Undefined: the cluster is not being deleted. A tombstone keeps the time, and so
- * does a status whose record cannot be read.
+ * The start of the deletion in ISO 8601, or undefined if the cluster is not being deleted. The time is retained in a
+ * tombstone, and while the record is unreadable.
  */
 function deletionTime({ record, observed, before }: StatusInput, isDeleted: boolean): string | undefined {
   if (record?.deletion) return isoTime(record.deletion.markedAt);
   return isDeleted || !observed.record.ok ? before?.metadata.deletionTimestamp : undefined;
 }
 
-/**
- * The deletion ledger starts from the statuses. So a cluster that was made again still has to say when it was deleted.
- */
+/** The deletion ledger is rebuilt from the statuses, so a recreated cluster must still report when it was deleted. */
 function earlierDeletion({ observed, before }: StatusInput): { lastDeletionTimestamp?: string } {
   const at = before?.metadata.deletionTimestamp ?? before?.metadata.lastDeletionTimestamp;
   return at && observed.now - fromIsoTime(at) < DELETIONS_WITHIN_MS ? { lastDeletionTimestamp: at } : {};
 }
 
-/** What people were told stays true while a look fails. */
+/** An announced deletion time stays valid while observation fails. */
 function comingDeletionOf({ plan, record, observed, before }: StatusInput): Pick<ClusterStatus, 'deletesAt'> {
   const at = plan.waits.find(({ deletesAt }) => deletesAt !== undefined)?.deletesAt;
   if (at !== undefined) return { deletesAt: isoTime(at) };

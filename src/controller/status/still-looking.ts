@@ -2,9 +2,9 @@ import { isoTime, timeInWords } from '../../model/iso-time.ts';
 import type { StatusFile } from '../../model/status/status.ts';
 
 /**
- * The last status, while a look takes long: a program of a cloud or an engine does not answer. What was seen before may
- * hold no more, and the next look that it named does not come.
- * @param since when the look began, in ms since the epoch
+ * The previous status, amended for a slow observation, e.g. when a cloud plugin or an engine does not respond. Its
+ * state may be stale, and its next reconciliation time no longer applies.
+ * @param since the start of the observation, in ms since the epoch
  */
 export function stillLooking(before: StatusFile, since: number): StatusFile {
   const { status } = before;

@@ -7,7 +7,7 @@ import type { StatusInput } from './status-input.ts';
 
 type Upcoming = NonNullable<ClusterStatus['upcoming']>[number];
 
-/** What comes by the clock, soonest first. */
+/** Scheduled events, soonest first. */
 export function upcomingOf({ desired, observed, record, plan }: StatusInput): Pick<ClusterStatus, 'upcoming'> {
   if (desired === null || record?.deletion) return {};
   const all = [...nextWindow(desired, observed.now), ...nextBackup(desired, observed.now), ...nextJob(plan)];
@@ -19,7 +19,7 @@ function nextWindow({ maintenance }: Desired, now: number): Upcoming[] {
   return changesAt === null ? [] : [{ kind: open ? 'WindowCloses' : 'WindowOpens', at: isoTime(changesAt) }];
 }
 
-/** The other jobs stand in their own list. */
+/** Only the next job. The others appear in the status's list of jobs. */
 function nextJob({ jobs = [] }: StatusInput['plan']): Upcoming[] {
   const all = jobs.flatMap(({ service, next }) =>
     next === null ? [] : [{ kind: 'Job' as const, at: isoTime(next), job: service }],

@@ -14,12 +14,12 @@ import { describeDoing, describeStep, type Step } from '../../model/step.ts';
 import { PAUSED_WHOLE } from '../plan/lifecycle/spec-in-force.ts';
 import { describeRetained } from './retained.ts';
 
-/** The judgement on a cluster after a pass, before it is put into conditions and sentences. */
+/** The evaluated state of a cluster after a reconciliation, from which the conditions and messages are derived. */
 export interface Verdict {
   readonly phase: Phase;
   /** The reason in the conditions, in CamelCase. */
   readonly reason: string;
-  /** What skep does or waits for, or what holds it and what releases that. */
+  /** What skep is doing or waiting for, or the hold and how to clear it. */
   readonly message: string;
   readonly ready: boolean;
   readonly reconciling: boolean;
@@ -30,12 +30,12 @@ export interface Told {
   readonly declared: Declared;
   readonly observed: Observed;
   readonly plan: Plan;
-  /** The record after this pass. Null: there is none, or none any more. */
+  /** The record after this reconciliation. Null if there is none or it was removed. */
   readonly record: ClusterRecord | null;
   readonly failed: readonly { readonly step: Step; readonly problem: Problem }[];
 }
 
-/** The fields of the last status that matter here. */
+/** The relevant fields of the previous status. */
 type Before = Pick<ClusterStatus, 'phase' | 'observedGeneration'> &
   Partial<Pick<ClusterStatus, 'provider' | 'conditions' | 'deletesAt' | 'pools'>>;
 
@@ -43,7 +43,7 @@ type Before = Pick<ClusterStatus, 'phase' | 'observedGeneration'> &
 export function judge(told: Told, before: Before | null, problems: readonly HealthProblem[] = []): Verdict {
   const { declared, plan, record, observed } = told;
   const broken = declared.kind === 'broken' ? declared.complaints : [];
-  // Without the record skep knows nothing about the cluster. The status must not make it look new or deleted.
+  // Without the record, nothing is known about the cluster. It must not appear new or deleted.
   if (!observed.record.ok) return unread(told, before?.phase ?? null);
   if (record?.deletion) return deleting(told);
   if (record === null && declared.kind === 'absent') return deleted(plan, before, observed.record.value);
@@ -85,7 +85,7 @@ export function judge(told: Told, before: Before | null, problems: readonly Heal
     const more = plan.holds.length > 1 ? ` (and ${plan.holds.length - 1} more)` : '';
     return { ...AT_REST, phase: 'Held', reason: hold.reason, message: `${sentence(hold)}${more}`, stalled: true };
   }
-  // A cluster that was Ready stays so when its steps are only put off.
+  // A Ready cluster stays Ready if its steps are only throttled.
   const isPutOff = ({ problem }: Told['failed'][number]): boolean =>
     before?.phase === 'Ready' && problem.kind === 'throttled';
   if (plan.asDeclared && told.failed.every((f) => isPutOff(f) || isAside(f.step))) {
@@ -101,7 +101,7 @@ export function judge(told: Told, before: Before | null, problems: readonly Heal
   return isChange(told, before) ? moving('Updating', 'Updating', busy) : moving('Degraded', 'Unhealthy', busy);
 }
 
-/** All nodes are as declared, and some do not reach services. */
+/** The verdict when all nodes match the spec, but some cannot reach services. */
 function outage(unreached: Plan['unreached'] = []): Verdict | null {
   const [first] = unreached;
   if (!first) return null;
@@ -111,7 +111,7 @@ function outage(unreached: Plan['unreached'] = []): Verdict | null {
   return { ...moving('Degraded', 'Unreached', message), reconciling: !isByHand, stalled: isByHand };
 }
 
-/** A cluster is Ready also without the ports that follow its services. */
+/** Failing to open the services' published ports does not affect readiness. */
 const isAside = ({ kind }: Step): boolean => kind === 'follow-ports';
 
 function unread(told: Told, before: Phase | null): Verdict {
@@ -133,8 +133,8 @@ const moving = (phase: Phase, reason: string, message: string): Verdict => ({
 });
 
 /**
- * A deletion goes on by itself, also when something is in its way. When nothing is tried or waited for, an operator has
- * to release it.
+ * A held deletion continues automatically. It is stalled, and needs an operator, only when there is nothing to retry or
+ * wait for.
  */
 function deleting(told: Told): Verdict {
   const [hold] = told.plan.holds;
@@ -145,14 +145,14 @@ function deleting(told: Told): Verdict {
   return moving('Deleting', 'Deleting', doing(told) ?? 'the last of it is removed');
 }
 
-/** @param last the record as it was before this pass */
+/** @param last the record before this reconciliation */
 function deleted(plan: Plan, before: Before | null, last: ClusterRecord | null): Verdict {
   const wait = plan.waits[0]?.what;
   if (wait) return moving('Pending', 'Looking', wait);
   return { ...AT_REST, phase: 'Deleted', reason: 'Deleted', message: endOf(before, last), ready: true };
 }
 
-/** A record may also go without a deletion: `skep release` removes it, and the swarm goes on. */
+/** A record can also be removed without a deletion: `skep release` removes it and leaves the swarm running. */
 function endOf(before: Before | null, last: ClusterRecord | null): string {
   const said = before?.phase === 'Deleted' && before.conditions?.find(({ type }) => type === 'Ready')?.message;
   if (said) return said;
@@ -166,9 +166,9 @@ function endOf(before: Before | null, last: ClusterRecord | null): string {
 
 const sentence = (hold: Hold): string => `held: ${hold.what}, because ${hold.why}; what ends it: ${hold.release}`;
 
-/** What skep does or waits for. Null: nothing. */
+/** Describes what skep is doing or waiting for. Null if idle. */
 function doing({ plan, failed, observed }: Told): string | null {
-  // Something else wrote first, mostly Docker itself. skep takes the step again at once.
+  // A conflict means that another writer, usually Docker, was first. skep retries immediately.
   const unsettled = failed.filter(({ problem }) => problem.kind !== 'conflict');
   const trouble = unsettled.find(({ problem }) => problem.kind !== 'throttled') ?? unsettled[0];
   if (trouble) {
@@ -176,7 +176,7 @@ function doing({ plan, failed, observed }: Told): string | null {
     return trouble.problem.kind === 'throttled' ? `waits to ${said}` : `could not ${said}; tries again`;
   }
   for (const look of [observed.record, observed.infrastructure, observed.swarm]) {
-    // When the swarm does not answer, a wait says more than the failed look.
+    // When the swarm is unreachable, a wait is more informative than the observation error.
     if (look === observed.swarm && plan.waits.length > 0) break;
     if (!look.ok && plan.batch.length === 0) return `a look failed: ${describeProblem(look.problem)}; looks again`;
   }
@@ -192,23 +192,22 @@ function listed(texts: readonly string[]): string {
 }
 
 /**
- * True when the cluster changes because something was declared, not because something broke. It stays true until the
- * cluster is Ready.
+ * True if the cluster is changing because of its spec, not because of a failure. Stays true until the cluster is Ready.
  */
 function isChange({ plan, declared, record }: Told, before: Before | null): boolean {
   if (declared.kind === 'absent' || before?.phase === 'Updating') return true;
-  // The new document is accepted as soon as a look succeeds.
+  // The new spec is accepted as soon as an observation succeeds.
   if (declared.kind === 'document' && declared.desired.specHash !== record?.specHash) return true;
   if (before !== null && record !== null && record.generation > before.observedGeneration) return true;
-  // A pool with a range has another size from now on.
+  // An autoscaled pool was resized.
   const isResized = ({ name, declared: last }: ClusterStatus['pools'][number]): boolean =>
     (record?.sizes?.[name]?.count ?? last) !== last;
   if (before?.pools?.some(isResized)) return true;
-  // skep restarts a server, which looks bad meanwhile.
+  // A server looks unhealthy while skep reboots it.
   if (record?.restarts?.some(({ state }) => state !== 'over')) return true;
   if (record?.rollout === null && plan.batch.some((step) => step.kind === 'write-record' && step.next.rollout !== null))
     return true;
   const isUnsure = before === null || before.phase === 'Held' || before.phase === 'Paused';
-  // An upgrade in place is no difference: the machines stay.
+  // An in-place upgrade keeps the machines, so it does not appear in `differences`.
   return isUnsure && (plan.differences.length > 0 || (record !== null && record.rollout !== null));
 }

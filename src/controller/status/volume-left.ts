@@ -6,7 +6,7 @@ import type { ServiceView, SwarmView } from '../../model/swarm/swarm-view.ts';
 
 type Notice = NonNullable<ClusterStatus['notices']>[number];
 
-/** One notice for each service that runs away from the node with its earlier volume. */
+/** One notice for each service that now runs on a different node than its previous volume. */
 export const volumeLeft = (swarm: SwarmView, cluster: string): Notice[] =>
   swarm.services.flatMap((service): Notice[] => {
     const { name, displaced } = service;
@@ -25,7 +25,7 @@ function remedyOf(
     return `${node} is no longer in the swarm: restore a backup of ${name}, or label the service ${LABEL.data}=discard`;
   const accept = `to continue without that data, remove the earlier volume on ${from.join(', ')}`;
   if ((replicas ?? 1) > 1) return `to return to that data, constrain ${name} to the nodes that have it; ${accept}`;
-  // The next deployment of a stack would remove a constraint that its files do not have.
+  // The stack's next deployment would remove a constraint that is not in its files.
   return deployment === undefined
     ? `${accept}; to return to it, run ${CURES.bindToNode(name, node)}`
     : `to return to that data, add node.hostname==${node} to deploy.placement.constraints of ${name} in its stack's file; ${accept}`;

@@ -3,7 +3,7 @@ import type { ClusterStatus } from '../../model/status/status.ts';
 import type { ServiceView, SwarmView } from '../../model/swarm/swarm-view.ts';
 import { roomsOf } from '../plan/drains/placement.ts';
 
-/** What runs on a node, and what it has left. */
+/** A node's running tasks and free resources. */
 export type Runs = Pick<NodeStatus, 'tasks' | 'services' | 'free'>;
 
 /** By node id. */
@@ -29,14 +29,14 @@ export function whatRuns(swarm: SwarmView): ReadonlyMap<string, Runs> {
   );
 }
 
-/** A task on a node that the swarm does not hear of counts for nothing: Docker calls it running all the same. */
+/** Ignores tasks on nodes that are down, although Docker still reports them as running. */
 export function servicesOf({ members, services, tasks }: SwarmView): NonNullable<ClusterStatus['services']> {
   const running = new Map<string, number>();
   const heard = new Set(members.flatMap(({ id, state }) => (state === 'down' ? [] : [id])));
   for (const { serviceId, state, nodeId } of tasks)
     if (state === 'running' && nodeId !== null && heard.has(nodeId))
       running.set(serviceId, (running.get(serviceId) ?? 0) + 1);
-  /** What has done its work is wanted no more. */
+  /** Completed tasks do not count as desired. */
   const wanted = ({ id, mode, replicas, deployment }: ServiceView): number | null => {
     if (replicas === null) return null;
     if (mode !== 'replicated-job') return Math.max(0, replicas - (deployment?.done ?? 0));

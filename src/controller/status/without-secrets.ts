@@ -5,9 +5,8 @@ import type { ClusterRecord } from '../../model/record.ts';
 const HIDDEN = '(not shown)';
 
 /**
- * The record without secrets, as every reader of the status may see it. A daemon.json may hold passwords (of a proxy,
- * of a log driver). So only the keys of `engine.config` are shown, and machine hashes made from one lose the values
- * they were made from.
+ * Redacts the record for readers of the status. A daemon.json may contain passwords (for a proxy or a log driver), so
+ * only the keys of `engine.config` are shown, and machine hash inputs that include it are dropped.
  */
 export function withoutSecrets(read: Result<ClusterRecord | null, Problem>): Result<ClusterRecord | null, Problem> {
   if (!read.ok || read.value === null) return read;

@@ -8,25 +8,23 @@ import { removeTemporaries, writeAtomic } from './write-atomic.ts';
  * like node:fs, with `code` on the error.
  */
 export interface Disk {
-  /** Makes missing parent directories too. */
+  /** Also creates missing parent directories. */
   mkdir(path: string): Promise<void>;
   /** The names of the entries. */
   readdir(path: string): Promise<readonly string[]>;
   readText(path: string): Promise<string>;
   /** The size in bytes. */
   size(path: string): Promise<number>;
-  /** Replaces the whole file: a reader sees the old text or the new one. */
+  /** Replaces the file atomically. */
   write(path: string, text: string): Promise<void>;
   rename(from: string, to: string): Promise<void>;
-  /** Succeeds also when the file is not there. */
+  /** Succeeds if the file does not exist. */
   remove(path: string): Promise<void>;
-  /**
-   * Removes temporary files that a killed writer left. Only the one process that writes in this directory may call it.
-   */
+  /** Removes temporary files left by a killed writer. Only the directory's single writer may call this. */
   tidy(directory: string): Promise<void>;
 }
 
-/** Takes two thirds of the CPU of that in `node:fs/promises`, and each pass reads a status. */
+/** Uses two thirds of the CPU time of the `node:fs/promises` version, and every reconciliation reads a status. */
 const readWhole = promisify(readFile);
 
 export const realDisk: Disk = {

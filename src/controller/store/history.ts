@@ -12,14 +12,14 @@ import {
 import { createSqliteFile } from './sqlite-file.ts';
 
 /**
- * How many events are kept for each cluster, and for events of no cluster, and for how long; the tighter limit counts.
- * Enough to look back a month, in some MB at most.
+ * Retention limits per cluster, and for events without a cluster; the stricter one applies. They cover a month in a few
+ * MB at most.
  */
 const KEPT_EVENTS = 10_000;
 const KEPT_MS = 30 * 24 * 3_600_000;
 /**
- * How many writes lie between two prunings. The table may exceed its limit by this many rows for each cluster. More
- * often is not worth the reads.
+ * Number of writes between prunes. The table may exceed its limit by this many rows per cluster. Pruning more often is
+ * not worth the reads.
  */
 const PRUNE_EVERY = 500;
 
@@ -52,9 +52,8 @@ const INSERT_EVENT = 'INSERT INTO events VALUES (NULL, ?, ?, ?, ?, ?, ?, ?, ?)';
 const INSERT_CHANGE = 'INSERT INTO changes VALUES (NULL, ?, ?, ?, ?, ?)';
 
 /**
- * The history of what happened, for people. skep decides nothing from it. The file may be deleted or damaged at any
- * moment: a new one is begun then. Nothing here throws. Trouble goes to `onTrouble`, which must not write to this
- * history.
+ * The event history. It is informational: skep bases no decision on it. A deleted or corrupt file is recreated. Never
+ * throws: errors go to `onTrouble`, which must not write to this history.
  */
 export function createHistory(path: string, clock: Clock, onTrouble: EventSink): History {
   const file = createSqliteFile(path, { timeout: 200, mode: 0o644, setUp: SET_UP });
@@ -69,7 +68,7 @@ export function createHistory(path: string, clock: Clock, onTrouble: EventSink):
     } catch (error) {
       const isDamaged = error instanceof Database.SqliteError && /^SQLITE_(NOTADB|CORRUPT)/.test(error.code);
       if (isDamaged) moveAside();
-      // Reported once until a write succeeds again: a full disk would repeat it at every event.
+      // Report only once until a write succeeds, because a full disk would fail on every event.
       else if (!isTroubled) onTrouble.emit('SKP413', { what: describeError(error) });
       isTroubled = !isDamaged;
     }
@@ -81,7 +80,7 @@ export function createHistory(path: string, clock: Clock, onTrouble: EventSink):
       renameSync(path, `${path}.damaged`);
       for (const suffix of ['-wal', '-shm']) rmSync(path + suffix, { force: true });
     } catch {
-      // The file is gone or skep may not move it. Opening it again will tell.
+      // The file is gone or cannot be moved. Reopening it will report any problem.
     }
     onTrouble.emit('SKP414', { what: `${path}.damaged` });
   }

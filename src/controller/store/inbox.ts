@@ -5,25 +5,23 @@ import type { ClusterName } from '../../model/ids.ts';
 import { type Intent, intentSchema } from '../../model/record.ts';
 import { type Disk, realDisk } from './disk.ts';
 
-/** What an operator asked for, on its way to the lease holder, in `<state>/intents/<id>.json`. */
+/** An operator's request that is queued for the leader in `<state>/intents/<id>.json`. */
 export interface PendingIntent {
   readonly cluster: ClusterName;
   readonly intent: Intent;
 }
 
-/** What the lease holder does with the inbox. */
+/** The leader's interface to the intent queue. */
 export interface Inbox {
-  /** All waiting intents, oldest first. A file that cannot be read is moved aside, and an event says so once. */
+  /** All pending intents, oldest first. An unreadable file is moved aside and reported once. */
   list(): Promise<readonly PendingIntent[]>;
-  /** Called once the intent is on the record. It succeeds also when the intent is gone already. */
+  /** Called once the intent is on the record. Succeeds if the intent is already gone. */
   remove(id: string): Promise<void>;
-  /**
-   * The directory to watch for new intents. Null: there is none to watch, and new ones are seen at the next listing.
-   */
+  /** The directory to watch for new intents. If null, they are found at the next listing. */
   readonly directory: string | null;
 }
 
-/** The largest file that is read. An intent has a few hundred bytes. */
+/** Maximum file size. An intent is a few hundred bytes. */
 const MAX_BYTES = 65_536;
 const ID = /^[A-Za-z0-9_-]{1,64}$/;
 const ASIDE = 'unreadable';
@@ -36,7 +34,7 @@ const fileSchema = z.strictObject({
 
 const intentsDirectory = (stateDirectory: string): string => join(stateDirectory, 'intents');
 
-/** Leaves an intent for the lease holder. An intent with the same id is replaced. Commands call this. */
+/** Queues an intent for the leader, replacing any with the same ID. Used by CLI commands. */
 export async function leaveIntent(
   stateDirectory: string,
   { cluster, intent }: PendingIntent,
@@ -48,7 +46,7 @@ export async function leaveIntent(
   await disk.write(join(directory, `${intent.id}.json`), `${JSON.stringify(file, null, 2)}\n`);
 }
 
-/** Whether the intent still waits to be taken up. Commands call this. */
+/** Whether the intent is still pending. Used by CLI commands. */
 export async function isWaiting(stateDirectory: string, id: string, disk: Disk = realDisk): Promise<boolean> {
   return disk.size(join(intentsDirectory(stateDirectory), `${id}.json`)).then(
     () => true,
@@ -86,7 +84,7 @@ export function createInbox(
       try {
         await disk.mkdir(directory);
       } catch (error) {
-        // The disk is full and there is no inbox, so there are no intents in it.
+        // The disk is too full to create the inbox, so there are no intents.
         if (error instanceof Error && 'code' in error && error.code === 'ENOSPC') return [];
         throw error;
       }

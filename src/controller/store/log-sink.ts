@@ -15,7 +15,10 @@ export interface LogSinkOptions {
 
 const ORDER: readonly Level[] = ['debug', 'info', 'warn', 'error'];
 
-/** Writes events as JSON lines of pino (`time`, `level`, `code`, `text`, then the facts), or as lines for people. */
+/**
+ * Writes events as pino JSON lines (`time`, `level`, `code`, `text`, then the event's fields), or as human-readable
+ * lines.
+ */
 export function createLogSink(options: LogSinkOptions): EventSink {
   return options.format === 'json' ? jsonSink(options) : prettySink(options);
 }

@@ -4,7 +4,7 @@ import { type Level, levelsFrom } from '../../base/events.ts';
 import type { Change } from './history.ts';
 
 export interface HistoryEvent {
-  /** Ids rise. To read on, give the last one seen as `after`. */
+  /** Increases monotonically. Pass the last ID as `after` to continue reading. */
   readonly id: number;
   /** ms since the epoch. */
   readonly at: number;
@@ -58,8 +58,7 @@ export function readChanges(path: string, cluster: string, limit: number): reado
 }
 
 /**
- * The file is opened read-only for each query. A reader that kept it open could remove the write-ahead log of a newer
- * file.
+ * Opens the file read-only for each query. A reader that held it open could delete the write-ahead log of a newer file.
  */
 function query(path: string, sql: string, values: readonly unknown[]): unknown[] {
   if (!existsSync(path)) return [];

@@ -2,21 +2,21 @@ import { closeSync, fstatSync, mkdirSync, openSync, statSync } from 'node:fs';
 import { dirname } from 'node:path';
 import Database from 'better-sqlite3';
 
-/** A SQLite file that people may remove or replace at any moment. */
+/** A SQLite file that may be removed or replaced at any time. */
 export interface SqliteFile {
-  /** The file that is at the path now. It is opened, or made, when it is another one than before. */
+  /** The database currently at the path. Reopens or creates it if the file has changed. */
   database(): Database.Database;
-  /** Which file is open. Null: none. */
+  /** Identifies the open file. Null if none is open. */
   inode(): string | null;
   close(): void;
 }
 
 interface Options {
-  /** How long a call waits for other processes. */
+  /** Busy timeout: how long a call waits for other processes. */
   readonly timeout: number;
-  /** Of a new file. */
+  /** Permissions for a new file. */
   readonly mode: number;
-  /** Run at each opening. */
+  /** SQL to run each time the file is opened. */
   readonly setUp: string;
 }
 
@@ -41,7 +41,7 @@ export function createSqliteFile(path: string, options: Options): SqliteFile {
 function openInPlace(path: string, { timeout, mode, setUp }: Options): { db: Database.Database; inode: string } {
   mkdirSync(dirname(path), { recursive: true });
   for (;;) {
-    // While the file is open no other file can get its inode. So an equal inode before and after means the same file.
+    // An open file's inode cannot be reused, so the same inode before and after means the same file.
     const handle = openSync(path, 'a+', mode);
     const { dev, ino } = fstatSync(handle);
     const db = new Database(path, { timeout });
@@ -61,7 +61,7 @@ function openInPlace(path: string, { timeout, mode, setUp }: Options): { db: Dat
   }
 }
 
-/** Null: there is no file. */
+/** Returns null if the file does not exist. */
 export function inodeAt(path: string): string | null {
   try {
     const { dev, ino } = statSync(path);

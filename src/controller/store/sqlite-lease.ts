@@ -9,8 +9,8 @@ export interface SqliteLease extends PlacedLease {
 }
 
 /**
- * How long a call waits for the file. A swap takes well under a millisecond, and a process that cannot get in tries
- * again at its next turn.
+ * SQLite busy timeout. A swap takes well under a millisecond, and a process that times out retries at its next
+ * interval.
  */
 const BUSY_MS = 500;
 
@@ -38,24 +38,25 @@ interface PlaceRow {
 }
 
 /**
- * Keeps the lease in a SQLite file beside the files that controllers share. Every call checks whether the file at
- * `path` is still the open one, and opens it anew if not.
- * Writes are not flushed to disk: processes on one machine see each other's writes without that, a power cut ends every
- * holder, and the term survives in the records.
- * The journal file is never deleted and keeps its space, so a lease can be renewed and released on a full file system.
+ * Stores the lease in a SQLite file next to the files that controllers share. Every call reopens the file if it was
+ * replaced.
+ * Writes are not synced: processes on one machine see them anyway, a power failure stops every holder, and the term
+ * survives in the records.
+ * The journal file is never deleted and retains its space, so the lease can be renewed and released on a full file
+ * system.
  */
 export function createSqliteLease(path: string, owner: string): SqliteLease {
   const file = createSqliteFile(path, { timeout: BUSY_MS, mode: 0o600, setUp: SET_UP });
-  /** The inode of the file that the last swap of this process wrote to. */
+  /** The inode of the file that this process last swapped the lease in. */
   let swappedIn: string | null = null;
   let place = '';
-  /** The number of the device may be another one after a restart of the computer. */
+  /** Omits the device number, which may change when the host reboots. */
   const inode = (): string => file.inode()?.split(':')[1] ?? '';
   const isHere = (row: PlaceRow): boolean => row.owner === owner && row.inode === inode();
 
   /**
-   * Runs `call`. After any error other than a busy file, the next call opens the file anew. A damaged file is moved
-   * aside first.
+   * Runs `call`. After any error except SQLITE_BUSY, the next call reopens the file. A corrupt file is moved aside
+   * first.
    */
   function use<T>(call: (db: Database.Database) => T): T {
     try {
@@ -83,7 +84,7 @@ export function createSqliteLease(path: string, owner: string): SqliteLease {
             if (!isSame(readRow(db, isHere), seen)) return false;
             db.prepare(WRITE).run(holder, term, renewals, released ? 1 : 0);
             const known = readPlaces(db).find(isHere);
-            // Holders have an id of their own for each process.
+            // Holder IDs are unique per process.
             place = known?.name ?? holder;
             if (!known) db.prepare(NAME).run(owner, place, inode());
             return true;
@@ -92,7 +93,7 @@ export function createSqliteLease(path: string, owner: string): SqliteLease {
       );
       if (!swapped) return false;
       swappedIn = file.inode();
-      // False when the write went to a file that is gone from `path`: no other controller reads that.
+      // False if the file is no longer at `path`, because no other controller can see the write.
       return isInPlace();
     },
   };
@@ -101,8 +102,9 @@ export function createSqliteLease(path: string, owner: string): SqliteLease {
 const readPlaces = (db: Database.Database) => db.prepare('SELECT owner, name, inode FROM places').all() as PlaceRow[];
 
 /**
- * Where this owner had no lease yet, also in a copied file, the lease belongs to nobody of his. Unless it was released it runs out first: another
- * owner may hold it, or the copy was put in the place of the file that the holder had. A skep that knew no places left none.
+ * If this owner has never held the lease in this file (a copied file counts as new), reports a placeholder holder.
+ * Unless released, that lease must expire first: another owner may hold it, or the copy may have replaced the holder's
+ * file. Older skep versions wrote no `places` rows.
  */
 function readRow(db: Database.Database, isHere: (row: PlaceRow) => boolean): Lease | null {
   const row = db.prepare('SELECT holder, term, renewals, released FROM lease').get() as Row | undefined;

@@ -7,52 +7,48 @@ import type { StatusFile } from '../../model/status/status.ts';
 import { type Disk, realDisk } from './disk.ts';
 import { createStatusReader, readJson } from './status-reader.ts';
 
-/** How long the status file of a deleted cluster stays (docs/contributing/glossary.md: tombstone). */
+/** How long the status file of a deleted cluster is retained (docs/contributing/glossary.md: tombstone). */
 export const TOMBSTONE_MS = 24 * 3_600_000;
 
 /**
- * A cluster named `index` would overwrite the fleet's own file. The other files of the fleet begin with `_`, which no
- * cluster name can.
+ * A cluster named `index` would overwrite the fleet index. The other fleet files start with `_`, which a cluster name
+ * cannot.
  */
 const RESERVED = 'index';
 const AT_ONCE = 16;
 const FILE_NAME = /^([a-z0-9][a-z0-9-]*)\.json$/;
 
-/** Keeps the status files. Only the controller writes them; commands only read them. */
+/** Stores the status files. Only the controller writes them; commands only read them. */
 export interface StatusStore {
-  /** Makes the directory and removes what a killed writer left. The lease holder calls it once in each term. */
+  /** Creates the directory and removes files left by a killed writer. The leader calls this once per term. */
   prepare(term: number): Promise<void>;
-  /** Null: there is none, or it cannot be read. */
+  /** Returns null if the file is missing or unreadable. */
   read(cluster: ClusterName): Promise<StatusFile | null>;
   /**
-   * Returns false when nothing was written, since the status differs from the file at most in `nextLookAt` and
-   * `observation.now`.
-   * `before`: what the file said at the beginning of this pass. When it is left out, the file is read.
+   * Skips the write and returns false if the status differs from the file only in `nextLookAt` and `observation.now`.
+   * @param before the file's content at the start of this reconciliation. If omitted, the file is read.
    */
   write(cluster: ClusterName, status: StatusFile, before?: StatusFile | null): Promise<boolean>;
-  /**
-   * Calls `listener` after each status that was written, and with null after one that was removed. The returned
-   * function ends that.
-   */
+  /** Calls `listener` after each write, and with null after each removal. Returns a function that unsubscribes. */
   onChange(listener: (cluster: ClusterName, status: StatusFile | null) => void): () => void;
   /**
-   * What `of` takes from each status file that can be read, in order of name. Only that is kept: all statuses of a thousand clusters
-   * take 55 MB.
+   * Maps each readable status file with `of`, in name order. Only the results are retained, because the statuses of
+   * 1,000 clusters take 55 MB.
    */
   list<T>(of: (status: StatusFile) => T): Promise<readonly T[]>;
   /** Removes the files of clusters that were deleted more than `TOMBSTONE_MS` before `now`. Returns their names. */
   removeTombstones(now: number): Promise<readonly ClusterName[]>;
   writeIndex(file: IndexFile): Promise<boolean>;
-  /** The file as it was last written. Null: there is none, or it cannot be read. */
+  /** Returns null if the file is missing or unreadable. */
   readIndex(): Promise<IndexFile | null>;
   writeSource(file: SourceFile): Promise<boolean>;
-  /** The file as it was last written. Null: there is none, or it cannot be read. */
+  /** Returns null if the file is missing or unreadable. */
   readSource(): Promise<SourceFile | null>;
   writeController(file: ControllerFile): Promise<boolean>;
   writeTold(file: ToldFile): Promise<boolean>;
-  /** The file as it was last written. Null: there is none, or it cannot be read. */
+  /** Returns null if the file is missing or unreadable. */
   readTold(): Promise<ToldFile | null>;
-  /** The highest term under which a file here was written. 0: there is no file. */
+  /** The highest term in any of the files, or 0 if there are none. */
   highestTerm(): Promise<number>;
 }
 
@@ -69,7 +65,7 @@ export function createStatusFiles(directory: string, disk: Disk = realDisk): Sta
     return pathOf(cluster);
   }
 
-  /** The clusters whose files say Deleted. Null: not looked up yet. */
+  /** The clusters whose phase is Deleted. Null until first listed. */
   let tombstones: Set<ClusterName> | null = null;
 
   async function replace(path: string, value: unknown): Promise<boolean> {
@@ -164,7 +160,7 @@ export function createStatusFiles(directory: string, disk: Disk = realDisk): Sta
 const deletedIn = (files: readonly StatusFile[]): Set<ClusterName> =>
   new Set(files.filter(({ status }) => status.phase === 'Deleted').map(({ metadata }) => metadata.name as ClusterName));
 
-/** When the cluster was deleted, in ms since the epoch. Null: it is not deleted. */
+/** When the cluster was deleted, in ms since the epoch. Null if it is not deleted. */
 function deletedAt({ metadata, status }: StatusFile): number | null {
   if (status.phase !== 'Deleted') return null;
   const times = [metadata.deletionTimestamp, ...status.conditions.map((condition) => condition.lastTransitionTime)];
@@ -172,7 +168,7 @@ function deletedAt({ metadata, status }: StatusFile): number | null {
   return known.length > 0 ? Math.max(...known) : null;
 }
 
-/** The times of this look and the next one: a status that differs only in them is not written. */
+/** Clears the observation time and the next reconciliation time, which alone do not justify a write. */
 function withoutLooks({ status, ...rest }: StatusFile): object {
   const observation = status.observation && { ...status.observation, now: null };
   return { ...rest, status: { ...status, nextLookAt: null, observation } };

@@ -3,21 +3,21 @@ import type { StatusFile } from '../../model/status/status.ts';
 import type { Disk } from './disk.ts';
 
 interface StatusReader {
-  /** Null: there is no file, or it holds no status. */
+  /** Returns null if the file is missing or is not a status. */
   (path: string): Promise<StatusFile | null>;
-  /** Remembers what was just written to `path`: the text and the status in it. */
+  /** Caches the text and the status that were just written to `path`. */
   written(path: string, text: string, status: StatusFile): void;
 }
 
 /**
- * How many statuses are kept in memory. Clusters at rest are read once a minute, and keeping them is not worth it: all
- * statuses of a thousand clusters took 55 MB (measured).
+ * Cache size. Settled clusters are read once a minute and are not worth caching: the statuses of 1,000 clusters took 55
+ * MB (measured).
  */
 const MOST_KEPT = 64;
 
 /**
- * Reads status files. Each file is read every time, but parsed only when its text differs from the last one read or
- * written. In most passes over a cluster that is changing, it does not differ.
+ * Reads status files. A file is always read, but parsed only if its text differs from the last read or write. For a
+ * changing cluster, it usually does not.
  */
 export function createStatusReader(disk: Disk): StatusReader {
   const last = new Map<string, { readonly text: string; readonly status: StatusFile | null }>();
@@ -44,7 +44,7 @@ export function createStatusReader(disk: Disk): StatusReader {
   return Object.assign(read, { written: keep });
 }
 
-/** Null: the file cannot be read, or holds no JSON. */
+/** Returns null if the file is unreadable or is not JSON. */
 export async function readJson(disk: Disk, path: string): Promise<unknown> {
   return jsonIn(await disk.readText(path).catch(() => ''));
 }
@@ -57,7 +57,7 @@ function jsonIn(text: string): unknown {
   }
 }
 
-/** Null: the text is no status that a reader could rely on. The next pass replaces the file. */
+/** Returns null if the text is not a valid status. The next reconciliation replaces the file. */
 function statusIn(text: string): StatusFile | null {
   const value = jsonIn(text);
   return isStatusFile(value) ? value : null;

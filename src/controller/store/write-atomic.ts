@@ -4,9 +4,8 @@ import { basename, dirname, join } from 'node:path';
 let counter = 0;
 
 /**
- * Replaces `path` in one move. The text is durable before it is visible, and a reader sees the old text or the new one.
- * The mode is 0644 whatever the umask. The temporary file is in the same directory, since a rename is atomic only
- * within a file system, and its name begins with a dot.
+ * Replaces `path` atomically. The content is synced before it becomes visible, and the mode is 0644 regardless of the
+ * umask. The temporary file is a dotfile in the same directory, because rename is atomic only within a file system.
  */
 export async function writeAtomic(path: string, text: string): Promise<void> {
   counter += 1;
@@ -27,9 +26,7 @@ export async function writeAtomic(path: string, text: string): Promise<void> {
   }
 }
 
-/**
- * Removes temporary files that a killed writer left. Only the one process that writes in this directory may call it.
- */
+/** Removes temporary files left by a killed writer. Only the directory's single writer may call this. */
 export async function removeTemporaries(directory: string): Promise<void> {
   for (const name of await readdir(directory)) {
     if (name.startsWith('.') && name.endsWith('.tmp')) await rm(join(directory, name), { force: true });

@@ -3,17 +3,23 @@ import type { Caller } from './service.ts';
 
 const SCOPE = /Credential=([^/,]+)\/\d+\/([^/,]+)\/([^/,]+)\/aws4_request/;
 
-/** The caller and the service of a request. Signatures are not checked: whatever reaches the server may use it. Null: it is not signed. */
+/**
+ * Parses the caller and the service from the Authorization header. Signatures are not verified, so anyone who can reach
+ * the server can use it. Returns null for an unsigned request.
+ */
 export function readScope(authorization: string): { readonly caller: Caller; readonly service: string } | null {
   const [, key, region, service] = SCOPE.exec(authorization) ?? [];
   if (key === undefined || region === undefined || service === undefined) return null;
   return { caller: { account: accountOf(key), region }, service };
 }
 
-/** Keys of instances (src/local-aws/services/ec2/metadata.ts) and of programs that make resources name the account. */
+/**
+ * The access keys of instances (src/local-aws/services/ec2/metadata.ts) and of custom resource providers embed the
+ * account ID.
+ */
 const OF_ACCOUNT = /^ASIA(\d{12})SKEP$/;
 export const keyOf = (account: string): string => `ASIA${account}SKEP`;
 
-/** The account of an access key: each key has one of its own. */
+/** The account of an access key. A key that embeds no account ID gets its own account. */
 export const accountOf = (key: string): string =>
   OF_ACCOUNT.exec(key)?.[1] ?? String(Number.parseInt(sha256(key).slice(0, 12), 16) % 1e12).padStart(12, '0');

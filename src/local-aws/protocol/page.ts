@@ -1,14 +1,14 @@
 interface Page<T> {
   readonly page: readonly T[];
-  /** Undefined: there are no more. */
+  /** Undefined on the last page. */
   readonly NextToken: string | undefined;
 }
 
 /**
- * One page of a list, the greatest first. Entries that come or go between two pages move no others.
+ * Returns one page of a list, in descending order. Entries added or removed between requests do not shift the others.
  *
- * @param token where the last page ended; empty: this is the first
- * @param orderOf differs for each entry
+ * @param token the sort key at which the previous page ended; empty for the first page
+ * @param orderOf returns a unique sort key for each entry
  */
 export function pageOf<T>(all: readonly T[], token: string, size: number, orderOf: (one: T) => string): Page<T> {
   const left = all

@@ -2,7 +2,9 @@ import type { Json, JsonMap } from '../template/json.ts';
 
 type Growing = Map<string, Growing | string>;
 
-/** Reads the parameters of AWS's query protocol: `Tags.member.1.Key=env` is the key of the first tag. */
+/**
+ * Parses the parameters of the AWS query protocol. For example, `Tags.member.1.Key=env` sets the key of the first tag.
+ */
 export function readQuery(body: string): JsonMap {
   const root: Growing = new Map();
   for (const [name, value] of new URLSearchParams(body)) {
@@ -23,7 +25,7 @@ export function readQuery(body: string): JsonMap {
 const mapOf = (growing: Growing): JsonMap =>
   Object.fromEntries([...growing].map(([name, value]) => [name, typeof value === 'string' ? value : settled(value)]));
 
-/** What has only numbers as names is a list. */
+/** A node whose keys are all numeric is a list. */
 function settled(growing: Growing): Json {
   const isList = growing.size > 0 && [...growing.keys()].every((name) => /^\d+$/.test(name));
   if (!isList) return mapOf(growing);

@@ -1,7 +1,7 @@
 import type { z } from 'zod';
 import { ServiceError } from './service.ts';
 
-/** Reads what a service that speaks JSON is asked. What its schema does not have is refused by its name. */
+/** Validates the input of a JSON-protocol action. Fields that are not in the schema are rejected by name. */
 export function readInput<Read>(schema: z.ZodType<Read>, given: unknown): Read {
   const read = schema.safeParse(given);
   if (read.success) return read.data;
@@ -12,7 +12,7 @@ function complaintsIn(issues: readonly z.core.$ZodIssue[], within: readonly Prop
   return issues.flatMap((issue) => {
     const path = [...within, ...issue.path];
     if (issue.code === 'invalid_union') {
-      // The one that was meant has at least the right name.
+      // Report the errors of the union member that recognizes the input's keys.
       const isMeant = (one: readonly z.core.$ZodIssue[]): boolean =>
         !one.some(({ code, path: [inner] }) => code === 'unrecognized_keys' && inner === undefined);
       return complaintsIn(issue.errors.find(isMeant) ?? [], path);

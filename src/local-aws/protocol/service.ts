@@ -1,13 +1,16 @@
 import type { JsonMap } from '../template/json.ts';
 
-/** The account and region of a request. The key names the account, so callers with different keys see nothing of each other. */
+/**
+ * The account and region of a request. The access key determines the account, so callers with different keys are
+ * isolated from each other.
+ */
 export interface Caller {
   /** Twelve digits. */
   readonly account: string;
   readonly region: string;
 }
 
-/** What a service answers: texts, lists and maps. What is undefined is left out. */
+/** A value in a response. Undefined fields are omitted. */
 export type Output =
   | string
   | number
@@ -19,15 +22,15 @@ export type OutputMap = Extract<Output, { readonly [key: string]: Output | undef
 
 /** One action of a service, such as `DescribeStacks`. May reject with a `ServiceError`. */
 export type Action = (input: JsonMap, caller: Caller, signal: AbortSignal) => Promise<OutputMap> | OutputMap;
-/** By the names of their actions. */
+/** Keyed by action name. */
 export type Service = Readonly<Record<string, Action>>;
 
-/** What the caller is told of a request that cannot be carried out. */
+/** An error that is returned to the API caller. */
 export class ServiceError extends Error {
-  /** AWS's word for it, such as `ValidationError`. */
+  /** The AWS error code, such as `ValidationError`. */
   readonly code: string;
   readonly status: number;
-  /** What the answer says besides, in services that speak JSON. */
+  /** Additional response fields, for JSON-protocol services. */
   readonly details: OutputMap;
   constructor(code: string, message: string, status = 400, details: OutputMap = {}) {
     super(message);
@@ -37,5 +40,5 @@ export class ServiceError extends Error {
   }
 }
 
-/** What most services say of a request that makes no sense. Tables have another word for it. */
+/** The error that most services return for an invalid request. DynamoDB uses a different code. */
 export const invalid = (message: string): ServiceError => new ServiceError('ValidationError', message);

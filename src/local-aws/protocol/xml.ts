@@ -1,6 +1,6 @@
 import type { Output, OutputMap } from './service.ts';
 
-/** @param entry the name that this service gives to entries of lists */
+/** @param entry the element name that the service uses for list entries */
 export function toXml(map: OutputMap, entry: 'member' | 'item'): string {
   const inner = (value: Output): string => {
     if (value instanceof Date) return value.toISOString();
@@ -23,7 +23,7 @@ const ENTITIES: Readonly<Record<string, string>> = {
   '\r': '&#13;',
 };
 
-/** XML allows no other control characters, not even as entities. */
+/** Replaces all other control characters, which XML forbids even as entities. */
 const escaped = (text: string): string =>
   text
     .replace(/[&<>"\r]/g, (each) => ENTITIES[each] ?? '')

@@ -9,18 +9,18 @@ interface StoredObject {
   /** Base64. */
   readonly body: string;
   readonly type: string;
-  /** Ms since 1970. */
+  /** Unix time in milliseconds. */
   readonly at: number;
 }
 
-/** Amazon S3, as far as templates and small files need it. A bucket need not be made: it has what is put into it. */
+/** The subset of Amazon S3 that templates and small files need. Buckets exist implicitly. */
 export interface Objects {
   readonly app: Hono;
-  /** The text at an URL of S3, as templates are named. Null: there is none. */
+  /** Reads the object at an S3 URL, such as a template URL. Returns null if it does not exist. */
   read(url: string): string | null;
 }
 
-/** An archive with a program has room. */
+/** Large enough for a code archive. */
 const LARGEST = 64 * 1_024 * 1_024;
 
 export function openObjects(store: Store, clock: Clock): Objects {
@@ -35,7 +35,7 @@ export function openObjects(store: Store, clock: Clock): Objects {
 
   app.put('/:bucket', () => new Response());
   app.get('/:bucket', () => refused(501, 'NotImplemented', 'What is in a bucket cannot be listed here.'));
-  // Of more than 8 MB, `aws s3 cp` makes parts.
+  // `aws s3 cp` uses multipart uploads above 8 MB.
   app.post('/:bucket/:key{.+}', () =>
     refused(501, 'NotImplemented', 'An object cannot come in parts here. Send it whole: aws s3api put-object'),
   );
@@ -71,12 +71,13 @@ export function openObjects(store: Store, clock: Clock): Objects {
     app,
     read(url) {
       const { protocol, hostname, pathname } = new URL(url);
-      // Programs beside a template in a file may run. An object of a bucket must not pass for one.
+      // Executables next to a local template file may be run, so an S3 object must never be mistaken for a local file.
       if (!protocol.startsWith('http')) return null;
       const [, bucket] = /^(.+)\.s3[.-]/.exec(hostname) ?? [];
-      // Unlike decodeURIComponent, it takes a `%` that stands for nothing.
+      // Unlike decodeURIComponent, this tolerates a stray `%`.
       const path = querystring.unescape(pathname.slice(1));
-      // `aws cloudformation deploy` names them by the region's own address, which has a secret before the bucket.
+      // `aws cloudformation deploy` builds URLs from the region's endpoint, where a secret path segment precedes the
+      // bucket.
       const [, behindSecret = ''] = /^[^/]*\/(.*)/.exec(path) ?? [];
       const found = bucket
         ? collection.get(`${bucket}/${path}`)
@@ -88,7 +89,10 @@ export function openObjects(store: Store, clock: Clock): Objects {
 
 const etagOf = (body: Buffer): string => `"${createHash('md5').update(body).digest('hex')}"`;
 
-/** Clients send a stream in chunks: the length in hexadecimal digits, perhaps a signature, the bytes. The last one is empty. */
+/**
+ * Decodes an aws-chunked body. Each chunk has a hexadecimal length, an optional signature and the data. The last chunk
+ * is empty.
+ */
 function withoutChunks(sent: Buffer): Buffer {
   const chunks: Buffer[] = [];
   for (let at = 0; ; ) {

@@ -12,7 +12,7 @@ interface Parameter {
   readonly Type: string;
   readonly Value: string;
   readonly Version: number;
-  /** Ms since 1970. */
+  /** Unix time in milliseconds. */
   readonly at: number;
 }
 
@@ -31,17 +31,20 @@ const put = z.strictObject({
   },
 });
 
-/** Parameters that AWS and publishers of images offer. Here they all name the image of instances, by an id of its own each. */
+/**
+ * Prefix of the public parameters of AWS and image publishers. In the emulator each one resolves to a distinct AMI ID
+ * for the instance image.
+ */
 const PUBLISHED = '/aws/service/';
 
 const collectionIn = (store: Store, caller: Caller): Collection<Parameter> => store.collection('parameter', caller);
 
-/** The values that templates refer to. AWS's published ones name images, and stay as they are written. */
+/** The parameter values that templates can reference. Public parameters name images and are left unresolved. */
 export const storedParameters = (store: Store, caller: Caller): Pick<ReadonlyMap<string, string>, 'get'> => ({
   get: (name) => collectionIn(store, caller).get(name)?.Value,
 });
 
-/** Parameters that templates have among their resources. */
+/** Resource handlers for `AWS::SSM::Parameter`. */
 export function parameterHandlers(store: Store, clock: Clock): ResourceHandlers {
   const put: ResourceHandler['create'] = async ({ returnValues, definition: { properties } }, _signal, context) => {
     const parameters = collectionIn(store, context);
@@ -62,7 +65,7 @@ export function parameterHandlers(store: Store, clock: Clock): ResourceHandlers 
   };
 }
 
-/** AWS Systems Manager, as far as it keeps parameters. */
+/** The Parameter Store subset of AWS Systems Manager. */
 export function createParameterService(store: Store, clock: Clock): Service {
   const collectionOf = (caller: Caller): Collection<Parameter> => collectionIn(store, caller);
 

@@ -2,10 +2,10 @@ import { keyOf } from '../protocol/caller.ts';
 import { invalid, type Service } from '../protocol/service.ts';
 import { textAt } from '../template/json.ts';
 
-/** AWS's clients ask for new credentials before these end. */
+/** AWS clients refresh credentials before they expire. */
 const LIFE_MS = 60 * 60_000;
 
-/** AWS Security Token Service. Every caller is answered: there are no permissions here. */
+/** AWS Security Token Service. The emulator has no permissions, so every caller is authorized. */
 export const createIdentityService = (now: () => number): Service => ({
   GetCallerIdentity: (_, { account }) => ({
     Account: account,

@@ -2,21 +2,27 @@ import { readForm } from './form.ts';
 import { at, isList, isMap, type Json, type JsonMap, listAt, textAt } from './json.ts';
 import { typeOf } from './types.ts';
 
-/** A template, with those that its nested stacks are made from. It is JSON, so that it can be a part of what a stack is made of. */
+/**
+ * A template together with the templates of its nested stacks. It is plain JSON so that it can be stored in a
+ * resource's definition.
+ */
 export type Bundle = { readonly text: string; readonly nested: { readonly [file: string]: Bundle } };
 
 export const NESTED = 'AWS::CloudFormation::Stack';
 
-/** More folders than a template lies in. */
+/** Deeper than any realistic template path. */
 const DEEPEST = 8;
 
-/** Stands for a text that is known only later. */
+/** Placeholder for a string that is not known yet. */
 const UNKNOWN = `\${}`;
 
 type Values = ReadonlyMap<string, string>;
 const NONE: Values = new Map();
 
-/** As much of a text as is known before anything is made. @param branch which one of `Fn::If` */
+/**
+ * Evaluates as much of a string as is known before any resource is created. @param branch the branch of `Fn::If` to
+ * take
+ */
 function textOf(value: Json | undefined, values: Values, branch: 1 | 2): string {
   if (typeof value === 'string') return value;
   const [name, choice, join, sub] = ['Ref', 'Fn::If', 'Fn::Join', 'Fn::Sub'].map((key) => at(value, key));
@@ -33,7 +39,7 @@ function textOf(value: Json | undefined, values: Values, branch: 1 | 2): string 
   );
 }
 
-/** Where the template of a nested stack may be: a URL for each branch of `Fn::If`. */
+/** Candidate URLs for a nested stack's template, one for each branch of `Fn::If`. */
 function urlsOf({ TemplateURL }: JsonMap, values = NONE): readonly string[] {
   const leaves = (value: Json): readonly Json[] => {
     const choice = at(value, 'Fn::If');
@@ -44,8 +50,8 @@ function urlsOf({ TemplateURL }: JsonMap, values = NONE): readonly string[] {
 }
 
 /**
- * The paths at which a template may lie, the longest first. They are ends of its URL: what stands before the folders, such as a bucket, may not be
- * worked out yet.
+ * Candidate paths for a template, longest first. They are suffixes of its URL, because the prefix, such as the bucket,
+ * may be unresolved.
  */
 function pathsOf(url: string): readonly string[] {
   const parts = url
@@ -59,7 +65,7 @@ function pathsOf(url: string): readonly string[] {
   return folders.map((_, i) => folders.slice(i).join('/'));
 }
 
-/** The template of a nested stack. Null: it was not found. */
+/** The template of a nested stack, or null if it was not found. */
 export function nestedIn(properties: JsonMap, nested: Bundle['nested']): Bundle | null {
   const path = urlsOf(properties)
     .flatMap(pathsOf)
@@ -67,17 +73,18 @@ export function nestedIn(properties: JsonMap, nested: Bundle['nested']): Bundle 
   return (path !== undefined && nested[path]) || null;
 }
 
-/** The complaint about a nested stack whose template was not found. */
+/** The validation error for a nested stack whose template was not found. */
 export const isMissing = (properties: JsonMap): string => `there is no file ${fileOf(properties)} beside the template`;
 
 const fileOf = (properties: JsonMap): string => urlsOf(properties).flatMap(pathsOf).at(-1) ?? '';
 
 /**
- * Gathers the templates that a template names. Those that are missing are left out.
+ * Recursively collects the nested templates that a template references. Missing templates are omitted.
  *
- * @param read the text of a template; null: there is none. `url` is where the nested stack says that it is, if that is known yet, or empty
- * @param given values of parameters. Others have those of the template
- * @param within the paths of the templates that this one is nested in, and its own
+ * @param read returns a template's text, or null if it does not exist. `url` is the nested stack's template URL, or
+ *   empty if that is not known yet
+ * @param given parameter values. Other parameters use their defaults
+ * @param within the paths of the enclosing templates and of this one
  */
 export async function bundle(
   text: string,
@@ -102,7 +109,7 @@ export async function bundle(
       for (const path of pathsOf(url)) {
         const places = placesOf(path, folder);
         const isLast = !path.includes('/');
-        // A template that contained itself would have no end.
+        // Prevent infinite recursion when a template includes itself.
         if (nested.has(path) || places.some((place) => within.includes(place))) break;
         const found = await firstOf(places, (place) => read(place, isLast && !url.includes(UNKNOWN) ? url : ''));
         if (!found) continue;
@@ -113,7 +120,10 @@ export async function bundle(
   return { text, nested: Object.fromEntries(nested) };
 }
 
-/** Beside the template that names it, beside the outermost one, and one folder higher, where repositories have what several templates share. */
+/**
+ * Search locations: next to the parent template, next to the root template, and one directory up, where repositories
+ * put shared templates.
+ */
 export function placesOf(path: string, folder: string): readonly string[] {
   const higher = [`${folder}../${path}`, `../${path}`].map((place) =>
     place.replace(/(^|\/)(?!\.\.\/)[^/]+\/\.\.\//, '$1'),
@@ -132,23 +142,23 @@ async function firstOf(
   return null;
 }
 
-/** What is wrong with the nested templates, as far as it can be said before they have their parameters. */
+/** The validation errors in nested templates that can be detected before their parameters are known. */
 export const complaintsAbout = ({ nested }: Bundle, isMade: (type: string) => boolean): readonly string[] =>
   Object.entries(nested).flatMap(([file, inner]) => {
     const complaints: string[] = [];
     const form = readForm(inner.text, (message) => void complaints.push(message));
     for (const [name, { Type, Condition, Properties = {} }] of Object.entries(form?.Resources ?? {})) {
-      // Whether a condition is met may depend on what is made before.
+      // A condition may depend on resources that are created earlier.
       if (Condition !== undefined) continue;
       if (!isSupported(Type, isMade)) complaints.push(`${Type} is not supported here (${name})`);
-      // Its folder may be a parameter.
+      // The template's directory may come from a parameter.
       const isThere = Object.keys(inner.nested).some((path) => `/${path}`.endsWith(`/${fileOf(Properties)}`));
       if (Type === NESTED && !isThere) complaints.push(`${name}: ${isMissing(Properties)}`);
     }
     return [...complaints, ...complaintsAbout(inner, isMade)].map((complaint) => `${file}: ${complaint}`);
   });
 
-/** @param isMade whether something makes resources of a type that need more than a name */
+/** @param isMade whether a handler exists for a type that needs one */
 export function isSupported(type: string, isMade: (type: string) => boolean): boolean {
   const known = typeOf(type);
   return known !== null && (known.means !== 'made' || isMade(type));

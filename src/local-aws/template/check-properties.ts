@@ -6,15 +6,18 @@ type Shape = 'any' | 'map' | 'text' | 'integer' | 'number' | 'boolean' | readonl
 
 interface ObjectShape {
   readonly has: Readonly<Record<string, Shape>>;
-  /** All of these have to be there. */
+  /** All of these are required. */
   readonly needs?: readonly string[];
-  /** One of these, and no other. */
+  /** Exactly one of these is required. */
   readonly needsOne?: readonly string[];
-  /** One of these at least. */
+  /** At least one of these is required. */
   readonly needsAny?: readonly string[];
 }
 
-/** What AWS would refuse in the properties of a resource: names, kinds and what is missing. Values are not judged. */
+/**
+ * Returns the errors that AWS would report for a resource's properties: unknown names, wrong types and missing
+ * properties. Values are not validated.
+ */
 export function checkProperties(type: string, properties: JsonMap): readonly string[] {
   const written = Object.hasOwn(RESOURCE_SCHEMAS, type) ? RESOURCE_SCHEMAS[type] : undefined;
   return written === undefined ? [] : checkObject(properties, JSON.parse(written), '');
@@ -45,7 +48,7 @@ function checkObject(value: JsonMap, shape: ObjectShape, path: string): readonly
 const within = (path: string): string => (path === '' ? '' : `in ${path.slice(0, -1)} `);
 
 function check(value: Json, shape: Shape, path: string): readonly string[] {
-  // What a function gives is known only once other resources are there.
+  // An intrinsic function's result is unknown until other resources exist.
   if (isOpen(value) || shape === 'any') return [];
   if (typeof shape === 'object' && 'has' in shape)
     return isMap(value) ? checkObject(value, shape, `${path}.`) : [`property ${path} takes a mapping`];

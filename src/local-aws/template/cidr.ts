@@ -1,10 +1,10 @@
 const MOST = 256;
 
 /**
- * The first networks within an IPv4 network, as `Fn::Cidr` counts them.
+ * Returns the first `count` subnets of an IPv4 CIDR block, like `Fn::Cidr`.
  *
- * @param hostBits bits of an address within each of them
- * @returns null when they do not fit, or `block` is no IPv4 network
+ * @param hostBits the number of host bits in each subnet
+ * @returns null if the subnets do not fit, or `block` is not an IPv4 CIDR block
  */
 export function networksWithin(block: string, count: number, hostBits: number): readonly string[] | null {
   const [address = '', length = ''] = block.split('/');
@@ -20,7 +20,7 @@ export function networksWithin(block: string, count: number, hostBits: number): 
 
 const dotted = (number: number): string => [24, 16, 8, 0].map((by) => Math.floor(number / 2 ** by) % 256).join('.');
 
-/** Whether one IPv4 network lies outside of another. What is none lies nowhere. */
+/** Whether `inner` is not contained in `outer`. False if either is not an IPv4 CIDR block. */
 export function isNetworkOutside(inner: string, outer: string): boolean {
   const [small, large] = [inner, outer].map((block) => Number(block.split('/')[1]));
   const startOf = (block: string): string | undefined => networksWithin(block, 1, 32 - Number(large))?.[0];

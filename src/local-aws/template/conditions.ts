@@ -2,9 +2,9 @@ import { isSameJson } from '../../model/same-json.ts';
 import { evaluate, type Scope } from './evaluate.ts';
 import { isMap, type Json, type JsonMap, listAt, own } from './json.ts';
 
-/** Decides all conditions of a template. They know parameters and mappings, and no resources. */
+/** Evaluates all conditions of a template. Conditions can reference parameters and mappings, but not resources. */
 export function decideConditions(written: JsonMap, scope: Omit<Scope, 'isMet' | 'resources'>): Scope['isMet'] {
-  /** Null: it is being decided. */
+  /** Null while a condition is being evaluated, to detect cycles. */
   const decided = new Map<string, boolean | null>();
 
   function isMet(name: string): boolean {
@@ -24,7 +24,7 @@ export function decideConditions(written: JsonMap, scope: Omit<Scope, 'isMet' | 
     const parts = listAt(given);
     if (more === undefined && key === 'Condition' && typeof given === 'string') return isMet(given);
     if (more === undefined && key === 'Fn::Not' && parts.length === 1) return !judge(parts[0] ?? '', name);
-    // Every part is judged, so that a mistake in any is found.
+    // Do not short-circuit, so that errors in every operand are reported.
     if (more === undefined && key === 'Fn::And' && parts.length > 1)
       return parts.map((part) => judge(part, name)).every(Boolean);
     if (more === undefined && key === 'Fn::Or' && parts.length > 1)

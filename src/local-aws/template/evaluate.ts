@@ -1,30 +1,31 @@
 import { networksWithin } from './cidr.ts';
 import { isList, isMap, type Json, type JsonMap, own } from './json.ts';
 
-/** What a resource is called, and what `Fn::GetAtt` answers about it. */
+/** The values that `Ref` and `Fn::GetAtt` return for a resource. */
 export interface ReturnValues {
   readonly ref: string;
   readonly attributes: JsonMap;
 }
 
-/** All that the functions of a template ask about. */
+/** Everything that intrinsic functions can reference. */
 export interface Scope {
-  /** Of parameters, and of pseudo parameters such as `AWS::Region`. */
+  /** Values of parameters and of pseudo parameters such as `AWS::Region`. */
   readonly values: ReadonlyMap<string, Json>;
   readonly mappings: JsonMap;
-  /** By logical name; null: it is not there yet. One whose condition is not met is missing. */
+  /** Keyed by logical name. Null if the resource does not exist yet; absent if its condition is false. */
   readonly resources: ReadonlyMap<string, ReturnValues | null>;
-  /** What other stacks export. */
+  /** The exports of other stacks. */
   readonly exports: Pick<ReadonlyMap<string, string>, 'get'>;
   isMet(condition: string): boolean;
   complain(message: string): void;
 }
 
 /**
- * Works out the functions in a value. A function that needs a resource that is not there yet stays, with arguments that are as far worked
- * out as possible. The result can be given again once the resource is there.
+ * Evaluates the intrinsic functions in a value. A function that depends on a resource that does not exist yet is left
+ * in place, with its arguments evaluated as far as possible. The result can be evaluated again once the resource
+ * exists.
  *
- * @returns undefined for `AWS::NoValue`: whatever holds it is left out
+ * @returns undefined for `AWS::NoValue`, which removes the enclosing property or list entry
  */
 export function evaluate(value: Json, scope: Scope): Json | undefined {
   if (isList(value)) return value.map((each) => evaluate(each, scope)).filter((each) => each !== undefined);
@@ -35,13 +36,16 @@ export function evaluate(value: Json, scope: Scope): Json | undefined {
   return Object.fromEntries(entries.filter((entry): entry is [string, Json] => entry[1] !== undefined));
 }
 
-/** Whether a function is left in it: it waits for a resource, or it failed, which was complained of. */
+/**
+ * Whether the value still contains a function, either because it depends on a resource or because it failed and the
+ * error was reported.
+ */
 function isOpen(value: Json): boolean {
   if (isList(value)) return value.some(isOpen);
   return isMap(value) && (functionIn(value) !== null || Object.values(value).some(isOpen));
 }
 
-/** The resources that functions in a value wait for. */
+/** The resources that the unresolved functions in a value depend on. */
 export function* resourcesIn(value: Json): Generator<{ readonly name: string; readonly attribute: string | null }> {
   if (isList(value)) for (const each of value) yield* resourcesIn(each);
   if (!isMap(value)) return;
@@ -107,7 +111,7 @@ function choose(given: Json, scope: Scope): Json | undefined {
   return undefined;
 }
 
-/** A text with names in it is a list of texts and references that are joined. */
+/** Implements `Fn::Sub` as an `Fn::Join` of literals and references. */
 function substitute(given: Json, scope: Scope): Json | undefined {
   const [text, named] = isList(given) ? given : [given, {}];
   if (typeof text !== 'string' || !isMap(named)) {
@@ -125,15 +129,15 @@ function substitute(given: Json, scope: Scope): Json | undefined {
   return call('Fn::Join', ['', parts], scope);
 }
 
-/** An attribute may have dots in its name. */
+/** Attribute names may contain dots. */
 const splitName = (name: string): readonly string[] => name.split(/\.(.*)/s).slice(0, 2);
 
-/** Of the networks of `Fn::Cidr`, when it does not say it: an IPv4 network then has 256 addresses. */
+/** The default for `Fn::Cidr`, which gives IPv4 subnets of 256 addresses. */
 const HOST_BITS = '8';
 
 type Applied = { readonly value: Json } | { readonly wrong: string };
 
-/** The zones of a region in a usual account. */
+/** A region's availability zones in a typical account. */
 export const zonesOf = (region: string): readonly string[] =>
   [...(MORE_ZONES.get(region) ?? 'abc')].map((zone) => `${region}${zone}`);
 const MORE_ZONES: ReadonlyMap<string, string> = new Map([
@@ -143,7 +147,9 @@ const MORE_ZONES: ReadonlyMap<string, string> = new Map([
 
 type Apply = (given: readonly Json[], scope: Scope, whole: Json) => Applied;
 
-/** The functions that need all their arguments (AWS CloudFormation Template Reference, "Intrinsic functions"). */
+/**
+ * The functions that need all their arguments resolved (AWS CloudFormation Template Reference, "Intrinsic functions").
+ */
 const FUNCTIONS: ReadonlyMap<string, Apply> = new Map(
   Object.entries<Apply>({
     'Fn::Base64': ([text]) =>

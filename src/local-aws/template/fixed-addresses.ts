@@ -4,7 +4,10 @@ import type { ResourceDefinition } from './resolved-template.ts';
 
 const HAVE_ADDRESSES = /^AWS::EC2::(Instance|LaunchTemplate|NetworkInterface)$/;
 
-/** The addresses that a template gives to its machines. Here Docker chooses them, and whoever is told the written ones would find nobody. */
+/**
+ * Warns about static private IP addresses in a template. Docker assigns the addresses in the emulator, so nothing would
+ * be reachable at the static ones.
+ */
 export function fixedAddresses(resources: readonly ResourceDefinition[]): string | null {
   const fixed = resources
     .filter(({ type }) => HAVE_ADDRESSES.test(type))

@@ -2,19 +2,19 @@ import { isList, isMap, type Json, type JsonMap, own } from './json.ts';
 
 const LOOP = /^Fn::ForEach::/;
 
-/** Values of identifiers, by name. */
+/** Values of loop identifiers, by name. */
 type Bound = Readonly<Record<string, string>>;
 
 /**
- * Writes out what `Fn::ForEach` repeats, at any depth (Template Reference, "Fn::ForEach"). A loop over something else than a list and a parameter
- * stays as it is.
+ * Expands `Fn::ForEach` loops at any depth (Template Reference, "Fn::ForEach"). A loop over anything but a list or a
+ * parameter is left unchanged.
  *
- * @param listOf the entries of a parameter that is a list; undefined: it is none
+ * @param listOf returns the entries of a list parameter, or undefined if there is no such list
  */
 export function expandLoops(value: Json, listOf: (parameter: string) => readonly string[] | undefined): Json {
   function expand(inner: Json, bound: Bound): Json {
     if (typeof inner === 'string') return fill(inner, bound);
-    // A mistake, which is told later.
+    // Null is invalid, and is reported later.
     if (inner === null) return inner;
     if (isList(inner)) return inner.map((each) => expand(each, bound));
     const named = Object.keys(inner).length === 1 ? own(inner, 'Ref') : undefined;
@@ -36,7 +36,7 @@ export function expandLoops(value: Json, listOf: (parameter: string) => readonly
 
   function valuesOf(collection: Json): readonly string[] | null {
     if (isMap(collection)) return listOf(String(own(collection, 'Ref'))) ?? null;
-    // A parameter within a list stands for all that it has.
+    // A parameter inside a list expands to all of its entries.
     const all = isList(collection)
       ? collection.map((each) => (typeof each === 'string' ? [each] : valuesOf(each)))
       : [null];
@@ -46,7 +46,7 @@ export function expandLoops(value: Json, listOf: (parameter: string) => readonly
   return expand(value, {});
 }
 
-/** `&{X}` leaves only letters and digits, as names of resources have them. */
+/** `&{X}` strips everything but letters and digits, as logical names require. */
 const fill = (text: string, bound: Bound): string =>
   text.replace(/([$&])\{(\w+)\}/g, (all, sign: string, name: string) => {
     const value = Object.hasOwn(bound, name) ? bound[name] : undefined;

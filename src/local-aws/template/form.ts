@@ -5,7 +5,7 @@ import { type Json, textAt } from './json.ts';
 
 const text = z.string('takes a text');
 const json = z.custom<Json>((value) => value !== undefined && value !== null, 'needs a value');
-/** Of a key that is no part of it, the library names the key. */
+/** For an unrecognized key, use zod's own message, which names the key. */
 const mapping = (what = 'takes a mapping') => ({
   error: ({ code }: { readonly code?: string }) => (code === 'unrecognized_keys' ? undefined : what),
 });
@@ -83,7 +83,7 @@ const template = parts.superRefine(({ Transform = [], Resources }, { addIssue })
         });
 });
 
-/** A template of the right form. Whether it makes sense is for `resolveTemplate`. */
+/** A structurally valid template. `resolveTemplate` checks its semantics. */
 export type Template = z.output<typeof template>;
 
 interface Read {
@@ -91,15 +91,15 @@ interface Read {
   readonly complaints: readonly string[];
 }
 
-/** Every request about a stack reads its template several times, and a long one takes 50 ms. */
+/** LRU cache. Every stack request parses its template several times, and a large template takes 50 ms. */
 const lately = new Map<string, Read>();
 const KEPT = 16;
 
 const NONE: ReadonlyMap<string, string> = new Map();
 
 /**
- * @param given values of parameters, which loops may go over. Left out: they have those of the template
- * @returns null when something is wrong, after a complaint about each mistake
+ * @param given parameter values for loops to iterate over. Omitted parameters use their defaults
+ * @returns null if the template is invalid, after reporting each error
  */
 export function readForm(written: string, complain: (message: string) => void, given = NONE): Template | null {
   const key = written.includes('Fn::ForEach') ? JSON.stringify([written, ...given]) : written;
@@ -134,7 +134,7 @@ function read(written: string, given: ReadonlyMap<string, string>): Read {
   }
 }
 
-/** YAML is read like that from the start. */
+/** Converts numbers and booleans to strings. The YAML parser already does so. */
 const asTexts = (read: unknown): unknown =>
   JSON.parse(JSON.stringify(read), (_key, value) =>
     typeof value === 'number' || typeof value === 'boolean' ? String(value) : value,

@@ -3,40 +3,41 @@ import type { StackContext } from './resource-type.ts';
 import type { HandlerResult, StackResource } from './stack.ts';
 
 /**
- * Makes, changes and removes resources on this machine, as CloudFormation's own handlers do on AWS. It is asked only for types that are
- * `made`. Every request may come twice, also after the process died in the middle of the first. A problem is a sentence for people, and says
- * nothing about what is there. May reject once `signal` is aborted.
+ * Creates, updates and deletes resources on this host, like CloudFormation's resource handlers on AWS. Called only for
+ * types whose meaning is `made`. Every operation must be idempotent: it may be repeated, even after a crash partway
+ * through. A failure is a message for the user, and implies nothing about the resource's state. Operations may reject
+ * once `signal` is aborted.
  */
 export interface ResourceHandler {
-  /** Makes the resource, or goes on making it: what is there under its key stays. */
+  /** Creates the resource, or resumes creating it. Anything that already exists under its key is reused. */
   create(resource: StackResource, signal: AbortSignal, context: StackContext): Promise<Result<HandlerResult, string>>;
-  /** Makes of the resource what its `definition` says. It may be half changed already. */
+  /** Updates the resource to match its `definition`. It may be partly updated already. */
   update(resource: StackResource, signal: AbortSignal, context: StackContext): Promise<Result<HandlerResult, string>>;
-  /** Removes all that there is of the resource, which may be nothing. */
+  /** Deletes whatever exists of the resource, which may be nothing. */
   delete(resource: StackResource, signal: AbortSignal, context: StackContext): Promise<Result<HandlerResult, string>>;
   /**
-   * Whether a resource that was made is no longer there, as after `docker rm`. Another one is made in its place then. Left out: it cannot get
-   * lost. No answer is no loss, so a rejection counts as a no.
+   * Whether a created resource has disappeared, for example after `docker rm`, and must be replaced. Omitted if the
+   * resource cannot disappear. A rejection counts as false, because a failed check does not prove a loss.
    */
   isGone?(resource: StackResource, signal: AbortSignal, context: StackContext): Promise<boolean>;
 }
 
-/** What a handler does. */
+/** A handler operation. */
 export type Act = Exclude<keyof ResourceHandler, 'isGone'>;
 
-/** The update of a resource for which nothing has to be done. */
+/** A no-op update. */
 export const noUpdate: ResourceHandler['update'] = async ({ returnValues: { attributes } }) => ok({ attributes });
 
-/** By AWS's name for the type. */
+/** Keyed by AWS resource type. */
 export type ResourceHandlers = Readonly<Record<string, ResourceHandler>>;
 
-/** A type of a template's own, such as `Custom::Zones`, is a custom resource. */
+/** Types such as `Custom::Zones` use the custom resource handler. */
 export function handlerOf(handlers: ResourceHandlers, type: string): ResourceHandler | undefined {
   const name = type.startsWith('Custom::') ? 'AWS::CloudFormation::CustomResource' : type;
   return Object.hasOwn(handlers, name) ? handlers[name] : undefined;
 }
 
-/** One handler for all types, which asks that of each resource's type. */
+/** Returns a handler that delegates to the handler for each resource's type. */
 export function dispatch(handlers: ResourceHandlers): ResourceHandler {
   const ask =
     (act: Act): ResourceHandler['create'] =>

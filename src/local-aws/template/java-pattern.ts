@@ -15,13 +15,14 @@ const CLASSES: Readonly<Record<string, string>> = {
   ASCII: '\\x00-\\x7f',
 };
 
-/** What JavaScript would read as something else: other classes and escapes of Java's, and sets within sets. */
+/** Java syntax that JavaScript would misinterpret: other classes and escapes, and nested character classes. */
 const FOREIGN = /\\[pPhHvVRXGQEAzZ]|&&|\[[^\]]*(?<!\\)\[(?!:)/;
 
 /**
- * The pattern of a parameter, which CloudFormation reads as Java does (User Guide, "Regular expressions").
+ * Compiles a parameter's pattern, which CloudFormation interprets as a Java regular expression (User Guide, "Regular
+ * expressions").
  *
- * @returns null for one that only Java can read
+ * @returns null if the pattern cannot be translated to JavaScript
  */
 export function readJavaPattern(written: string): RegExp | null {
   const [, flags = '', rest = written] = /^\(\?([ims]+)\)(.*)$/s.exec(written) ?? [];
@@ -36,7 +37,7 @@ export function readJavaPattern(written: string): RegExp | null {
       if (token === '\\A') return '^';
       if (token === '\\z' || token === '\\Z') return '$';
       if (token === '[' || token === ']') isInSet = token === '[';
-      // Possessive quantifiers take the same texts, but for odd patterns that no template has.
+      // Treat possessive quantifiers as greedy. They differ only in unusual patterns that templates do not use.
       return greedy !== undefined && !isInSet ? greedy : token;
     },
   );

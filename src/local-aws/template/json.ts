@@ -1,4 +1,4 @@
-/** A value in a template. Numbers and `true` are texts: CloudFormation makes of them what a property needs. */
+/** A template value. Numbers and booleans are strings, which CloudFormation coerces to each property's type. */
 export type Json = string | readonly Json[] | JsonMap;
 export interface JsonMap {
   readonly [key: string]: Json;
@@ -7,10 +7,10 @@ export interface JsonMap {
 export const isList = (value: Json | undefined): value is readonly Json[] => Array.isArray(value);
 export const isMap = (value: Json | undefined): value is JsonMap => typeof value === 'object' && !Array.isArray(value);
 
-/** The value of a key that the map itself has. A template may have a key `constructor`. */
+/** Looks up an own property, because a template may use a key such as `constructor`. */
 export const own = (map: JsonMap, key: string): Json | undefined => (Object.hasOwn(map, key) ? map[key] : undefined);
 
-/** A value within values, by keys and numbers of entries. */
+/** The nested value at a path of keys and list indexes. */
 export const at = (value: Json | undefined, ...path: readonly string[]): Json | undefined =>
   path.reduce<Json | undefined>((inner, key) => {
     if (isList(inner)) return inner[Number(key)];
@@ -22,7 +22,7 @@ export const textAt = (value: Json | undefined, ...path: readonly string[]): str
   return typeof found === 'string' ? found : '';
 };
 
-/** A list within values. What is none counts as an empty one. */
+/** The list at a path, or an empty list if the value is not a list. */
 export const listAt = (value: Json | undefined, ...path: readonly string[]): readonly Json[] => {
   const found = at(value, ...path);
   return isList(found) ? found : [];

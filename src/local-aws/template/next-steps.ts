@@ -6,17 +6,17 @@ import { type Definition, expectedValues, type Stack, type StackResource, type S
 import { isReplaced, keyOf, typeOf } from './types.ts';
 
 interface Next {
-  /** All that can be under way now. What is under way already is among it. */
+  /** All steps that can run now, including those already in progress. */
   readonly steps: readonly Step[];
   /** Why the desired state cannot be reached. */
   readonly wrong: string | null;
-  /** The resources that are as desired, by logical name. */
+  /** The resources that match the desired state, by logical name. */
   readonly settled: ReadonlyMap<string, StackResource>;
 }
 
 /**
- * The steps from the resources that are there to those that are desired. Nothing is remembered between two calls, so it does not matter
- * whether the resources come from a change, from one that is taken back, or from a process that died.
+ * Computes the next steps from the existing resources toward the desired ones. The function is stateless, so it works
+ * the same during an update, during a rollback and after a crash.
  */
 export function nextSteps(stack: Stack): Next {
   const { desired, resources, context } = stack;
@@ -43,7 +43,8 @@ export function nextSteps(stack: Stack): Next {
         resource: { ...same, ...now, needs: both(same, needs) },
       });
     else if (fitting) {
-      // New metadata alone makes no new version of a launch template, or its groups would replace their members.
+      // A metadata-only change must not create a new launch template version, or its groups would replace their
+      // instances.
       const isSame = isSameJson(fitting.definition.properties, definition.properties);
       const version = isSame ? fitting.version : fitting.version + 1;
       const begun = { version, stage: 'updating', needs: both(fitting, needs) } as const;
@@ -63,12 +64,12 @@ export function nextSteps(stack: Stack): Next {
   return { steps, wrong: null, settled };
 }
 
-/** Until its update has ended, a resource may still need what it needed before. */
+/** Until its update completes, a resource may still depend on its previous dependencies. */
 const both = (before: StackResource, needs: readonly string[]): readonly string[] => [
   ...new Set([...before.needs, ...needs]),
 ];
 
-/** What is no longer desired goes last, each resource after those that need it. */
+/** Resources that are no longer desired are deleted last, each after its dependents. */
 function clearing({ resources, operation }: Stack, settled: ReadonlyMap<string, StackResource>): readonly Step[] {
   const all = resources.map((one) => {
     const now = settled.get(one.name);
@@ -77,20 +78,21 @@ function clearing({ resources, operation }: Stack, settled: ReadonlyMap<string, 
   const surplus = all.filter((one) => settled.get(one.name)?.key !== one.key);
   const needed = new Set(all.flatMap((one) => one.needs.filter((key) => key !== one.key)));
   const free = surplus.filter(({ key }) => !needed.has(key));
-  // After updates that were interrupted, resources may need each other.
+  // Interrupted updates can leave dependency cycles.
   const first = free.length > 0 ? free : surplus.slice(-1);
   return first
     .filter(({ key }) => !operation.stuck.includes(key))
     .map((resource) => {
       const { deleted, replaced, exceptNew = false } = resource.stays;
       const isBack = operation.phase === 'back';
-      // A replacement that is rolled back was never part of the stack as it was, so it goes whatever its policy says.
+      // A replacement that is rolled back was never part of the previous stack, so it is deleted regardless of its
+      // policy.
       const stays = settled.has(resource.name) ? replaced && !isBack : deleted && !(exceptNew && isBack);
       return { act: stays ? 'retain' : 'delete', resource: { ...resource, stage: 'deleting' } };
     });
 }
 
-/** What a resource is made of, now that all that it needs is there. */
+/** Fully evaluates a resource's definition once all its dependencies exist. */
 function finish(
   { properties, metadata }: ResourceDefinition,
   settled: ReadonlyMap<string, StackResource>,
@@ -100,7 +102,7 @@ function finish(
   return { properties: evaluate(properties, scope) as JsonMap, metadata: evaluate(metadata, scope) as JsonMap };
 }
 
-/** All that is still open in a resolved template are references to resources. */
+/** Only resource references remain unevaluated in a resolved template. */
 export const scopeOf = (settled: ReadonlyMap<string, StackResource>, complain: Scope['complain']): Scope => ({
   values: new Map(),
   mappings: {},

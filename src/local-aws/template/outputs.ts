@@ -7,11 +7,11 @@ interface StackOutput {
   readonly name: string;
   readonly description: string;
   readonly value: string;
-  /** The name under which other stacks can use it. Empty: they cannot. */
+  /** The export name. Empty if the output is not exported. */
   readonly exported: string;
 }
 
-/** What a stack tells of itself, as it was last wanted and reached. */
+/** A stack's outputs, from the last template that was applied successfully. */
 export function outputsOf({ before, resources }: Stack): readonly StackOutput[] {
   const scope = scopeOf(new Map(resources.map((one) => [one.name, one])), () => {});
   const textOf = (value: Json): string => {

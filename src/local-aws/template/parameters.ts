@@ -4,26 +4,26 @@ import type { Json } from './json.ts';
 
 type Parameter = NonNullable<Template['Parameters']>[string];
 
-/** The value of such a parameter is the name of another one in AWS's parameter store, which has the value that counts. */
+/** For these types, the given value names a Parameter Store entry that holds the effective value. */
 const STORED = /^AWS::SSM::Parameter::Value<(.*)>$/;
 
-/** AWS's published parameters name images, which have other names here anyhow. */
+/** AWS's public parameters name images, which the emulator maps to Docker images anyway. */
 const isImage = (text: string, type: string): boolean =>
   type === 'AWS::EC2::Image::Id' || text.startsWith('/aws/service/');
 
 interface Given {
-  /** By name. */
+  /** Keyed by name. */
   readonly parameters: ReadonlyMap<string, string>;
   /** The parameter store. */
   readonly stored: Pick<ReadonlyMap<string, string>, 'get'>;
-  /** Whether anything but `Rules` refers to a parameter. Templates of the CDK have one that only those read. */
+  /** Whether a parameter is referenced outside `Rules`. CDK templates have a parameter that only `Rules` reads. */
   isUsed(name: string): boolean;
   complain(message: string): void;
-  /** Says what will be otherwise than on AWS. */
+  /** Reports a difference from the behavior on AWS. */
   remark(message: string): void;
 }
 
-/** The values that a template's parameters have. */
+/** Resolves and validates the values of a template's parameters. */
 export function bindParameters(
   parameters: Readonly<Record<string, Parameter>>,
   { parameters: given, stored: store, isUsed, complain, remark }: Given,
@@ -39,7 +39,7 @@ export function bindParameters(
     const text = found ?? written;
     if (text === undefined) complain(`parameter ${name} needs a value`);
     else if (stored !== undefined && !isImage(text, stored) && found === undefined && isUsed(name)) {
-      // What was given may be a secret.
+      // The given value may be a secret.
       const shown = given.has(name) ? 'parameter of that name' : text;
       const lacks = `there is no ${shown} in the parameter store here`;
       if (given.has(name) && !isNameOf(text, stored)) remark(`Parameter ${name} is what was given, since ${lacks}`);
@@ -51,13 +51,13 @@ export function bindParameters(
       text !== undefined && values.map((value) => objection(value, parameter, remark)).find((each) => each !== null);
     // The value may be a secret.
     if (wrong) complain(`parameter ${name} ${parameter.ConstraintDescription ?? wrong}`);
-    // What depends on a missing value is as open as what depends on a resource. It is no mistake of its own.
+    // Leave a missing value unresolved, like a resource reference, so that it causes no follow-on errors.
     bound.set(name, text === undefined ? { Ref: name } : isMany ? values : (values[0] ?? ''));
   }
   return bound;
 }
 
-/** AWS's own types have values such as `vpc-0a1b…`, which are no paths. */
+/** Values of AWS-specific types, such as `vpc-0a1b…`, are never paths, so a path must name a stored parameter. */
 const isNameOf = (text: string, type: string): boolean => text.startsWith('/') && type.includes('AWS::');
 
 function objection(value: string, parameter: Parameter, remark: Given['remark']): string | null {

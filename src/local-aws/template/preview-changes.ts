@@ -18,25 +18,28 @@ export interface Change {
   /** Logical name. */
   readonly name: string;
   readonly type: string;
-  /** `replace`: another one takes its place. `leave`: it stays, without an owner. */
+  /** `replace`: a new resource replaces this one. `retain`: the resource is removed from the stack but not deleted. */
   readonly act: Step['act'] | 'replace';
-  /** What is there now. Null: nothing. */
+  /** The existing resource, or null if there is none. */
   readonly before: StackResource | null;
-  /** What it will be made of. Null: nothing. */
+  /** The new definition, or null if the resource is removed. */
   readonly after: Definition | null;
 }
 
 interface Preview {
   /** In order. */
   readonly changes: readonly Change[];
-  /** The stack as it will be. Null: that depends on values that are known only once resources are made. */
+  /** The resulting stack. Null if it depends on values that are unknown until resources are created. */
   readonly end: Stack | null;
 }
 
-/** Stands for an attribute that is known only once its resource is made. */
+/** Placeholder for an attribute that is unknown until its resource is created. */
 const UNKNOWN = '(known later)';
 
-/** What will come of a stack that was just asked for, if nothing fails. @returns a sentence when it cannot succeed */
+/**
+ * Predicts the changes of a newly requested operation, assuming that no step fails. @returns an error message if the
+ * operation cannot succeed
+ */
 export function previewChanges(begun: Stack): Preview | string {
   const resources = begun.desired?.resources ?? [];
   const asked = resources.flatMap(({ properties, metadata }) => [...resourcesIn([properties, metadata])]);
@@ -45,7 +48,7 @@ export function previewChanges(begun: Stack): Preview | string {
   let isAllKnown = true;
   for (;;) {
     const { steps, wrong, settled } = nextSteps(stack);
-    // A function may fail only because of what stands for an attribute.
+    // A function may have failed only because of a placeholder.
     if (wrong !== null) return isAllKnown ? wrong : { changes: [...changes, ...guess(begun, changes)], end: null };
     if (steps.length === 0)
       return refusedChanges(begun.resources, stack.resources)[0] ?? { changes, end: withTurn(stack, settled) };
@@ -55,7 +58,7 @@ export function previewChanges(begun: Stack): Preview | string {
       const isWanted = resources.some((one) => one.name === name);
       const isSecond = stack.resources.some((one) => one.name === name && one.key !== key && one.stage !== 'deleting');
       const isGoing = step.act === 'delete' || step.act === 'retain';
-      // The old one of two is no change of its own.
+      // Deleting a replaced resource is not a separate change.
       if (!isGoing)
         changes.push({
           name,
@@ -72,14 +75,14 @@ export function previewChanges(begun: Stack): Preview | string {
           : [],
       );
       if (later.length > 0) isAllKnown = false;
-      // What was learnt of a resource by making it most likely stays as it is when the resource is changed.
+      // Assume that an update preserves the attributes that were returned on creation.
       const attributes = { ...Object.fromEntries(later), ...returnValues.attributes, ...foreseen };
       stack = withEnded(withBegun(stack, step), step, ok({ ref: returnValues.ref, attributes }));
     }
   }
 }
 
-/** What can be said of the resources that nothing is foreseen of yet. */
+/** A best guess for the resources whose changes could not be predicted. */
 function guess({ desired, resources }: Stack, foreseen: readonly Change[]): readonly Change[] {
   const wanted = (desired?.resources ?? []).filter(({ name }) => !foreseen.some((change) => change.name === name));
   const surplus = resources.filter(({ name }) => !desired?.resources.some((one) => one.name === name));

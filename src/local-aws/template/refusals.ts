@@ -11,10 +11,10 @@ const SINGLE =
 const MANY = `${SINGLE}|CommaDelimitedList|List<(${SINGLE})>`;
 const PARAMETER_TYPE = new RegExp(`^(${MANY}|AWS::SSM::Parameter::Value<(${MANY}|AWS::EC2::KeyPair::KeyPairName)>)$`);
 
-/** The most that a template may have (AWS CloudFormation quotas). */
+/** Template limits (AWS CloudFormation quotas). */
 const MOST = { Parameters: 200, Mappings: 200, Resources: 500, Outputs: 200 } as const;
 
-/** What AWS would refuse in a template although skep could make something of it. */
+/** Errors for which AWS would reject a template, even though the emulator could run it. */
 export function refusalsOf(template: Template, resources: readonly ResourceDefinition[]): readonly string[] {
   const { Parameters = {} } = template;
   const sizes = Object.entries(MOST).map(([part, most]) => {
@@ -35,17 +35,17 @@ export function refusalsOf(template: Template, resources: readonly ResourceDefin
   ];
 }
 
-/** Of instances and launch configurations, and of launch templates. */
+/** Paths of the user data in instances and launch configurations, and in launch templates. */
 const USER_DATA = [['UserData'], ['LaunchTemplateData', 'UserData']];
 
-/** Whether a text, or a part of one that waits for a resource, cannot be Base64. */
+/** Whether a string, or a literal part of an unresolved `Fn::Join`, cannot be Base64. */
 function isPlain(value: Json | undefined): boolean {
   if (typeof value === 'string') return !value.includes('{{resolve:') && /[^\w+/=\s-]/.test(value);
   return listAt(value, 'Fn::Join', '1').some(isPlain);
 }
 
 function subnetsOutside(resources: readonly ResourceDefinition[]): readonly string[] {
-  // A VPC may have more ranges than its own.
+  // A VPC may have additional CIDR blocks.
   if (resources.some(({ type }) => type === 'AWS::EC2::VPCCidrBlock')) return [];
   return resources
     .filter(({ type }) => type === 'AWS::EC2::Subnet')
@@ -58,12 +58,12 @@ function subnetsOutside(resources: readonly ResourceDefinition[]): readonly stri
     });
 }
 
-/** A group whose members are made from something else gets new ones. */
+/** Changing one of these properties replaces a group's instances. */
 const MEMBERS_MADE_OF = ['LaunchConfigurationName', 'LaunchTemplate', 'MixedInstancesPolicy', 'VPCZoneIdentifier'];
 
 type Resource = Pick<StackResource, 'key' | 'name' | 'definition' | 'policies'>;
 
-/** What AWS would refuse only now that resources are changed. */
+/** Errors that AWS reports only when resources are updated. */
 export const refusedChanges = (before: readonly Resource[], after: readonly Resource[]): readonly string[] =>
   after.flatMap(({ key, name, definition: { properties }, policies }) => {
     const old = before.find((one) => one.key === key)?.definition.properties;

@@ -14,34 +14,40 @@ import { closedSwarmPorts } from './swarm-ports.ts';
 import { typeOf } from './types.ts';
 
 interface Resolution {
-  /** Null when there are complaints. */
+  /** Null if there are validation errors. */
   readonly resolved: ResolvedTemplate | null;
-  /** Everything that is wrong. */
+  /** All validation errors. */
   readonly complaints: readonly string[];
-  /** What will be otherwise than on AWS. */
+  /** Differences from the behavior on AWS. */
   readonly remarks: readonly string[];
 }
 
 interface Given {
-  /** By name. */
+  /** Keyed by name. */
   readonly parameters: ReadonlyMap<string, string>;
-  /** What other stacks export. */
+  /** The exports of other stacks. */
   readonly exports: ReadonlyMap<string, string>;
-  /** AWS's parameter store. Left out: it is empty. */
+  /** The SSM parameter store. Defaults to empty. */
   readonly stored?: Pick<ReadonlyMap<string, string>, 'get'>;
   readonly context: StackContext;
   /** The templates of nested stacks, by file. */
   readonly nested?: Bundle['nested'];
-  /** Whether something makes resources of a type. Left out: everything is made. */
+  /** Whether a handler exists for a resource type. Defaults to true for every type. */
   isMade?(type: string): boolean;
-  /** Whether to refuse properties that AWS would refuse. A stack that runs with them stays as changeable as it was. */
+  /**
+   * Whether to reject properties that AWS would reject. An existing stack that has such properties can still be updated
+   * as before.
+   */
   readonly isChecked?: boolean;
 }
 
-/** In the metadata of a nested stack, what it is made from: the file may change, and a stack must find back to what it was. */
+/**
+ * The metadata key that holds a nested stack's template. The file may change, and a rollback needs the previous
+ * template.
+ */
 export const TEMPLATE = 'skep::template';
 
-/** Works out a template before anything is made. */
+/** Validates and evaluates a template before any resource is created. */
 export function resolveTemplate(text: string, given: Given): Resolution {
   const { nested = {}, isMade = () => true, stored = new Map<string, string>() } = given;
   const remarks = new Set<string>();
@@ -144,9 +150,9 @@ function want(
     properties,
     metadata,
     policies,
-    // A resource whose condition is not met does not exist, so nothing waits for it.
+    // A resource whose condition is false does not exist, so it is not a dependency.
     needs: [...new Set([...DependsOn, ...named])].filter((each) => scope.resources.has(each)),
-    // There are no snapshots here. What should be in one is kept by keeping the resource.
+    // The emulator has no snapshots, so `Snapshot` retains the resource instead.
     stays: {
       deleted: deletion !== 'Delete',
       replaced: replacement !== 'Delete',
@@ -182,10 +188,13 @@ const withStored = (properties: JsonMap, stored: NonNullable<Given['stored']>): 
     typeof value === 'string' ? value.replace(IN_STORE, (all, name) => stored.get(name) ?? all) : value,
   );
 
-/** Dynamic references that are left. AWS's public parameters name images, which have other names here anyhow. */
+/**
+ * Matches unresolved dynamic references, except to AWS's public parameters. Those name images, which the emulator maps
+ * to Docker images anyway.
+ */
 const LOOKED_UP = /\{\{resolve:(?!ssm:\/aws\/service\/)[^}]*\}\}/g;
 
-/** Complains of attributes and look-ups that can't be resolved once resources are made. */
+/** Reports attributes and dynamic references that could not be resolved even after the resources are created. */
 function complainOfQuestions(
   wanted: readonly ResourceDefinition[],
   outputs: readonly Output[],
@@ -211,7 +220,7 @@ function complainOfQuestions(
   for (const { name, value, exported } of outputs) check(`output ${name}`, [value, exported]);
 }
 
-/** Puts each resource after those that it needs. */
+/** Sorts resources topologically, dependencies first. */
 function inOrder(wanted: readonly ResourceDefinition[], complain: Scope['complain']): readonly ResourceDefinition[] {
   const byName = new Map(wanted.map((each) => [each.name, each]));
   const ordered = new Set<ResourceDefinition>();
@@ -235,7 +244,7 @@ function inOrder(wanted: readonly ResourceDefinition[], complain: Scope['complai
 }
 
 function remarksOn({ Rules }: Template, wanted: readonly ResourceDefinition[]): readonly string[] {
-  // They make custom resources, also those of nested stacks.
+  // Functions that back custom resources do run, including for nested stacks.
   const asked = wanted.flatMap(({ properties }) =>
     [...resourcesIn(['ServiceToken', 'Parameters'].map((key) => own(properties, key) ?? ''))].map(({ name }) => name),
   );

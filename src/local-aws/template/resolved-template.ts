@@ -1,11 +1,11 @@
 import type { Json, JsonMap } from './json.ts';
 
-/** What a stack is to be. All that does not depend on a resource is worked out. */
+/** A stack's desired state. Everything that does not depend on a resource has been evaluated. */
 export interface ResolvedTemplate {
-  /** Each one after all that it needs. */
+  /** In dependency order. */
   readonly resources: readonly ResourceDefinition[];
   readonly outputs: readonly Output[];
-  /** What it uses of that which other stacks export. */
+  /** The names of the exports that the stack imports. */
   readonly imports: readonly string[];
 }
 
@@ -15,15 +15,18 @@ export interface ResourceDefinition {
   readonly type: string;
   readonly properties: JsonMap;
   readonly metadata: JsonMap;
-  /** `CreationPolicy` and `UpdatePolicy`: how it is made and changed, not what it is. */
+  /**
+   * `CreationPolicy` and `UpdatePolicy`, which control how the resource is created and updated but are not part of its
+   * state.
+   */
   readonly policies: JsonMap;
-  /** Logical names of what has to be there first. */
+  /** Logical names of the resource's dependencies. */
   readonly needs: readonly string[];
-  /** Whether it stays, without an owner, when it is no longer wanted, and when another one takes its place. */
+  /** Whether the resource is retained when it is removed from the stack, and when it is replaced. */
   readonly stays: {
     readonly deleted: boolean;
     readonly replaced: boolean;
-    /** It goes all the same when the change that made it is taken back. */
+    /** Delete the resource anyway if the operation that created it is rolled back. */
     readonly exceptNew?: true;
   };
 }
@@ -32,6 +35,6 @@ export interface Output {
   readonly name: string;
   readonly description: string;
   readonly value: Json;
-  /** The name under which other stacks can use it. Empty: they cannot. */
+  /** The export name. Empty if the output is not exported. */
   readonly exported: Json;
 }

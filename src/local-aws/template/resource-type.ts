@@ -1,40 +1,40 @@
 import type { ReturnValues } from './evaluate.ts';
 import { type JsonMap, own } from './json.ts';
 
-/** The type of functions. They only make custom resources here. */
+/** The Lambda function type. The emulator runs functions only to back custom resources. */
 export const FUNCTION = 'AWS::Lambda::Function';
 
 /**
- * What comes of a resource on this machine. `made`: something works in its place. `read`: what is made reads its properties. `named`: it has
- * a name and the attributes that AWS would give it, and does nothing.
+ * How a resource type is emulated. `made`: a handler creates a working equivalent. `read`: other resources read its
+ * properties. `named`: a stub with the name and attributes that AWS would give it.
  */
 type Meaning = 'made' | 'read' | 'named';
 
 export interface ResourceType {
   readonly means: Meaning;
-  /** Properties that AWS cannot change. Another value makes another resource, which takes the place of the first. */
+  /** Create-only properties. Changing one replaces the resource. */
   readonly fixed: readonly string[];
-  /** The property with which a template may name it. */
+  /** The property that sets a custom name. */
   readonly named: string | null;
-  /** The names of its attributes. Null: it may have any. */
+  /** The attribute names, or null if any attribute is allowed. */
   attributes(properties: JsonMap): readonly string[] | null;
-  /** What is known of it without making it. */
+  /** The values that are known without creating the resource. */
   returnValues(one: Resource): ReturnValues;
 }
 
-/** One resource as it is about to be made. */
+/** A resource that is about to be created. */
 export interface Resource {
-  /** Unique among all resources of all stacks: a SHA-256. */
+  /** A SHA-256 hash that is unique across all resources of all stacks. */
   readonly key: string;
   /** Logical name. */
   readonly name: string;
   readonly properties: JsonMap;
-  /** How often it was made or changed. */
+  /** Starts at 1 and is incremented whenever the properties change. */
   readonly version: number;
   readonly context: StackContext;
 }
 
-/** Where a stack is, as its template sees it. */
+/** A stack's identity, as exposed by pseudo parameters. */
 export interface StackContext {
   readonly stack: string;
   readonly stackId: string;
@@ -47,7 +47,7 @@ interface About {
   readonly means?: Meaning;
   readonly fixed?: string;
   readonly attributes?: AttributesOf;
-  /** The attributes that are known only once it runs. Null: any. */
+  /** Attributes that are known only after creation. Null allows any attribute. */
   readonly later?: string | null;
 }
 
@@ -73,11 +73,11 @@ export function type(ref: (one: Resource) => string, named: string | null, about
 
 const NO_RESOURCE = { key: '', name: '', version: 1, context: { stack: '', stackId: '', region: '', account: '' } };
 
-/** One that AWS gives an id, such as `vpc-0a1b…`. */
+/** A type whose `Ref` is an AWS-generated ID, such as `vpc-0a1b…`. */
 export const withId = (prefix: string, about: About = {}): ResourceType =>
   type(({ key }) => `${prefix}-${key.slice(0, 17)}`, null, about);
 
-/** One that has the name that its template gives it, or one of its stack's. */
+/** A type whose `Ref` is the name set in the template, or else a name derived from the stack's. */
 export const withName = (property: string, about: About = {}): ResourceType =>
   type(
     ({ key, name, properties, context }) =>
@@ -86,7 +86,7 @@ export const withName = (property: string, about: About = {}): ResourceType =>
     about,
   );
 
-/** One whose `Ref` is its ARN. */
+/** A type whose `Ref` is its ARN. */
 export const withArn = (property: string, service: string, about: About = {}): ResourceType => {
   const { returnValues } = withName(property);
   return type((one) => arn(service)(one, returnValues(one).ref), property, about);
@@ -97,7 +97,7 @@ export const uuid = (key: string): string => key.replace(/^(.{8})(.{4})(.{4})(.{
 export const groupArn = (name: string, key: string, { region, account }: Pick<StackContext, 'region' | 'account'>) =>
   `arn:aws:autoscaling:${region}:${account}:autoScalingGroup:${uuid(key)}:autoScalingGroupName/${name}`;
 
-/** @param service and what stands before the name, such as `iam:role/`; `iam` and `s3` have no region */
+/** @param service the service and resource prefix, such as `iam:role/`. `iam` and `s3` ARNs have no region */
 export const arn =
   (service: string) =>
   ({ context: { region, account } }: Resource, name: string): string => {
@@ -112,7 +112,7 @@ export const arnAs =
 export const refAs =
   (attribute = 'Id'): AttributesOf =>
   (_one, ref) => ({ [attribute]: ref });
-/** Attributes that are properties. */
+/** Exposes properties as attributes. */
 export const withProperties =
   (id: string, ...properties: readonly string[]): AttributesOf =>
   ({ properties: all }, ref) => ({

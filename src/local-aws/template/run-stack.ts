@@ -15,11 +15,11 @@ import { typeOf } from './types.ts';
 
 interface RunOptions {
   readonly handler: ResourceHandler;
-  /** Stores the stack. Nothing happens before this is done. */
+  /** Persists the stack. No step starts until this resolves. */
   save(stack: Stack): Promise<void>;
-  /** Is told of each step when it begins (without a result) and when it ends. */
+  /** Called when a step starts (without a result) and when it finishes. */
   tell(step: Step, result?: Result<HandlerResult, string>): void;
-  /** Breaks the work off. It can go on later, as after a death of the process. */
+  /** Aborts the operation. It can be resumed later, as after a crash. */
   readonly signal: AbortSignal;
 }
 
@@ -28,10 +28,10 @@ interface Ended {
   readonly result: Result<HandlerResult, string>;
 }
 
-/** Works on a stack until it is as wanted, or was taken back. A stack whose process died goes on where it was. */
+/** Runs a stack operation until it completes or is rolled back. Also resumes an operation that a crash interrupted. */
 export async function runStack(begun: Stack, { handler, save, tell, signal }: RunOptions): Promise<Stack> {
   let stack = begun;
-  /** By the key of the resource. */
+  /** Keyed by resource key. */
   const running = new Map<string, Promise<Ended>>();
   let stop = new AbortController();
 
@@ -72,7 +72,7 @@ export async function runStack(begun: Stack, { handler, save, tell, signal }: Ru
       tell(step, result);
     }
   } finally {
-    // No request may go on unobserved.
+    // Do not leave any request running in the background.
     stop.abort();
     await Promise.allSettled(running.values());
   }

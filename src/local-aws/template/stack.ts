@@ -6,64 +6,64 @@ import type { ResolvedTemplate, ResourceDefinition } from './resolved-template.t
 import type { StackContext } from './resource-type.ts';
 import { typeOf } from './types.ts';
 
-/** All that is known of a stack. It is stored before anything happens because of it. */
+/** The complete state of a stack. Each change is persisted before it has any side effect. */
 export interface Stack {
   readonly context: StackContext;
   readonly operation: Operation;
-  /** What it is to be. Null: nothing is to be left of it. */
+  /** The desired state. Null if all resources are to be deleted. */
   readonly desired: ResolvedTemplate | null;
-  /** What it was when it last was as wanted. A change that fails leads back there. */
+  /** The last successfully applied state, to which a failed operation rolls back. */
   readonly before: ResolvedTemplate | null;
-  /** In the order in which they were begun. */
+  /** In the order in which their creation started. */
   readonly resources: readonly StackResource[];
-  /** How many resources were ever begun. */
+  /** The number of resources whose creation has ever started. */
   readonly serial: number;
 }
 
-/** What is being done with a stack, or was done last. */
+/** The current or most recent operation on a stack. */
 interface Operation {
   readonly kind: 'create' | 'update' | 'delete';
   readonly phase: 'forward' | 'back' | 'over';
   /** Why the desired state was not reached. */
   readonly trouble: string | null;
-  /** Why the way back failed too. */
+  /** Why the rollback also failed. */
   readonly troubleBack: string | null;
-  /** Whether a failure leaves everything as it is, so that the user can look into it. */
+  /** Whether rollback is disabled, so that the user can investigate a failure. */
   readonly staysOnFailure: boolean;
   /** Keys of resources that could not be deleted. */
   readonly stuck: readonly string[];
 }
 
-/** Something that was made for a resource, or that may have been. */
+/** A physical resource that exists, or may exist. */
 export interface StackResource extends Pick<ResourceDefinition, 'name' | 'type' | 'policies' | 'stays'> {
-  /** Unique: no other resource has or had it, in any stack. */
+  /** Unique across all stacks, and never reused. */
   readonly key: string;
   readonly definition: Definition;
-  /** How often it was made, or its properties changed. */
+  /** Starts at 1 and is incremented whenever the properties change. */
   readonly version: number;
-  /** Only a resource that is `ready` is known to be what `definition` says. */
+  /** Only a `ready` resource is known to match `definition`. */
   readonly stage: 'creating' | 'updating' | 'ready' | 'deleting';
   readonly returnValues: ReturnValues;
   /** Keys of the resources that it needs. */
   readonly needs: readonly string[];
 }
 
-/** The part of a definition whose change is an update. */
+/** The fields of a definition that trigger an update when they change. */
 export type Definition = Pick<ResourceDefinition, 'properties' | 'metadata'>;
 
-/** `retain` only forgets the resource. */
+/** `retain` removes the resource from the stack without deleting it. */
 export interface Step {
   readonly act: 'create' | 'update' | 'delete' | 'retain';
-  /** As it is written down when the step begins. */
+  /** The resource as persisted when the step starts. */
   readonly resource: StackResource;
 }
 
-/** What a handler learnt of a resource by creating or updating it. */
+/** What a handler returns after creating or updating a resource. */
 export interface HandlerResult {
-  /** Another name than the one that was foreseen. */
+  /** Overrides the predicted `Ref`. */
   readonly ref?: string;
   readonly attributes?: JsonMap;
-  /** What people should know of it, such as where it answers. */
+  /** Information for the user, such as the resource's address. */
   readonly remark?: string;
 }
 
@@ -82,7 +82,7 @@ export const updateStack = (stack: Stack, desired: ResolvedTemplate, staysOnFail
   operation: begin('update', staysOnFailure),
 });
 
-/** @param kept logical names of what is to stay, without an owner */
+/** @param kept logical names of the resources to retain */
 export const deleteStack = (stack: Stack, kept: readonly string[] = []): Stack => ({
   ...stack,
   desired: null,
@@ -92,16 +92,19 @@ export const deleteStack = (stack: Stack, kept: readonly string[] = []): Stack =
   ),
 });
 
-/** The stack when resources of it are no longer there: others take their places, and what may be left of them is removed. */
+/** Marks resources that have disappeared, so that they are replaced and their remnants are deleted. */
 export const withGone = (stack: Stack, keys: ReadonlySet<string>): Stack => ({
   ...stack,
   resources: stack.resources.map((one) =>
-    // A nested stack replaces itself what it has lost.
+    // A nested stack replaces its own missing resources.
     keys.has(one.key) ? { ...one, stage: one.type === NESTED ? 'updating' : 'deleting' } : one,
   ),
 });
 
-/** Leads a stack back to what it last was, from whatever it is in. One that never was anything is then as if its creation had failed. */
+/**
+ * Rolls a stack back from any state to its last successful state. A stack that never had one is treated as a failed
+ * creation.
+ */
 export const rollBack = ({ operation, ...stack }: Stack, why: string): Stack => ({
   ...stack,
   desired: stack.before,
@@ -121,7 +124,7 @@ const begin = (kind: Operation['kind'], staysOnFailure: boolean): Operation => (
   stuck: [],
 });
 
-/** The stack when a step has begun. */
+/** Records that a step has started. */
 export function withBegun(stack: Stack, { resource }: Step): Stack {
   const isNew = !stack.resources.some(({ key }) => key === resource.key);
   return isNew
@@ -129,7 +132,7 @@ export function withBegun(stack: Stack, { resource }: Step): Stack {
     : { ...stack, resources: stack.resources.map((each) => (each.key === resource.key ? resource : each)) };
 }
 
-/** The stack when a step has ended. After a failure it is not known what came of it, so the resource stays as it was written down. */
+/** Records a step's result. After a failure the resource's real state is unknown, so its record is left unchanged. */
 export function withEnded(stack: Stack, { act, resource }: Step, result: Result<HandlerResult, string>): Stack {
   const isGone = act === 'delete' || act === 'retain';
   if (!result.ok)
@@ -147,7 +150,7 @@ export function withEnded(stack: Stack, { act, resource }: Step, result: Result<
   return withBegun(stack, { act, resource: ready });
 }
 
-/** The first trouble counts: others often come of it. */
+/** Only the first failure is recorded, because later ones are often its consequences. */
 export function withTrouble({ operation, ...stack }: Stack, trouble: string): Stack {
   const key = operation.phase === 'back' ? 'troubleBack' : 'trouble';
   return { ...stack, operation: { ...operation, [key]: operation[key] ?? trouble } };
@@ -157,9 +160,9 @@ export const isInTrouble = ({ operation: { phase, trouble, troubleBack } }: Stac
   (phase === 'back' ? troubleBack : trouble) !== null;
 
 /**
- * The stack when no step is under way and none is left to begin: it is done, or turns back.
+ * Advances the phase when no steps are running or left to start: the operation either finishes or starts rolling back.
  *
- * @param settled the resources that are as desired, with what they need now
+ * @param settled the resources that match the desired state, with their current dependencies
  */
 export function withTurn(stack: Stack, settled: ReadonlyMap<string, StackResource>): Stack {
   const { operation, desired, before } = stack;
@@ -174,7 +177,7 @@ export function withTurn(stack: Stack, settled: ReadonlyMap<string, StackResourc
   return { ...stack, resources, before: desired, operation: over };
 }
 
-/** What can be said of a resource before it is created. */
+/** The return values that are known before a resource is created. */
 export function expectedValues(
   { type, key, name, definition, version }: Omit<StackResource, 'returnValues'>,
   context: StackContext,

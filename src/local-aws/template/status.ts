@@ -4,26 +4,26 @@ import { type HandlerResult, isInTrouble, type Stack, type Step } from './stack.
 
 const ACTS = { create: 'CREATE', update: 'UPDATE', delete: 'DELETE', retain: 'DELETE' } as const;
 
-/** CloudFormation's word for what happens to a resource. */
+/** The CloudFormation resource status for a step. */
 export function resourceStatus({ act }: Step, result?: Result<HandlerResult, string>): string {
   if (act === 'retain') return 'DELETE_SKIPPED';
   return `${ACTS[act]}_${result === undefined ? 'IN_PROGRESS' : result.ok ? 'COMPLETE' : 'FAILED'}`;
 }
 
-/** CloudFormation's word for what a stack is in. */
+/** The CloudFormation stack status. */
 export function stackStatus(stack: Stack): string {
   const { operation, resources } = stack;
   const { kind, phase, trouble, troubleBack, staysOnFailure } = operation;
   const isBack = trouble !== null && !staysOnFailure;
   if (phase !== 'over')
     return `${wordOf(kind, phase === 'back')}${isCleared(stack) ? '_COMPLETE_CLEANUP' : ''}_IN_PROGRESS`;
-  // Of a stack that is not to be there, nothing may be left.
+  // A deletion, or the rollback of a creation, has failed if any resource remains.
   const isLeft = (kind === 'delete' || (kind === 'create' && isBack)) && resources.length > 0;
   const hasFailed = troubleBack !== null || isLeft || (trouble !== null && staysOnFailure);
   return `${wordOf(kind, isBack)}_${hasFailed ? 'FAILED' : 'COMPLETE'}`;
 }
 
-/** Whether all is as wanted, and only what is no longer wanted has to go. */
+/** Whether an update has reached the desired state, and only obsolete resources remain to be deleted. */
 function isCleared(stack: Stack): boolean {
   const { desired, operation } = stack;
   if (operation.kind !== 'update' || desired === null || isInTrouble(stack)) return false;
@@ -35,7 +35,7 @@ function wordOf(kind: Stack['operation']['kind'], isBack: boolean): string {
   return kind === 'create' ? 'ROLLBACK' : `${kind.toUpperCase()}_ROLLBACK`;
 }
 
-/** Why a stack is not as it was wanted. Empty: it is, or that is not known yet. */
+/** Why a stack did not reach its desired state. Empty if it did, or if the outcome is not known yet. */
 export function stackReason({ operation: { trouble, troubleBack, stuck }, resources }: Stack): string {
   const left = resources.filter(({ key }) => stuck.includes(key)).map(({ name }) => name);
   const reasons = [

@@ -1,7 +1,7 @@
 import { isMap, type Json, own } from './json.ts';
 import type { ResourceDefinition } from './resolved-template.ts';
 
-/** What is heeded of the policies of a group. */
+/** The recognized Auto Scaling group policies and their fields. */
 const KNOWN: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   CreationPolicy: { AutoScalingCreationPolicy: 'MinSuccessfulInstancesPercent', ResourceSignal: 'Count Timeout' },
   UpdatePolicy: {
@@ -12,7 +12,10 @@ const KNOWN: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   },
 };
 
-/** Tells of policies of groups that do nothing, as a rule since they are misspelt: the group then never replaces a member. Null: there are none. */
+/**
+ * Warns about unrecognized group policies, or returns null. They are usually misspelled, in which case the group never
+ * replaces its instances.
+ */
 export function strangePolicies(resources: readonly ResourceDefinition[]): string | null {
   const strange = resources
     .filter(({ type }) => type === 'AWS::AutoScaling::AutoScalingGroup')

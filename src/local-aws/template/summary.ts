@@ -4,26 +4,29 @@ interface ParameterSummary {
   readonly name: string;
   readonly type: string;
   readonly description: string;
-  /** Null: it has to be given. */
+  /** The default value. Null if the parameter is required. */
   readonly standard: string | null;
   /** `NoEcho`: its value is never shown. */
   readonly isSecret: boolean;
-  /** Empty: any value. */
+  /** Empty if any value is allowed. */
   readonly allowed: readonly string[];
 }
 
-/** What can be said of a template without its parameters. */
+/** Template information that does not depend on parameter values. */
 export interface Summary {
   readonly description: string;
   readonly parameters: readonly ParameterSummary[];
   readonly types: readonly string[];
-  /** What a request has to acknowledge before permissions are granted: `CAPABILITY_IAM`, with names of one's own `CAPABILITY_NAMED_IAM`. */
+  /**
+   * The capabilities that a request must acknowledge: `CAPABILITY_IAM`, or `CAPABILITY_NAMED_IAM` if IAM resources have
+   * custom names.
+   */
   readonly capabilities: readonly string[];
-  /** The types that need them. */
+  /** The resource types that require the capabilities. */
   readonly mighty: readonly string[];
 }
 
-/** @returns null when something is wrong, after a complaint about each mistake */
+/** @returns null if the template is invalid, after reporting each error */
 export function summarise(text: string, complain: (message: string) => void): Summary | null {
   const template = readForm(text, complain);
   if (!template) return null;
@@ -49,10 +52,10 @@ export function summarise(text: string, complain: (message: string) => void): Su
   };
 }
 
-/** References, in their long form and in the texts of `Fn::Sub` that have no names of their own. */
+/** Matches long-form references, and `Fn::Sub` strings without a variable map. */
 const REFERENCE = /"Ref":"([^"]+)"|"Fn::GetAtt":\["([^"]+)"|"Fn::Sub":"((?:\\.|[^"\\])*)"/g;
 
-/** The names that a template refers to and does not have. */
+/** The names that a template references but does not define. */
 export function unresolvedIn(text: string): readonly string[] {
   const template = readForm(text, () => {});
   if (!template) return [];

@@ -7,8 +7,8 @@ interface Port {
 }
 
 /**
- * The ports of a swarm that no security group opens between its machines (Docker's docs, "Open protocols and ports between the hosts"). Here all
- * are open, so that on AWS this would be the first surprise.
+ * Warns about Swarm ports that no security group opens between the instances (Docker docs, "Open protocols and ports
+ * between the hosts"). All ports are open in the emulator, so the mistake would otherwise surface only on AWS.
  */
 export function closedSwarmPorts(resources: readonly ResourceDefinition[]): string | null {
   const text = JSON.stringify(resources.map(({ properties }) => withUserData(properties)));
@@ -26,7 +26,7 @@ export function closedSwarmPorts(resources: readonly ResourceDefinition[]): stri
   return `On AWS no swarm would form: no security group opens ${names} between its machines`;
 }
 
-/** User data is encoded as soon as nothing in it is open. */
+/** Decodes user data, which is Base64-encoded as soon as it is fully resolved. */
 const withUserData = (properties: JsonMap): Json =>
   JSON.parse(JSON.stringify(properties), (key, value) =>
     key === 'UserData' && typeof value === 'string' ? Buffer.from(value, 'base64').toString() : value,
@@ -37,11 +37,11 @@ function rulesIn({ type, properties }: ResourceDefinition): readonly Json[] {
   return type === 'AWS::EC2::SecurityGroup' ? listAt(properties, 'SecurityGroupIngress') : [];
 }
 
-/** What is not known yet counts as open. */
+/** Unresolved values are assumed to open the port. */
 function opens(rule: Json, { port, protocol }: Port): boolean {
   const isOpen = (name: string): boolean => isMap(rule) && typeof rule[name] === 'object';
   const text = (name: string): string => textAt(rule, name).toLowerCase();
-  // A single address is that of an office or a bastion.
+  // A rule for a single address is meant for an office or a bastion host.
   if (/\/(32|128)$/.test(text('CidrIp') + text('CidrIpv6'))) return false;
   const isMeant =
     isOpen('IpProtocol') || ['-1', protocol, protocol === 'tcp' ? '6' : '17'].includes(text('IpProtocol'));

@@ -17,15 +17,18 @@ import {
   withProperties,
 } from './resource-type.ts';
 
-/** What comes after it says to what a signal belongs. */
+/** Base URL for signals. The rest of the path identifies the recipient. */
 export const SIGNALS = 'http://169.254.169.254/signal/';
 
-/** An address of the range for documentation, which leads nowhere (RFC 5737). */
+/** An unroutable address from the documentation range (RFC 5737). */
 const noAddress = ({ key }: Resource): string => `203.0.113.${Number.parseInt(key.slice(0, 2), 16)}`;
 
-/** `fixed` is what AWS's schemas do not have among their `createOnlyProperties`: it is so for other reasons, such as the disks of an instance. */
+/**
+ * `fixed` lists properties that require replacement but are not among the `createOnlyProperties` of AWS's schemas, such
+ * as an instance's disks.
+ */
 const TYPES: Readonly<Record<string, ResourceType>> = withFixed({
-  // Machines
+  // Compute
   'EC2::Instance': withId('i', {
     means: 'made',
     fixed: 'BlockDeviceMappings Volumes',
@@ -62,7 +65,7 @@ const TYPES: Readonly<Record<string, ResourceType>> = withFixed({
       DefaultSecurityGroup: `sg-${one.key.slice(0, 17)}`,
       DefaultNetworkAcl: `acl-${one.key.slice(0, 17)}`,
       CidrBlockAssociations: [`vpc-cidr-assoc-${one.key.slice(0, 17)}`],
-      // For documentation (RFC 3849): nothing here has an IPv6 address.
+      // The documentation range (RFC 3849). The emulator assigns no IPv6 addresses.
       Ipv6CidrBlocks: ['2001:db8:1:a00::/56'],
     }),
   }),
@@ -76,7 +79,7 @@ const TYPES: Readonly<Record<string, ResourceType>> = withFixed({
   }),
   'EC2::NetworkInterface': withId('eni', {
     means: 'read',
-    // Nobody has its address here: that is the instance's.
+    // This address is not in use: the instance gets its own.
     attributes: (one, ref) => ({
       ...{ Id: ref, PrimaryPrivateIpAddress: own(one.properties, 'PrivateIpAddress') ?? noAddress(one) },
       SecondaryPrivateIpAddresses: [],
@@ -135,7 +138,7 @@ const TYPES: Readonly<Record<string, ResourceType>> = withFixed({
     attributes: refAs(),
   }),
 
-  // Names
+  // DNS and certificates
   'Route53::HostedZone': withId('zone', {
     attributes: (_one, ref) => ({ Id: ref, NameServers: ['ns-1.example', 'ns-2.example'] }),
   }),
@@ -145,7 +148,7 @@ const TYPES: Readonly<Record<string, ResourceType>> = withFixed({
   'Route53::RecordSetGroup': withId('records', { attributes: refAs() }),
   'CertificateManager::Certificate': type((one) => arn('acm:certificate/')(one, one.key.slice(0, 32)), null),
 
-  // Balancers
+  // Load balancers
   'ElasticLoadBalancing::LoadBalancer': withName('LoadBalancerName', {
     means: 'made',
     later: 'DNSName CanonicalHostedZoneName',
@@ -185,8 +188,7 @@ const TYPES: Readonly<Record<string, ResourceType>> = withFixed({
     }),
   }),
 
-  // Stacks
-  // Signals go to the metadata service of the instance that sends them, which is reached without a network.
+  // Signals go to the sending instance's metadata service, which is reachable without a network.
   'CloudFormation::WaitConditionHandle': type(({ key }) => `${SIGNALS}${key.slice(0, 17)}`, null, { means: 'read' }),
   'CloudFormation::WaitCondition': withId('wait', { means: 'made', later: 'Data', attributes: refAs() }),
   'CloudFormation::Stack': type(
@@ -228,7 +230,7 @@ const TYPES: Readonly<Record<string, ResourceType>> = withFixed({
   }),
   'S3::BucketPolicy': withId('policy'),
 
-  // Rights, messages and logs
+  // IAM, messaging and logging
   'IAM::Role': withName('RoleName', {
     attributes: (one, ref) => ({
       Arn: arn('iam:role/')(one, ref),
@@ -244,7 +246,7 @@ const TYPES: Readonly<Record<string, ResourceType>> = withFixed({
     attributes: refAs('PolicyArn'),
   }),
   'IAM::Policy': withId('policy', { attributes: refAs() }),
-  // It opens this account here, as those of instances do.
+  // Like an instance's key, this key gives access to the emulated account.
   'IAM::AccessKey': type(({ context }) => `ASIA${context.account}SKEP`, null, {
     attributes: () => ({ SecretAccessKey: 'none' }),
   }),
@@ -292,12 +294,12 @@ function queueName({ key, name, properties, context }: Resource): string {
   return String(own(properties, 'QueueName') ?? `${context.stack}-${name}-${key.slice(0, 12)}`);
 }
 
-/** Services that only watch, describe or save what others run. Their resources are names here, whatever they are. */
+/** Services that only monitor, describe or back up other resources. All their resource types are stubs. */
 const WITHOUT_MEANING =
   /^AWS::(ApplicationInsights|Backup|Budgets|CDK|CE|Chatbot|CloudTrail|CloudWatch|Config|Detective|DLM|Events|FIS|GuardDuty|Inspector(V2)?|Logs|Macie|Oam|ResourceGroups|Route53RecoveryControl|RUM|Scheduler|SecurityHub|Shield|SSM(?=::(Document|MaintenanceWindow\w*|PatchBaseline)$)|SSMIncidents|SSMContacts|Synthetics|WAF(Regional|v2)?|XRay)::/;
 const NAMED_ONLY = withId('id', { attributes: (one, ref) => ({ Id: ref, Arn: `${arn('any:')(one, ref)}` }) });
 
-/** @returns null for a type that is not supported here */
+/** @returns null for an unsupported type */
 export function typeOf(name: string): ResourceType | null {
   if (name.startsWith('Custom::')) return typeOf('AWS::CloudFormation::CustomResource');
   const [, short = ''] = name.split(/^AWS::/);
@@ -305,10 +307,12 @@ export function typeOf(name: string): ResourceType | null {
   return WITHOUT_MEANING.test(name) ? NAMED_ONLY : null;
 }
 
-/** What no two resources share. `serial`: the how-manieth of its stack it is; none is used twice. */
+/**
+ * Returns a globally unique resource key. `serial` is the resource's sequence number in its stack, and is never reused.
+ */
 export const keyOf = ({ stackId }: StackContext, name: string, serial: number): string =>
   sha256([stackId, name, serial].join('\n'));
 
-/** Whether a change needs another resource in the place of this one. */
+/** Whether a property change requires replacing the resource. */
 export const isReplaced = ({ fixed }: ResourceType, before: JsonMap, after: JsonMap): boolean =>
   fixed.some((name) => !isSameJson(own(before, name), own(after, name)));

@@ -49,7 +49,7 @@ export const wordsOf = (value: string): readonly string[] =>
       ),
   );
 
-/** Those that are the same on every host for the system unit skep.service. */
+/** The specifiers that have the same value on every host for the system unit skep.service. */
 const SPECIFIERS: Readonly<Record<string, string>> = {
   '%': '%',
   C: '/var/cache',
@@ -62,14 +62,14 @@ const SPECIFIERS: Readonly<Record<string, string>> = {
   t: '/run',
 };
 
-/** Null: the text has a specifier that is invalid or depends on the host. */
+/** Returns null if the text has a specifier that is invalid or depends on the host. */
 export function expandSpecifiers(text: string): string | null {
   const pattern = /%([%A-Za-z0-9])/g;
   if ([...text.matchAll(pattern)].some(([, letter = '']) => SPECIFIERS[letter] === undefined)) return null;
   return text.replace(pattern, (_, letter: string) => SPECIFIERS[letter] ?? '');
 }
 
-/** Null: the word is not `NAME=value`, and systemd ignores it. */
+/** Returns null if the word is not `NAME=value`. systemd ignores such words. */
 export function assignmentOf(word: string): Assignment | null {
   const at = word.indexOf('=');
   return at > 0 && isName(word.slice(0, at)) ? [word.slice(0, at), word.slice(at + 1)] : null;

@@ -2,16 +2,13 @@ import type { Resource, Template } from './template.ts';
 
 /** How a pool of a cluster is bound to a template: `spec.aws.template.pools`. */
 export interface Binding {
-  /** Logical name of its Auto Scaling group. */
+  /** The logical ID of the pool's Auto Scaling group. */
   readonly group: string;
-  /** The parameter that says how many machines it has. */
+  /** The parameter that sets the pool's size. */
   readonly countParameter: string;
 }
 
-/**
- * How a template differs from what a cluster needs. skep cannot work with what is `wrong`. It can with what is `odd`,
- * and the operator should know of it.
- */
+/** How a template differs from what a cluster needs. `wrong` lists errors, and `odd` lists warnings. */
 export interface Judgement {
   readonly wrong: readonly string[];
   readonly odd: readonly string[];
@@ -19,7 +16,7 @@ export interface Judgement {
 
 const GROUP = 'AWS::AutoScaling::AutoScalingGroup';
 
-/** @param parameters values that the document gives */
+/** @param parameters the values from the spec */
 export function judgeBindings(
   { Parameters = {}, Resources = {} }: Template,
   pools: Readonly<Record<string, Binding>>,

@@ -1,19 +1,19 @@
 import { Lexer } from 'yaml';
 
-/** Parts of the library's lexer that it does not promise to keep. A test fails when they change. */
+/** Private members of the YAML library's lexer. A test fails if they change. */
 interface Inside {
-  /** How far a line is indented at least that goes on with something. */
+  /** The minimum indentation of a continuation line. */
   indentNext: number;
   parseQuotedScalar(): Generator<string>;
   parseFlowCollection(): Generator<string>;
 }
 
-/** Lexemes that are no part of the text. */
+/** Control lexemes that are not part of the text. */
 const MARKS = ['\x02', '\x18', '\x1f'];
 
 /**
- * Indents the later lines of what is in quotes or brackets as far as the YAML library wants it. CloudFormation takes them at any column, where
- * their white space means nothing either.
+ * Indents the continuation lines of quoted scalars and flow collections as the YAML library requires. CloudFormation
+ * accepts them at any column, and their whitespace is not significant.
  */
 export function indentContinued(text: string): string {
   const lexer = new Lexer();
@@ -32,7 +32,7 @@ export function indentContinued(text: string): string {
   for (const lexeme of lexer.lex(text)) {
     if (MARKS.includes(lexeme)) continue;
     const isOpening = lexeme === '[' || lexeme === '{';
-    // Further to the right than the key that this belongs to, wherever that is.
+    // Indent past the parent key, wherever that is.
     if (depth === 0) pad = ' '.repeat(column + 1);
     if (isOpening) depth++;
     const isContinued = depth > 0 || /^["']/.test(lexeme);

@@ -1,26 +1,26 @@
 import { type Binding, judgeBindings } from './bindings.ts';
 import { MAX_BODY_BYTES, MAX_STORED_BYTES, minify, readTemplate } from './template.ts';
 
-/** The judgement on a user's own template. */
+/** The result of validating a custom template. */
 export interface JudgedTemplate {
   /** The text as skep sends it. */
   readonly body: string;
-  /** True: the text is too long to send, so CloudFormation fetches it from the bucket. */
+  /** True if the body is too large to send inline, so CloudFormation fetches it from the bucket. */
   readonly isStored: boolean;
-  /** Why it cannot be sent. Empty: it can. */
+  /** Errors that prevent sending the template. */
   readonly wrong: readonly string[];
-  /** What the operator should know about it. */
+  /** Warnings for the operator. */
   readonly odd: readonly string[];
 }
 
 interface DeclaredTemplate {
   readonly pools: Readonly<Record<string, Binding>>;
   readonly parameters: Readonly<Record<string, unknown>>;
-  /** Null: the document names no bucket. */
+  /** Null if the spec names no bucket. */
   readonly bucket: string | null;
 }
 
-/** @param declared what the document says about the template */
+/** @param declared the spec's template settings */
 export function judgeTemplate(text: string, declared: DeclaredTemplate): JudgedTemplate {
   try {
     const template = readTemplate(text);

@@ -14,16 +14,16 @@ export interface Resource {
 }
 
 /**
- * The longest text that CreateChangeSet takes, in bytes (AWS CloudFormation quotas). CloudFormation fetches a longer
- * one from a bucket.
+ * The maximum inline template size for CreateChangeSet (AWS CloudFormation quotas). Larger templates are fetched from a
+ * bucket.
  */
 export const MAX_BODY_BYTES = 51_200;
-/** The longest text that CloudFormation takes from a bucket, in bytes: 1 MB (AWS CloudFormation quotas). */
+/** The maximum size of a template in a bucket: 1 MB (AWS CloudFormation quotas). */
 export const MAX_STORED_BYTES = 1_000_000;
 
 const isJson = (text: string): boolean => text.trimStart().startsWith('{');
 
-/** Throws an Error with a text for people when the text is no template. */
+/** Throws a user-facing Error if the text is not a template. */
 export function readTemplate(written: string): Template {
   const text = written.replace(/^\uFEFF/, '');
   const template = isJson(text) ? fromJson(text) : fromYaml(text);
@@ -32,10 +32,10 @@ export function readTemplate(written: string): Template {
   return template as Template;
 }
 
-/** Texts, and commas before the end of a list or a mapping. */
+/** Matches strings and trailing commas. */
 const TEXT_OR_LAST_COMMA = /("(?:\\.|[^"\\])*")|,(?=\s*[}\]])/g;
 
-/** CloudFormation takes a comma too many, and YAML within braces. Some tools of Amazon's write them. */
+/** CloudFormation accepts trailing commas, and YAML within braces. Some AWS tools generate them. */
 function fromJson(text: string): unknown {
   try {
     return JSON.parse(text.replace(TEXT_OR_LAST_COMMA, (_, kept?: string) => kept ?? ' '));
@@ -43,7 +43,7 @@ function fromJson(text: string): unknown {
     try {
       return fromYaml(text);
     } catch {
-      // What is wrong with it as JSON says more.
+      // The JSON error is more informative.
     }
     const { message } = error as Error;
     const [what = '', offset = text.length] = message.split(/ (?:in JSON )?at position (\d+).*/s);
@@ -52,16 +52,16 @@ function fromJson(text: string): unknown {
   }
 }
 
-/** Of a key that stands twice CloudFormation takes the last one, without a word. */
+/** CloudFormation silently uses the last of duplicate keys. */
 const YAML = { schema: 'failsafe', uniqueKeys: false, logLevel: 'silent' } as const;
 
-/** Reads every scalar as the text that is written there. CloudFormation makes of it what a property needs. */
+/** Reads every scalar as a string. CloudFormation converts it to the property's type. */
 const fromYaml = (text: string): unknown => parseYaml(text).toJS();
 
-/** Where nothing stands after a key or a dash in a template that can be read. CloudFormation takes that for `null`, and refuses it. */
+/** The paths of empty values in a parseable template. CloudFormation reads them as `null` and rejects them. */
 export function emptyValuesIn(written: string): readonly string[] {
   const found: string[] = [];
-  // JSON has a word for it.
+  // JSON has no empty values, only an explicit `null`.
   if (isJson(written)) return found;
   visit(parseYaml(written), {
     Scalar(key, { type, source, tag }, path) {
@@ -79,13 +79,13 @@ function parseYaml(text: string): Document.Parsed {
   };
   const strictly = read(text);
   const { document, wrong } = strictly.wrong ? read(indentContinued(text)) : strictly;
-  // Where a quote is missing, only the strict reader knows in which line. The other one takes the next quote for it.
+  // Only the strict parser reports the line of a missing quote. The lenient one matches the next quote instead.
   const first = wrong?.code === 'TAG_RESOLVE_FAILED' ? wrong : strictly.wrong;
   if (wrong && first) throw new Error(`not YAML: ${yamlProblem(first)}`);
   return document;
 }
 
-/** Leaves out what CloudFormation does not need: white space and comments. */
+/** Removes whitespace and comments. */
 export const minify = (template: Template): string => JSON.stringify(template);
 
 /** All functions with a short form (AWS CloudFormation User Guide, "Intrinsic function reference"). */

@@ -1,7 +1,7 @@
 import { clusterSpecJsonSchema } from './json-schema.ts';
 import type { Path } from './place.ts';
 
-/** The part of a JSON Schema that messages are made of. */
+/** The subset of JSON Schema that error messages use. */
 export interface Field {
   readonly type?: string | readonly string[];
   readonly enum?: readonly unknown[];
@@ -23,7 +23,7 @@ let root: Field | null = null;
 
 type Written = 'mapping' | 'scalar' | 'other';
 
-/** What the schema says of `path`; null when it says nothing. Of several choices it is the one for what is `written`. */
+/** The schema for `path`, or null if there is none. For a union, picks the alternative that matches `written`. */
 export function fieldAt(path: Path, written: Written = 'other'): Field | null {
   root ??= clusterSpecJsonSchema() as Field;
   let field: Field | null = root;
@@ -37,13 +37,13 @@ export function fieldAt(path: Path, written: Written = 'other'): Field | null {
   return field && unwrap(field, written);
 }
 
-/** The JSON type of a field; `null` beside it is left out. */
+/** A field's JSON type, ignoring `null`. */
 export function typeOf(field: Field): string {
   const types = Array.isArray(field.type) ? field.type : [field.type];
   return types.find((type) => type !== 'null') ?? 'any';
 }
 
-/** What a field takes, for the brackets of a message. Empty when its type says everything. */
+/** The allowed values of a field, for an error message. Empty if the type is the only constraint. */
 export function allowedText(field: Field): string {
   if (field.const !== undefined) return String(field.const);
   if (field.enum) return field.enum.map(String).join(', ');
@@ -56,11 +56,11 @@ export function allowedText(field: Field): string {
   return '';
 }
 
-/** Leaves out `null` as a second choice, since it says nothing in a message. */
+/** Drops the `null` alternative, which adds nothing to a message. */
 function unwrap(field: Field, written: Written): Field {
   const choices = (field.anyOf ?? []).filter(({ type }) => type !== 'null');
   if (choices.length === 1) return choices[0] ?? field;
-  // A field with examples speaks for all its choices.
+  // A field's examples cover all its alternatives.
   const fits = ({ type, properties }: Field) => (written === 'mapping' ? properties : type === 'integer');
   return (written !== 'other' && !field.examples && choices.find(fits)) || field;
 }

@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { idOf, network } from './aws-network.ts';
 
-/** The load balancer of a cluster on AWS. It opens ports to the world and costs money, so there is none by default. */
+/** A cluster's AWS load balancer. Off by default, because it exposes ports publicly and costs money. */
 
 const port = () => z.int().min(1).max(65_535);
 const CERTIFICATE = /^arn:aws[a-z-]*:(acm|iam):\S+:(certificate|server-certificate)\/\S+$/;

@@ -1,10 +1,10 @@
 import { z } from 'zod';
 
-/** The fields of a pool's machines on EC2. */
+/** EC2 settings for a pool's machines. */
 
 const DISK_TYPES = ['gp3', 'gp2'] as const;
 
-/** Amazon's names are an instance family and a size, e.g. `t3.medium`, `u-6tb1.56xlarge`. */
+/** An instance family and a size, e.g. `t3.medium`, `u-6tb1.56xlarge`. */
 const instanceType = z
   .string()
   .regex(/^[a-z][a-z0-9-]*\.[a-z0-9-]+$/, 'an instance type such as t3.medium')

@@ -1,27 +1,23 @@
 import { z } from 'zod';
 import { networkFault, parseNetwork } from './network.ts';
 
-/** Where the machines of a cluster on AWS are, and who reaches them how. Nothing else comes in from outside. */
+/** The network and ingress rules of an AWS cluster. No other inbound traffic is allowed. */
 
 export const DEFAULT_CIDR = '172.20.0.0/16';
-/**
- * The shipped template has this many parameters for networks. EC2's quota is 60 for each security group (Amazon VPC
- * quotas).
- */
+/** The bundled template has this many ingress parameters. EC2's quota is 60 per security group (Amazon VPC quotas). */
 export const MAX_INGRESS = 20;
 /** A machine has at most five security groups (Amazon VPC quotas), and three of them are skep's. */
 const MAX_SECURITY_GROUPS = 2;
 
 /**
- * The base template cuts a VPC into quarters, and each of three zones gets one. This is the number of address bits in a
- * quarter.
+ * The number of host bits in one subnet. The base template splits the VPC into quarters, one for each of three zones.
  */
 export const hostBits = (cidr = DEFAULT_CIDR): number => 30 - (parseNetwork(cidr)?.prefix ?? 16);
-/** AWS keeps five addresses of each subnet (Amazon VPC User Guide, "Subnet CIDR blocks"). */
+/** AWS reserves five addresses in each subnet (Amazon VPC User Guide, "Subnet CIDR blocks"). */
 export const machinesPerZone = (cidr?: string): number => 2 ** hostBits(cidr) - 5;
 export const MADE_ZONES = 3;
 
-/** A quarter of a VPC is a /24 at least; AWS takes none larger than a /16. */
+/** Each quarter of the VPC must be at least a /24, and AWS allows no VPC larger than a /16. */
 const isWideEnough = (text: string): boolean => {
   const network = parseNetwork(text);
   return network === null || (network.prefix >= 16 && network.prefix <= 22);
@@ -109,7 +105,7 @@ interface Reach {
   readonly access: z.output<typeof awsAccessSchema>;
 }
 
-/** What comes in from outside, each once: `protocol,port,network`. */
+/** The unique ingress rules, as `protocol,port,network`. */
 export function ingressOf({ network, access }: Reach): readonly string[] {
   const allowed = network.allow.flatMap(({ port, protocol, from }) =>
     from.map((each) => `${protocol},${port},${each}`),

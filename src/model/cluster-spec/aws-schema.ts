@@ -4,14 +4,16 @@ import { awsAccessSchema, awsNetworkSchema } from './aws-network.ts';
 import { awsTagsSchema } from './aws-tags.ts';
 import { awsParametersSchema, awsTemplateSchema, MAX_VALUE } from './aws-template.ts';
 
-/** The fields of a cluster that only AWS has. Only implemented fields are here. */
+/** AWS-specific cluster fields. Lists only implemented fields. */
 
-/** A parameter of a stack takes 4,096 characters (AWS CloudFormation quotas). In Base64 that is this many bytes. */
+/**
+ * A stack parameter is limited to 4,096 characters (AWS CloudFormation quotas), which encode this many bytes in Base64.
+ */
 export const MAX_PARAMETER_BYTES = 3_072;
 const MAX_SCRIPT_BYTES = 2_048;
 /**
- * User data takes 16,384 bytes (Amazon EC2 User Guide). skep's own script leaves this many for the values of a
- * document.
+ * User data is limited to 16,384 bytes (Amazon EC2 User Guide). skep's own script leaves this many for values from the
+ * spec.
  */
 export const USER_DATA_ROOM = 10_250;
 export const bytesOf = (text: string): number => new TextEncoder().encode(text).length;
@@ -25,7 +27,7 @@ const ownScript = () =>
     .nullable()
     .default(null);
 
-/** So many policies a role may have (IAM and AWS STS quotas). */
+/** The maximum number of policies per role (IAM and AWS STS quotas). */
 const MAX_POLICIES = 10;
 
 export const awsSchema = z.strictObject({

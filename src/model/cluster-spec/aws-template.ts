@@ -1,8 +1,8 @@
 import { z } from 'zod';
 
-/** A user's own CloudFormation template, in place of those that skep ships. */
+/** A custom CloudFormation template that replaces the bundled ones. */
 
-/** Logical names and parameters of CloudFormation (User Guide, "Template anatomy"). */
+/** CloudFormation logical IDs and parameter names (User Guide, "Template anatomy"). */
 const logicalName = () => z.string().regex(/^[A-Za-z0-9]{1,255}$/, 'a name of letters and digits');
 
 const binding = z.strictObject({
@@ -37,7 +37,7 @@ export const awsTemplateSchema = z.strictObject({
 /** The longest value of a parameter, in characters (AWS CloudFormation quotas). */
 export const MAX_VALUE = 4_096;
 
-/** Where skep finds a value that should not be in the document. */
+/** The source of a value that should not be in the spec. */
 const sourceSchema = z
   .strictObject({
     fromEnv: z
@@ -57,7 +57,7 @@ const sourceSchema = z
 
 export type ParameterSource = z.output<typeof sourceSchema>;
 
-/** Numbers and booleans are sent as text, which is all that CloudFormation knows. */
+/** Numbers and booleans are sent as strings, the only type that CloudFormation accepts. */
 const valueSchema = z.union([z.string().max(MAX_VALUE), z.number(), z.boolean(), sourceSchema]);
 
 export const isSource = (value: z.output<typeof valueSchema>): value is ParameterSource => typeof value === 'object';

@@ -1,12 +1,12 @@
 import { z } from 'zod';
 import { sshSchema } from './ssh-schema.ts';
 
-/** Machines that a program outside skep rents. The schema has only fields that skep supports. */
+/** Machines that an external cloud plugin creates. Lists only supported fields. */
 
-/** A name, never a path: a document brings no program. */
+/** A name, never a path: a spec must not supply its own executable. */
 const PROGRAM = /^[a-z0-9][a-z0-9-]{0,39}$/;
 
-/** What a program makes a machine from. */
+/** The settings from which a plugin creates a machine. */
 export const settings = () =>
   z.record(z.string(), z.union([z.string(), z.number(), z.boolean(), z.array(z.union([z.string(), z.number()]))]));
 
@@ -48,12 +48,12 @@ export const cloudSchema = z.strictObject({
     .describe('true: nodes may speak to each other over the internet. false: skep founds no swarm there'),
 });
 
-/** The block in a normalised document. */
+/** `spec.cloud`, normalized. */
 export type CloudBlock = z.output<typeof cloudSchema>;
 
 type Settings = CloudBlock['machine'];
 
-/** What the machines of one pool may be made from, one after the other: `type` may be a list. */
+/** A pool's machine settings in order of preference, since `type` may be a list. */
 export function choicesOf({ machine, pools }: CloudBlock, pool: string): readonly [Settings, ...Settings[]] {
   const settings = { ...machine, ...pools[pool] };
   const [first, ...others] = [settings.type]
@@ -62,5 +62,5 @@ export function choicesOf({ machine, pools }: CloudBlock, pool: string): readonl
   return [first ?? settings, ...others];
 }
 
-/** What the machines of one pool are made from when there is room, or those of no pool in particular. */
+/** A pool's preferred machine settings, or the cluster-wide ones if no pool is given. */
 export const settingsOf = (block: CloudBlock, pool = ''): Settings => choicesOf(block, pool)[0];

@@ -1,14 +1,12 @@
 import type { ParsedDocument } from './parse.ts';
 
 interface SpecFile {
-  /** With `/`, and relative to the same folder in all files. */
+  /** Slash-separated, and relative to the same directory for all files. */
   readonly path: string;
   readonly documents: readonly ParsedDocument[];
 }
 
-/**
- * Leaves out what stands in compose files that a document names: it is something else than a ClusterSpec, and right there.
- */
+/** Drops the non-ClusterSpec documents in Compose files that a spec references, since they are expected there. */
 export function withoutComposeFiles<F>(
   files: readonly F[],
   read: (file: F) => SpecFile,
@@ -28,7 +26,7 @@ const composeFilesOf = ({ path, documents }: SpecFile): readonly string[] =>
     (spec?.spec.stacks ?? []).flatMap(({ compose }) => compose.map((one) => beside(path, one))),
   );
 
-/** `../app.yaml` beside `clusters/shop.yaml` is `app.yaml`. */
+/** `../app.yaml` relative to `clusters/shop.yaml` is `app.yaml`. */
 function beside(path: string, other: string): string {
   const steps = [...path.split('/').slice(0, -1)];
   for (const step of other.split('/')) {

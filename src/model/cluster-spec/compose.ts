@@ -1,28 +1,28 @@
 import { Composer, type CST, type Document, Lexer, LineCounter, Parser } from 'yaml';
 
 /**
- * The deepest nesting of a file, counting every mapping and list. The schema needs 8. It is checked before the library
- * composes the document: its composer recurses, and V8 aborts the whole process (also from a worker thread) when a
- * regular expression is compiled on an exhausted stack.
+ * The maximum nesting of mappings and lists. The schema needs 8. Checked before composing, because the library's
+ * composer is recursive, and V8 aborts the whole process (even from a worker thread) if it compiles a regular
+ * expression on an exhausted stack.
  */
 export const MAX_DEPTH = 50;
 
 export interface Composed {
   readonly documents: readonly Document.Parsed[];
   readonly lines: LineCounter;
-  /** The offset at which the nesting became too deep. Then there are no documents. */
+  /** The offset at which the nesting limit was exceeded. If set, there are no documents. */
   readonly tooDeepAt: number | null;
 }
 
 /**
- * Reads all documents of a text as YAML 1.2 core. `uniqueKeys` is off, since it is quadratic in the library. `locate`
- * finds duplicate keys.
+ * Parses all documents as YAML 1.2 core. `uniqueKeys` is off because the library's check is quadratic; `locate` finds
+ * duplicate keys instead.
  */
 export function compose(text: string): Composed {
   const lines = new LineCounter();
   const parser = new Parser(lines.addNewLine);
   const tokens: CST.Token[] = [];
-  lines.addNewLine(0); // `Parser.parse` does this, and here the lexemes are passed one by one
+  lines.addNewLine(0); // normally done by `Parser.parse`, which is bypassed here
   for (const lexeme of new Lexer().lex(text)) {
     tokens.push(...parser.next(lexeme));
     if (parser.stack.length > MAX_DEPTH + 1) return { documents: [], lines, tooDeepAt: parser.offset };

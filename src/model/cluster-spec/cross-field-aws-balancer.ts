@@ -12,7 +12,7 @@ export function complainOfBalancer(root: Located, complainAt: ComplainAt): void 
     const [port, to] = ['port', 'to'].map((key) => partAt(root, [...path, key])?.value);
     if (seen.has(port)) complainAt([...path, 'port'], `${port} is there twice (allowed: each port once)`);
     seen.add(port);
-    // Whoever reaches these ports can join the swarm.
+    // Anyone who reaches these ports can join the swarm.
     if (to === 2377 || to === 7946)
       complainAt([...path, 'to'], `${to} is for the swarm's own nodes (allowed: another one)`);
   }

@@ -7,9 +7,7 @@ const LABELS: Path = ['metadata', 'labels'];
 const TAGS: Path = ['spec', 'aws', 'tags'];
 const PARAMETERS: Path = ['spec', 'aws', 'parameters'];
 
-/**
- * Checks the tags of stacks, which are labels and tags together. No other check tells whether AWS accepts the labels.
- */
+/** Validates the stack tags, which combine labels and tags. No other check validates labels against AWS's rules. */
 export function complainOfTags(root: Located, complainAt: ComplainAt): void {
   const labels = entriesAt(root, LABELS);
   const tags = entriesAt(root, TAGS);
@@ -20,13 +18,13 @@ export function complainOfTags(root: Located, complainAt: ComplainAt): void {
   }
   for (const { path, key } of tags)
     if (labels.some((label) => label.key === key)) complainAt(path, 'is a label too (allowed: one of them)');
-  // A parameter whose value comes from elsewhere adds one tag, with the digest of that value.
+  // Each parameter with an external source adds one tag, holding the digest of its value.
   const sourced = entriesAt(root, PARAMETERS).filter(({ value }) => typeof value === 'object' && value !== null);
   const count = labels.length + tags.length + sourced.length;
   const [first = TAGS] = [TAGS, LABELS, PARAMETERS].filter((path) => partAt(root, path) !== null);
   if (count > MAX_TAGS)
     complainAt(first, `${count} tags, labels and parameters from elsewhere among them (allowed: ${MAX_TAGS})`);
-  if (partAt(root, ['spec', 'aws', 'template']) !== null) return; // machines of a user's own template may not read their tags
+  if (partAt(root, ['spec', 'aws', 'template']) !== null) return; // machines from a custom template might not read their tags
   for (const { path, key } of [...labels, ...tags])
     if (TAG_KEY.test(key) && !METADATA_KEY.test(key))
       complainAt(path, 'is no key that a machine has in its metadata (allowed: A-Z, a-z, 0-9 and _.:=+@-)');

@@ -4,7 +4,7 @@ import { type ComplainAt, poolPaths, textsAt } from './written.ts';
 
 const AWS: Path = ['spec', 'aws'];
 const TEMPLATE: Path = [...AWS, 'template'];
-/** The fields from which skep's own templates are made. Another template has parameters instead. */
+/** Fields that configure the bundled templates. A custom template uses parameters instead. */
 const OF_OURS = [
   'image',
   'agent',
@@ -17,10 +17,7 @@ const OF_OURS = [
   'nodePolicies',
 ];
 
-/**
- * With a user's own template, the document must not set what skep's templates make, and it must bind each pool to the
- * template.
- */
+/** With a custom template, the spec must bind every pool to it, and must not set fields of the bundled templates. */
 export function complainOfTemplate(root: Located, complainAt: ComplainAt): void {
   const block = partAt(root, AWS);
   if (block === null || block.entries === undefined) return;

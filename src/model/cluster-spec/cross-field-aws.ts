@@ -10,7 +10,7 @@ import { DEFAULT_DATA_PATH_PORT } from './schema.ts';
 import { type ComplainAt, type Item, pathsAt, poolPaths, textsAt } from './written.ts';
 
 const BLOCK: Path = ['spec', 'aws'];
-/** How many bytes the settings for CloudWatch logs add to daemon.json at most. */
+/** The most bytes that the CloudWatch Logs settings add to daemon.json. */
 const LOGS_BYTES = 200;
 const NETWORK: Path = [...BLOCK, 'network'];
 const BACKUPS: Path = ['spec', 'backups'];
@@ -26,7 +26,7 @@ export function complainOfAws(root: Located, complainAt: ComplainAt): void {
     complainAt(BACKUPS, 'requires spec.aws.access.ssh, because skep runs backups on the instances over SSH');
   complainOfTags(root, complainAt);
   complainOfTemplate(root, complainAt);
-  if (partAt(root, [...BLOCK, 'template']) !== null) return; // the template makes everything else
+  if (partAt(root, [...BLOCK, 'template']) !== null) return; // the template defines everything else
   if (textsAt(root, POLICIES).length > 0 && partAt(root, [...BLOCK, 'templateVersion'])?.value !== 2)
     complainAt(POLICIES, 'are given by templates of version 2 (allowed: with templateVersion: 2)');
   complainOfImage(root, complainAt);
@@ -63,7 +63,7 @@ function complainOfPlace(root: Located, complainAt: ComplainAt): void {
   if (partAt(root, cidr) !== null) complainAt(cidr, 'is of a VPC that is made (allowed: vpcId or cidr)');
 }
 
-/** The zones of a pool must be in the region. With given subnets the document does not say which zones they are in. */
+/** A pool's zones must be in the region. With existing subnets, the spec does not say which zones they are in. */
 function complainOfZones(root: Located, complainAt: ComplainAt): void {
   const region = textsAt(root, [...BLOCK, 'region'])[0]?.text;
   const isGiven = textsAt(root, [...NETWORK, 'vpcId']).length > 0;
@@ -106,7 +106,7 @@ function complainOfIngress(root: Located, complainAt: ComplainAt): void {
   for (const rule of rules) {
     const [port, protocol] = ['port', 'protocol'].map((key) => partAt(root, [...rule, key])?.value);
     const own = port === 2377 || port === 7946 || (port === dataPathPort && protocol === 'udp');
-    // Whoever reaches these ports can join the swarm or put packets into its overlay networks.
+    // Anyone who reaches these ports can join the swarm or inject packets into its overlay networks.
     if (own) complainAt([...rule, 'port'], `${port} is for the swarm's own nodes (allowed: another one)`);
   }
   const count = [...rules.map((rule): Path => [...rule, 'from']), [...BLOCK, 'access', 'ssh', 'from']].reduce(
@@ -131,7 +131,7 @@ function complainOfEngine(root: Located, complainAt: ComplainAt): void {
       complainAt([...path, key], 'is set by spec.aws.enableCloudWatchLogs (allowed: one of them)');
 }
 
-/** Machines get all of this in one text, their user data. Everything except the agent's address is in Base64. */
+/** All these values share the user data limit. Everything except the agent's URL is Base64-encoded. */
 function complainOfUserData(root: Located, complainAt: ComplainAt): void {
   const source: Path = [...BLOCK, 'agent', 'source'];
   const text = (path: Path): string => textsAt(root, path)[0]?.text ?? '';

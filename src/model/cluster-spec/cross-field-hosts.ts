@@ -16,7 +16,7 @@ export function complainOfHosts(root: Located, complainAt: ComplainAt): void {
   complainOfWhatStays(root, complainAt);
 }
 
-/** skep would ask for a host with two lines twice, and let it join twice. */
+/** A host with two entries would be requested twice and joined twice. */
 function complainOfDoubles(root: Located, complainAt: ComplainAt): void {
   for (const key of ['name', 'ssh', 'address']) {
     const firsts = new Map<string, Path>();
@@ -28,7 +28,7 @@ function complainOfDoubles(root: Located, complainAt: ComplainAt): void {
   }
 }
 
-/** Each pool needs as many machines as its count says: first its own, then spares, which serve any pool of workers. */
+/** Each pool needs enough machines for its count: first its own, then spares, which can serve any worker pool. */
 function complainOfPools(root: Located, complainAt: ComplainAt): void {
   const lines = pathsAt(root, MACHINES);
   const asked = lines.map((line) => textsAt(root, [...line, 'pool'])[0] ?? null);
@@ -43,7 +43,7 @@ function complainOfPools(root: Located, complainAt: ComplainAt): void {
   }
   let spares = asked.filter((item) => item === null).length;
   for (const { path, name } of pools) {
-    // The rest of a range is used as far as there are machines.
+    // Above `min`, a range uses only the machines that are available.
     const count = (partAt(root, [...path, 'count', 'min']) ?? partAt(root, [...path, 'count']))?.value;
     if (typeof count !== 'number') continue;
     const own = asked.filter((item) => item?.text === name).length;
@@ -59,7 +59,7 @@ function complainOfPools(root: Located, complainAt: ComplainAt): void {
   }
 }
 
-/** skep refuses fields that it would ignore, since the author meant something by them. */
+/** Rejects fields that would be ignored, since the author expects them to have an effect. */
 function complainOfWhatStays(root: Located, complainAt: ComplainAt): void {
   for (const path of poolPaths(root)) {
     for (const key of ['zones', 'machine'])
@@ -70,7 +70,7 @@ function complainOfWhatStays(root: Located, complainAt: ComplainAt): void {
   if (isSaid(root, config)) complainAt(config, 'the daemon.json of a host is its own (allowed: without it)');
 }
 
-/** An empty value says nothing: a document with every default filled in has it too. */
+/** An empty value counts as unset, because a spec with all defaults filled in contains it too. */
 function isSaid(root: Located, path: Path): boolean {
   const value = partAt(root, path)?.value ?? null;
   return value !== null && Object.keys(Object(value)).length > 0;

@@ -13,8 +13,8 @@ import { DEFAULT_SUBNET_SIZE, DEFAULT_ZONES } from './schema.ts';
 import { addressPools, type ComplainAt, pathsAt, poolPaths, textsAt } from './written.ts';
 
 /**
- * Checks that need more than one field. They read the document as it is written and skip parts of the wrong type, so
- * they also run when other fields are wrong.
+ * Validations that span several fields. They read the raw document and skip values of the wrong type, so they run even
+ * if other fields are invalid.
  */
 export function complainAcrossFields(root: Located, complainAt: ComplainAt): void {
   const written = partAt(root, ['spec', 'provider'])?.value;
@@ -40,7 +40,7 @@ function complainOfCare(root: Located, provider: ProviderKind, complainAt: Compl
     complainAt(images, 'is for machines that skep reaches by ssh (allowed: on hosts and cloud)');
 }
 
-/** A stack waits for those before it only, so none can wait for itself. */
+/** A stack can depend only on earlier stacks, which rules out cycles. */
 function complainOfStacks(root: Located, complainAt: ComplainAt): void {
   const before: string[] = [];
   for (const path of pathsAt(root, ['spec', 'stacks'])) {
@@ -55,7 +55,7 @@ function complainOfStacks(root: Located, complainAt: ComplainAt): void {
   }
 }
 
-/** Checks for clusters of one provider only. */
+/** Provider-specific validations. */
 const OF_PROVIDER: Readonly<Record<ProviderKind, (root: Located, complainAt: ComplainAt) => void>> = {
   aws: complainOfAws,
   cloud: complainOfCloud,
@@ -120,7 +120,7 @@ function complainOfPublish(root: Located, complainAt: ComplainAt): void {
   }
 }
 
-/** Some nodes must take tasks. */
+/** At least one node must accept tasks. */
 function complainOfDrainedManagers(root: Located, complainAt: ComplainAt): void {
   const path = ['spec', 'managers', 'availability'];
   if (partAt(root, path)?.value !== 'Drain') return;
@@ -137,7 +137,7 @@ function complainOfRanges(root: Located, complainAt: ComplainAt): void {
   }
 }
 
-/** A rollout cannot replace any node of a pool that may have neither one node more nor one fewer. */
+/** A rollout cannot replace nodes if both `maxSurge` and `maxUnavailable` are 0. */
 function complainOfStuckRollouts(root: Located, complainAt: ComplainAt): void {
   const block = ['spec', 'rollout'];
   for (const path of [block, ...pathsAt(root, ['spec', 'workers']).map((pool) => [...pool, 'rollout'])]) {

@@ -3,7 +3,7 @@ const UNIT_MS = { d: 86_400_000, h: 3_600_000, m: 60_000, s: 1_000, ms: 1 } as c
 /** `30s`, `15m`, `1h30m`, `90d`, `250ms`: each unit at most once, from large to small. */
 export const DURATION_PATTERN = /^(?=\d)(\d+d)?(\d+h)?(\d+m(?!s))?(\d+s)?(\d+ms)?$/;
 
-/** Milliseconds of a duration that the schema has accepted. */
+/** Converts a validated duration to milliseconds. */
 export function durationMs(text: string): number {
   let total = 0;
   for (const [, amount, unit] of text.matchAll(/(\d+)(ms|d|h|m|s)/g)) {
@@ -12,7 +12,7 @@ export function durationMs(text: string): number {
   return total;
 }
 
-/** The shortest text for people, e.g. `1m30s`. Below a second in ms. */
+/** Formats a duration compactly, e.g. `1m30s`. Uses ms below one second. */
 export function describeDuration(ms: number): string {
   if (ms < 1_000) return `${Math.round(ms)}ms`;
   let rest = Math.round(ms / 1_000);

@@ -15,7 +15,7 @@ const key = z
     error: ({ input }) => `${REFUSED[String(input)]} (allowed: any other key of daemon.json)`,
   });
 
-/** The content of daemon.json. The engine itself judges it. Only what would break a node is refused here. */
+/** The content of daemon.json. The engine validates it, so only settings that would break a node are rejected here. */
 export const engineConfig = z.record(key, z.unknown()).superRefine((config, context) => {
   const refuse = (path: (string | number)[], message: string): void =>
     context.addIssue({ code: 'custom', path, message });

@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { DURATION_PATTERN, durationMs } from './duration.ts';
 
-/** Kinds of values that several fields take. */
+/** Value types shared by several fields. */
 
 const LONGEST = '365d';
 
@@ -19,7 +19,7 @@ export const durationOf = (least: string, longest = LONGEST) =>
     error: `too short (allowed: at least ${least})`,
   });
 
-/** Nodes of a pool, as a number or as a share of its count. */
+/** A number of nodes, or a percentage of the pool's count. */
 export const nodesOrPercent = () =>
   z.union([
     z.int().min(0).max(1000),

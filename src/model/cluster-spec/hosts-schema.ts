@@ -5,7 +5,7 @@ import { parseAddress } from './network.ts';
 import { DESTINATION } from './ssh-destination.ts';
 import { sshSchema } from './ssh-schema.ts';
 
-/** Servers that people already have, which skep reaches by ssh. The schema has only fields that skep supports. */
+/** Existing servers that skep reaches over SSH. Lists only supported fields. */
 
 /** A host name as Linux allows it and Docker lists it. */
 const HOSTNAME = /^[A-Za-z0-9]([A-Za-z0-9._-]{0,62}[A-Za-z0-9])?$/;
@@ -61,6 +61,6 @@ export const hostsSchema = z.strictObject({
     .describe('The servers, in the order in which pools take them'),
 });
 
-/** The block in a normalised document. */
+/** `spec.hosts`, normalized. */
 export type HostsBlock = z.output<typeof hostsSchema>;
 export type HostLine = HostsBlock['machines'][number];

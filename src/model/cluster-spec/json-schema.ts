@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { clusterSpecSchema } from './schema.ts';
 
-/** The JSON Schema (draft 7) of what people write, with defaults left out. For editors and `skep schema`. */
+/** The JSON Schema (draft 7) of a spec as written, before defaults. For editors and `skep schema`. */
 export function clusterSpecJsonSchema(): Record<string, unknown> {
   const { $schema, ...rest } = z.toJSONSchema(clusterSpecSchema, { target: 'draft-7', io: 'input' });
   return {

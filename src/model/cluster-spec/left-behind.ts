@@ -9,19 +9,20 @@ interface Finding {
 const CONFLICT = 'a merge conflict was left here (allowed: one side of it, without the lines that git put in)';
 const FENCE = 'a fence, as in Markdown, was left here (allowed: only the lines between two fences)';
 
-/** YAML allows no tab here; its parser complains of another place. */
+/** YAML forbids a tab here, but its parser reports the wrong position. */
 const TAB = /^ *\t\s*(?:- |[\w"'-]+:)/m;
 
-/** What no keyboard types by itself. */
+/** Unusual whitespace and invisible characters. */
 const ODD = '[\\u0085\\u00a0\\u1680\\u2000-\\u200d\\u202f\\u205f\\u2060\\u3000\\ufeff]';
 const HAS_ODD = new RegExp(ODD);
-/** Where YAML counts spaces: before a line's first word, and after its colon or hyphen. */
+/** Matches them where whitespace is significant in YAML: in the indentation, and after a colon or hyphen. */
 const ODD_SPACE = new RegExp(`^(?:[ \\t]*(?:- *)*|[^#\\n]*?[\\w"']: *)(${ODD})`, 'm');
 
 /**
- * What git, a chat, an editor or a word processor left in a document. All else that is wrong with it comes from that, and would mislead.
+ * Finds an artifact that git, a chat, an editor or a word processor left in a document. It causes all other errors,
+ * which would be misleading.
  *
- * @param found what else is wrong. A text may have such characters, so they are right where nothing complains of them
+ * @param found the other errors. Unusual characters are valid in strings, so they are accepted if nothing fails
  */
 export function leftBehind(
   text: string,

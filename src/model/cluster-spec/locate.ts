@@ -2,42 +2,39 @@ import { type Document, isAlias, isMap, isScalar, isSeq, type ParsedNode, type S
 import { shorten } from '../shorten.ts';
 import { MAX_DEPTH } from './compose.ts';
 
-/** A value of a document and where each part of it is written. Offsets are into the text. */
+/** A YAML value with the text offset of each of its parts. */
 export interface Located {
   readonly value: unknown;
   readonly at: number;
-  /** The entries of a mapping. Null: the value is no mapping. */
+  /** Null if the value is not a mapping. */
   readonly entries: ReadonlyMap<string, Entry> | null;
-  /** The items of a list. Null: the value is no list. */
+  /** Null if the value is not a list. */
   readonly items: readonly Located[] | null;
-  /** True: this part has a complaint already and counts as nothing. Its value is null whatever is written. */
+  /** True if an error was already reported for this node. Its value is then null, whatever was written. */
   readonly refused: boolean;
 }
 
 interface Entry {
   readonly keyAt: number;
   readonly node: Located;
-  /** True: the mapping has this key more than once, and this is the first. */
+  /** True if the key is duplicated. This entry is the first occurrence. */
   readonly repeated: boolean;
 }
 
-/** Reports what is wrong at an offset. */
+/** Reports an error at an offset. */
 export type Complain = (at: number, message: string) => void;
 
-/**
- * The most aliases in a document, each use counted again, and the most values reached by them. This keeps "billion
- * laughs" small.
- */
+/** Limits on alias uses and on the values reached through them, against "billion laughs" attacks. */
 const MAX_ALIASES = 100;
 const MAX_ALIASED_VALUES = 10_000;
 
-/** Control characters other than tab and line ends, and halves of surrogate pairs. No field needs them. */
+/** Control characters other than tabs and line breaks, and lone surrogates. No field needs them. */
 const UNWANTED = /(?![\t\n\r])[\p{Cc}\p{Cs}]/u;
 
 interface Walk {
   readonly complain: Complain;
   readonly anchors: Map<string, ParsedNode>;
-  /** The nodes that are being read now, to notice an alias inside its own anchor. */
+  /** The nodes currently being read, to detect an alias inside its own anchor. */
   readonly open: Set<ParsedNode>;
   aliases: number;
   aliasedValues: number;
@@ -45,7 +42,7 @@ interface Walk {
   withinAlias: number;
 }
 
-/** Returns the plain values of a document. YAML that has no place in a spec gets a complaint and is left out. */
+/** Returns a document's plain values. YAML that a spec does not allow is reported and omitted. */
 export function locate(document: Document.Parsed, complain: Complain): Located {
   const walk: Walk = {
     complain,
@@ -107,9 +104,9 @@ function locateScalar(node: Scalar, at: number, walk: Walk): Located {
     walk.complain(at, 'a control character or half a surrogate pair in a string (allowed: text, tabs and line ends)');
     return refusedAt(at);
   }
-  // A commit such as 12e4567 is no number that anybody means.
+  // A commit hash such as 12e4567 is not meant as a number.
   if (value === Number.POSITIVE_INFINITY && /\d/.test(node.source ?? '')) return leaf(node.source, at);
-  return leaf(value === 0 ? 0 : value, at); // -0 is 0: both have one text in JSON
+  return leaf(value === 0 ? 0 : value, at); // normalize -0, which JSON serializes as 0
 }
 
 function locateSeq(nodes: readonly unknown[], at: number, walk: Walk): Located {
@@ -123,7 +120,7 @@ function locateMap(map: YAMLMap.Parsed, at: number, walk: Walk): Located {
   for (const { key, value } of map.items) {
     const keyAt = key.range[0];
     const name = keyName(key, walk);
-    const node = locateNode(value, keyAt, walk); // also for its anchors and complaints, when the key is refused
+    const node = locateNode(value, keyAt, walk); // read even if the key is rejected, for its anchors and errors
     if (name === null) continue;
     const mappings = name === '<<' ? mergedBy(node) : null;
     if (mappings) {
@@ -144,8 +141,8 @@ function locateMap(map: YAMLMap.Parsed, at: number, walk: Walk): Located {
 }
 
 /**
- * The mappings from which a merge key (`<<: *defaults`) takes keys. Keys of earlier mappings win. Null: it is a normal
- * key. YAML 1.2 core has no merge keys, but people know them from compose files.
+ * The mappings that a merge key (`<<: *defaults`) merges, with earlier ones taking precedence. Null for a normal key.
+ * YAML 1.2 core has no merge keys, but users know them from Compose files.
  */
 function mergedBy(node: Located): readonly Located[] | null {
   const mappings = node.items ?? [node];

@@ -3,7 +3,7 @@ import { cronFault } from './cron.ts';
 import { durationOf } from './field-types.ts';
 import { timeZoneFault } from './time-zone.ts';
 
-/** Cron knows no time shorter than a minute, and a window longer than a month limits nothing. */
+/** Standard cron has a resolution of one minute, and a window longer than a month restricts nothing. */
 const SHORTEST = '1m';
 const LONGEST = '31d';
 

@@ -14,10 +14,7 @@ const TYPE_NAMES: Readonly<Record<string, string>> = {
   object: 'a mapping',
 };
 
-/**
- * Puts every finding of the schema into words, at the place where it is written. A value with several findings gets
- * only the first.
- */
+/** Reports each schema issue at its position in the text. Only the first issue of each value is reported. */
 export function complainOfIssues(issues: readonly z.core.$ZodIssue[], root: Located, complain: Complain): void {
   const seen = new Set<string>();
   for (const issue of issues.flatMap((one) => withinMapping(one, root))) {
@@ -36,7 +33,7 @@ export function complainOfIssues(issues: readonly z.core.$ZodIssue[], root: Loca
   }
 }
 
-/** Where a mapping is one of several choices and one is written, what is wrong in it. */
+/** If a mapping was written for a union, returns the issues inside that mapping. */
 function withinMapping(issue: z.core.$ZodIssue, root: Located): readonly z.core.$ZodIssue[] {
   if (issue.code !== 'invalid_union' || !hasType(partAt(root, issue.path as Path)?.value, 'object')) return [issue];
   const inside = issue.errors.find(([first]) => first && (first.path.length > 0 || first.code === 'unrecognized_keys'));
@@ -74,7 +71,7 @@ function wrongType(value: unknown, field: Field, path: Path): string {
 
 function cureOf(value: unknown, field: Field, path: Path): string {
   const [, min, max] = (typeof value === 'string' && /^(\d+)\.\.(\d+)$/.exec(value)) || [];
-  // As `skep scale` takes it.
+  // The range syntax of `skep scale`.
   if (min && fieldAt(path, 'mapping')?.properties?.min) return `a range is written {min: ${min}, max: ${max}}`;
   const isPlain = typeOf(field) === 'string' && ['number', 'boolean'].includes(typeof value);
   if (!isPlain) return '';
@@ -92,7 +89,7 @@ function hasType(value: unknown, type: string): boolean {
     case 'any':
       return true;
     default:
-      return Object.is(typeof value, type); // string, number and boolean are called the same in both
+      return Object.is(typeof value, type); // JSON Schema and `typeof` use the same names for string, number and boolean
   }
 }
 
@@ -108,7 +105,7 @@ function describeWithType(value: unknown): string {
   return typeof value === 'number' ? `the number ${value}` : describe(value);
 }
 
-/** ` (allowed: …; hint)`; empty when there is nothing to say. */
+/** ` (allowed: …; hint)`, or empty if both parts are. */
 function inBrackets(allowed: string, hint = ''): string {
   const parts = [allowed === '' ? '' : `allowed: ${allowed}`, hint].filter((part) => part !== '');
   return parts.length === 0 ? '' : ` (${parts.join('; ')})`;

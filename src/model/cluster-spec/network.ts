@@ -7,7 +7,7 @@ export interface Network {
 
 const CIDR = /^(\d{1,3}\.){3}\d{1,3}\/\d{1,2}$/;
 
-/** Null when `text` is no IPv4 network. Host bits are cut off. */
+/** Null if `text` is not an IPv4 CIDR. Host bits are cleared. */
 export function parseNetwork(text: string): Network | null {
   if (!CIDR.test(text)) return null;
   const [address = '', prefixText = ''] = text.split('/');
@@ -19,7 +19,7 @@ export function parseNetwork(text: string): Network | null {
   return { first, last: first + size - 1, prefix };
 }
 
-/** Null when `text` is no dotted IPv4 address. */
+/** Null if `text` is not a dotted IPv4 address. */
 export function parseAddress(text: string): number | null {
   const octets = text.split('.');
   if (octets.length !== 4 || !octets.every((octet) => /^(0|[1-9]\d{0,2})$/.test(octet) && Number(octet) <= 255))
@@ -35,7 +35,7 @@ export function networkText({ first, prefix }: Network): string {
   return `${[24, 16, 8, 0].map((shift) => Math.floor(first / 2 ** shift) % 256).join('.')}/${prefix}`;
 }
 
-/** What is wrong with a network in a spec. Null: nothing. Host bits must be 0, since the engine refuses them too. */
+/** Why a CIDR in a spec is invalid, or null if it is valid. Host bits must be 0, as the engine also requires. */
 export function networkFault(text: string, { min, max } = { min: 8, max: 29 }): string | null {
   const network = parseNetwork(text);
   if (network === null) return `${JSON.stringify(text)} is no IPv4 network (allowed: one such as 10.200.0.0/16)`;

@@ -2,7 +2,7 @@ import type { Located } from './locate.ts';
 import { networkText, overlap, parseNetwork } from './network.ts';
 import { addressPools, type ComplainAt, type Item } from './written.ts';
 
-/** The machines' networks and the swarm's overlay networks must not share an address. */
+/** The machines' networks must not overlap the swarm's overlay networks. */
 export function complainOfOverlap(root: Located, networks: readonly Item[], complainAt: ComplainAt): void {
   for (const { path, text } of networks) {
     const own = parseNetwork(text);

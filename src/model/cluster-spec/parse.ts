@@ -15,29 +15,28 @@ import { warningsOf } from './warnings.ts';
 
 export interface ParsedFile {
   readonly documents: readonly ParsedDocument[];
-  /** Complaints about the whole file: its size, its encoding or its nesting. Then there are no documents. */
+  /** File-level errors: size, encoding or nesting. If there are any, there are no documents. */
   readonly complaints: readonly Complaint[];
-  /** Names in the file that claim no cluster: in comments, or as names of something else. Left out: there are none. */
+  /** Names that occur in the file without declaring a cluster: in comments, or as the names of other resources. */
   readonly mentions?: readonly string[];
 }
 
-/** A document is good if `spec` is there and `complaints` is empty. */
+/** A document is valid if `spec` is set and `complaints` is empty. */
 export interface ParsedDocument {
   /**
-   * The name, which may be known although the rest is wrong. Null when it cannot be read, is wrong itself, or the
-   * document is no ClusterSpec.
+   * May be known even if the rest is invalid. Null if the name is unreadable or invalid, or the document is not a
+   * ClusterSpec.
    */
   readonly name: ClusterName | null;
   /**
-   * `other`: the document says that it is something else (a compose file, a manifest, a chart's values). `unsure`: it
-   * is not YAML or names no cluster, so it may be the document of any cluster. Left out: it is the ClusterSpec of
-   * `name`.
+   * `other`: the document is something else (a Compose file, a manifest, Helm values). `unsure`: it is invalid YAML or
+   * names no cluster, so it could be any cluster's spec. Omitted if it is the ClusterSpec of `name`.
    */
   readonly kind?: 'other' | 'unsure';
-  /** The line on which its content begins. The first line is 1. */
+  /** The 1-based line on which the content starts. */
   readonly line: number;
   readonly spec: ClusterSpec | null;
-  /** In the order of the file. */
+  /** In file order. */
   readonly complaints: readonly Complaint[];
   readonly warnings: readonly string[];
 }
@@ -48,22 +47,22 @@ interface Finding {
   readonly message: string;
 }
 
-/** The only complaint about a document that is no ClusterSpec: all others would be beside the point. */
+/** The only error reported for a document that is not a ClusterSpec. Others would be irrelevant. */
 const FOREIGN = 'this is no ClusterSpec, so skep ignores it (allowed: apiVersion skep/v1alpha1 and kind ClusterSpec)';
 
-/** The most complaints that are listed for one document. The rest is only counted. */
+/** The maximum number of errors listed per document. The rest are only counted. */
 const MAX_COMPLAINTS = 100;
 
 /**
- * Below a folder named `stacks` are compose files and what belongs to them. A ClusterSpec there is one all the same: its
- * cluster must not look deleted.
+ * Files under a `stacks` directory are Compose files and their assets. A ClusterSpec there is still parsed, so that its
+ * cluster does not appear deleted.
  */
 const isOfStack = (path: string, text: string): boolean =>
   path.split('/').slice(0, -1).includes('stacks') && !text.includes('ClusterSpec');
 
 /**
- * Returns everything that a file says, and everything that is wrong with it. Pure, and it accepts any text. A text made
- * for it can take seconds, so the loop parses in a thread that it can end (`controller/loop/parse-worker.ts`).
+ * Parses a file and returns all its errors. Pure, and accepts any input. Crafted input can take seconds, so the loop
+ * parses in a thread that it can terminate (`controller/loop/parse-worker.ts`).
  */
 export function parseFile(path: string, content: string | Uint8Array): ParsedFile {
   const checked: Text = typeof content === 'string' ? checkText(path, content) : bytesToText(path, content);
@@ -110,7 +109,7 @@ function parseDocument(
   const root = locate(document, complain);
   const checked = clusterSpecSchema.safeParse(withDeletionPolicy(root.value));
   if (document.errors.length === 0) {
-    // When the YAML has errors, the library guessed the rest, and further complaints would be guesses too.
+    // After a YAML syntax error the library guesses the rest, so further errors would be unreliable.
     if (!checked.success) complainOfIssues(checked.error.issues, root, complain);
     complainAcrossFields(root, (where, message) => complain(offsetAt(root, where), `${pathText(where)}: ${message}`));
   }
@@ -135,8 +134,8 @@ function parseDocument(
 }
 
 /**
- * Whether the document is something else, by its `apiVersion` and `kind`. A document with a name and without either
- * counts as a ClusterSpec that lacks them.
+ * Whether `apiVersion` and `kind` identify the document as something else. A document that has a name but neither field
+ * is treated as an incomplete ClusterSpec.
  */
 function isSomethingElse(value: unknown, name: ClusterName | null): boolean {
   if (!isMapping(value)) return true;
@@ -157,7 +156,7 @@ function withDeletionPolicy(value: unknown): unknown {
 const isMapping = (value: unknown): value is Readonly<Record<string, unknown>> =>
   typeof value === 'object' && value !== null && !Array.isArray(value);
 
-/** The name that a document claims, though it may be wrong elsewhere. */
+/** The cluster name that a document declares, even if it is otherwise invalid. */
 function nameOf(root: Located): ClusterName | null {
   const metadata = root.entries?.get('metadata');
   const name = metadata?.node.entries?.get('name');
@@ -179,7 +178,7 @@ function complaintsOf(path: string, lines: LineCounter, found: readonly Finding[
   if (next !== undefined) shown.push(complaintAt(path, lines, next.at, `and ${sorted.length - MAX_COMPLAINTS} more`));
   const texts = new Set<string>();
   return shown.filter(({ line, column, message }) => {
-    const text = `${line}:${column}:${message}`; // a part behind an alias is found once for each use
+    const text = `${line}:${column}:${message}`; // an aliased node is reported once per use
     return texts.size < texts.add(text).size;
   });
 }

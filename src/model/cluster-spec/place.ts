@@ -1,10 +1,10 @@
 import { shorten } from '../shorten.ts';
 import type { Located } from './locate.ts';
 
-/** Names of keys and indexes of list items, from a document's root. */
+/** Keys and list indexes, starting from a document's root. */
 export type Path = readonly (string | number)[];
 
-/** The part at `path`; null when the document has none. */
+/** The node at `path`, or null if there is none. */
 export function partAt(root: Located, path: Path): Located | null {
   let part: Located | null = root;
   for (const step of path) {
@@ -14,13 +14,13 @@ export function partAt(root: Located, path: Path): Located | null {
   return part;
 }
 
-/** The offset of the value at `path`. When it is missing, the offset of the innermost part around it. */
+/** The offset of the value at `path` or, if it is missing, of its closest ancestor. */
 export function offsetAt(root: Located, path: Path): number {
   for (let length = path.length; length > 0; length--) {
     const part = partAt(root, path.slice(0, length));
     if (part === null) continue;
     if (length === path.length) return part.at;
-    return keyOffset(root, path.slice(0, length)) ?? part.at; // for a missing value, the key of the mapping around it says more
+    return keyOffset(root, path.slice(0, length)) ?? part.at; // for a missing value, the parent's key is the more useful position
   }
   return root.at;
 }

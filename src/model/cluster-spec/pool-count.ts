@@ -1,6 +1,6 @@
 import { z } from 'zod';
 
-/** The number of nodes of a worker pool: fixed, or a range within which skep decides. */
+/** The size of a worker pool: a fixed number, or an autoscaling range. */
 
 const nodes = () => z.int().min(0).max(1000);
 
@@ -19,12 +19,12 @@ export interface Range {
   readonly max: number;
 }
 
-/** Null: the number is fixed. */
+/** Null if the count is fixed. */
 export const rangeOf = (count: PoolCount): Range | null => (typeof count === 'number' ? null : count);
 
 export const fewestOf = (count: PoolCount): number => (typeof count === 'number' ? count : count.min);
 export const mostOf = (count: PoolCount): number => (typeof count === 'number' ? count : count.max);
 
-/** As people write it on the command line: `5` or `2..10`. */
+/** The command-line form: `5` or `2..10`. */
 export const countText = (count: PoolCount): string =>
   typeof count === 'number' ? String(count) : `${count.min}..${count.max}`;

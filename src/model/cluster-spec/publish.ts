@@ -2,7 +2,7 @@ import { parseAddress } from './network.ts';
 
 /** One entry of `local.publish`. */
 export interface Publish {
-  /** Null: all of the host's addresses. */
+  /** Null binds all the host's addresses. */
   readonly ip: string | null;
   readonly hostPort: number;
   readonly nodePort: number;
@@ -21,7 +21,7 @@ export function parsePublish(text: string): Publish | null {
   return { ip: ip === '0.0.0.0' ? null : ip, hostPort, nodePort };
 }
 
-/** Whether both need the same port of the same address of the host. */
+/** Whether both bind the same host address and port. */
 export function collide(a: Publish, b: Publish): boolean {
   return a.hostPort === b.hostPort && (a.ip === null || b.ip === null || a.ip === b.ip);
 }

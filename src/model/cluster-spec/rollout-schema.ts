@@ -29,8 +29,7 @@ export const rolloutSchema = z.strictObject({
 });
 
 /**
- * The fields are listed again, because `rolloutSchema.partial()` would fill in the defaults here too. Then a pool would
- * never inherit.
+ * The fields are repeated because `rolloutSchema.partial()` would apply the defaults, and a pool would never inherit.
  */
 export const poolRolloutSchema = z.strictObject({
   maxSurge: maxSurge.optional(),

@@ -15,11 +15,11 @@ import { PUBLISH, parsePublish } from './publish.ts';
 import { poolRolloutSchema, rolloutSchema } from './rollout-schema.ts';
 import { stacksSchema } from './stacks-schema.ts';
 
-/** The one source for types, checks, messages and the published JSON Schema. Only implemented fields are here. */
+/** The single source of types, validation, messages and the published JSON Schema. Lists only implemented fields. */
 
 /**
- * The message of a regular expression says what is allowed. The message of a refinement says what is wrong and what is
- * allowed. `messages.ts` puts them together.
+ * A regular expression's message states what is allowed. A refinement's message states both the error and what is
+ * allowed. `messages.ts` assembles them.
  */
 const DNS_LABEL = /^[a-z0-9]([a-z0-9-]*[a-z0-9])?$/;
 const BIND = /^(\/[^:]*|[a-zA-Z0-9][\w.-]*):\/[^:]*(:[a-zA-Z,]+)?$/;
@@ -47,7 +47,7 @@ const providerZones = () =>
     .min(1)
     .default([...DEFAULT_ZONES]);
 const strings = () => z.record(z.string(), z.string()).default({});
-/** Keys that begin with `skep.` are refused, since skep keeps its own facts there. */
+/** The key prefix `skep.` is reserved for skep's own labels. */
 const ourKey = (what: string) =>
   z
     .string()
@@ -82,7 +82,7 @@ const health = z.strictObject({
   replace: replace.default(true),
   undoManualDrain: undoManualDrain.default(false),
 });
-/** No defaults here, as in the rollout of a pool, so that a pool inherits. */
+/** No defaults, so that a pool inherits them, as with its rollout settings. */
 const poolHealth = z.strictObject({
   startupTimeout: startupTimeout.optional(),
   startupRetries: startupRetries.optional(),
@@ -99,7 +99,7 @@ const workerPool = z.strictObject({
   count: poolCountSchema().describe(
     'Nodes in this pool: a number, or {min, max}, and skep decides by what the tasks reserve',
   ),
-  // Without a default here, so that a document without it is what it was.
+  // No default here, so that existing specs without the field stay unchanged.
   idleAfter: durationOf('1s')
     .optional()
     .describe('With {min, max}: fewer nodes were enough for so long before one goes. Default: 10m'),
@@ -211,7 +211,7 @@ export const clusterSpecSchema = z.strictObject({
             .max(1000)
             .default(5)
             .describe('Ended tasks kept for each replica. Can change'),
-          // The lower limit of certificates is swarmkit's, that of heartbeats is our choice.
+          // The minimum certificate expiry comes from SwarmKit. The minimum heartbeat is skep's own.
           dispatcherHeartbeat: durationOf('1s')
             .default('5s')
             .describe('How often a node reports to a manager. Can change'),
@@ -264,5 +264,5 @@ export const clusterSpecSchema = z.strictObject({
     .describe('What skep keeps'),
 });
 
-/** A normalised document with every default filled in. It can be written as JSON. Durations stay texts. */
+/** A normalized spec with all defaults filled in. Serializable as JSON; durations remain strings. */
 export type ClusterSpec = z.output<typeof clusterSpecSchema>;

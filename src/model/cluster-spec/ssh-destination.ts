@@ -1,18 +1,18 @@
-/** What people type after `ssh`: `host`, `user@host` or `ssh://user@host:port`. The port may follow each of them. */
+/** An SSH destination: `host`, `user@host` or `ssh://user@host:port`. Each form may include a port. */
 
-/** Logins of a domain have a backslash or a further @. ssh itself takes no quotes and no other signs of a shell. */
+/** Domain logins contain a backslash or a second @. ssh itself rejects quotes and other shell metacharacters. */
 const USER = String.raw`[A-Za-z0-9_][\w.+$@\\-]*`;
 const NAME = String.raw`[A-Za-z0-9][\w.-]*`;
-/** Has two colons at least. A port can only follow in brackets. */
+/** At least two colons. A port may follow only if the address is in brackets. */
 const IPV6 = String.raw`[0-9a-fA-F]*:[0-9a-fA-F]*:[0-9a-fA-F:.]*(?:%[\w.-]+)?`;
 /** 1 to 65535. */
 const PORT = String.raw`(?:[1-9]\d{0,3}|[1-5]\d{4}|6[0-4]\d{3}|65[0-4]\d{2}|655[0-2]\d|6553[0-5])`;
 const ONE = String.raw`(?:ssh://)?(?:${USER}@)?(?:(?:${NAME}|\[${IPV6}\])(?::${PORT})?|${IPV6})`;
 
 export const SSH_USER = new RegExp(`^${USER}$`);
-/** It can never be an option: neither the text nor its host can begin with `-`. */
+/** Never parsed as an option: neither the destination nor its host can start with `-`. */
 export const DESTINATION = new RegExp(`^${ONE}$`);
-/** What people type after `ssh -J`. Behind a comma is the next bastion on the way. */
+/** The argument of `ssh -J`: a comma-separated chain of bastions. */
 export const JUMP = new RegExp(`^${ONE}(?:,${ONE})*$`);
 
 const PARTS = new RegExp(String.raw`^(?:ssh://)?(?:(${USER})@)?(?:(${IPV6})|(?:\[([^\]]+)\]|([^:]+))(?::(\d+))?)$`);
@@ -30,13 +30,13 @@ export function parseDestination(text: string): Destination {
   return { user: user ?? null, host: address ?? bracketed ?? plain ?? text, port: port ?? null };
 }
 
-/** Writes a text that `parseDestination` reads. */
+/** The inverse of `parseDestination`. */
 export function destinationText({ user, host, port }: Destination): string {
   const at = port !== null && host.includes(':') ? `[${host}]` : host;
   return `${user === null ? '' : `${user}@`}${at}${port === null ? '' : `:${port}`}`;
 }
 
-/** What stands after `ssh` on a command line. */
+/** The destination as `ssh` command-line arguments. */
 export function typedAfterSsh(text: string): string {
   const { user, host, port } = parseDestination(text);
   return `${port === null ? '' : `-p ${port} `}${user === null ? '' : `${user}@`}${host}`;

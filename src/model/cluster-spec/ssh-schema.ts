@@ -29,5 +29,5 @@ export const sshSchema = z
   .prefault({})
   .describe('How skep reaches all machines. ssh decides what is not set here: ~/.ssh/config, agents, known_hosts');
 
-/** How skep reaches all machines of a cluster by ssh. */
+/** The SSH settings for all machines of a cluster. */
 export type SshSettings = z.output<typeof sshSchema>;

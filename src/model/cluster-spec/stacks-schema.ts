@@ -1,10 +1,10 @@
 import { z } from 'zod';
 import { duration } from './field-types.ts';
 
-/** A path relative to the file of the document, or absolute. */
+/** An absolute path, or one relative to the spec file. */
 const file = () => z.string().min(1);
 
-/** Docker puts the name before the names of services, and a service's name has at most 63 characters. */
+/** Docker prefixes service names with the stack name, and service names are limited to 63 characters. */
 const STACK_NAME = /^[a-zA-Z0-9]([a-zA-Z0-9_-]{0,38}[a-zA-Z0-9])?$/;
 
 export const stacksSchema = z.array(

@@ -1,4 +1,4 @@
-/** The candidate that was probably meant: of several, the one that begins like it for longest. Null when none is close. */
+/** The closest candidate, preferring the longest common prefix on a tie. Null if none is close. */
 export function nearest(wrong: string, candidates: readonly string[]): string | null {
   const allowed = wrong.length <= 4 ? 1 : 2;
   let best: { candidate: string; distance: number; same: number } | null = null;
@@ -17,7 +17,7 @@ function commonStart(a: string, b: string): number {
   return differs < 0 ? a.length : differs;
 }
 
-/** Insertions, deletions, changes and swaps of neighbours (optimal string alignment) that lead from `a` to `b`. */
+/** The optimal string alignment distance: insertions, deletions, substitutions and adjacent transpositions. */
 function editDistance(a: string, b: string): number {
   let beforeLast: number[] = [];
   let last = Array.from({ length: b.length + 1 }, (_, j) => j);

@@ -1,33 +1,34 @@
 import { decodeText, isText } from '../../base/text-file.ts';
 import type { Complaint } from '../complaint.ts';
 
-/** The largest specs file in bytes. Readers check the size first and do not read a larger file. */
+/** The maximum size of a spec file. Readers check the size first and do not read larger files. */
 export const MAX_FILE_BYTES = 1_048_576;
 
 export type Text = { readonly ok: true; readonly text: string } | { readonly ok: false; readonly complaint: Complaint };
 
-/** The complaint about a file of more than `MAX_FILE_BYTES`. */
+/** The error for a file larger than `MAX_FILE_BYTES`. */
 export function tooLarge(path: string, bytes: number): Complaint {
   return { path, line: 1, column: 1, message: `the file has ${bytes} bytes (allowed: at most ${MAX_FILE_BYTES})` };
 }
 
-/** Accepts UTF-8, and UTF-16 with its mark, without NUL. */
+/** Accepts UTF-8, and UTF-16 with a byte order mark. Rejects NUL. */
 export function bytesToText(path: string, bytes: Uint8Array): Text {
   if (bytes.byteLength > MAX_FILE_BYTES) return { ok: false, complaint: tooLarge(path, bytes.byteLength) };
   const text = decodeText(bytes);
   if (isText(bytes)) return checkText(path, text);
-  // Decoding puts U+FFFD where it fails. If the file itself has that character earlier, only the reported position is wrong.
+  // Decoding inserts U+FFFD at invalid bytes. If the file contains that character earlier, only the reported position
+  // is wrong.
   const message = 'the file is not UTF-8 text (allowed: UTF-8)';
   return { ok: false, complaint: { path, ...placeOf(text, '\uFFFD'), message } };
 }
 
-/** Removes byte order marks before documents. Later documents may have one too, when files were put together. */
+/** Strips byte order marks. In concatenated files, later documents may have one too. */
 const withoutMarks = (text: string): string => text.replace(/(^|\n)\uFEFF+/g, '$1');
 
-/** The text of a file as the parser reads it, whatever is wrong with the file. */
+/** A file's text as the parser sees it, without validation. */
 export const specText = (bytes: Uint8Array): string => withoutMarks(decodeText(bytes));
 
-/** Checks that hold for every text: no byte order mark is left, it has no NUL, and it is not too long. */
+/** Rejects text that is too long or contains NUL, and strips byte order marks. */
 export function checkText(path: string, text: string): Text {
   if (text.length > MAX_FILE_BYTES) return { ok: false, complaint: tooLarge(path, text.length) };
   if (text.includes('\0')) {

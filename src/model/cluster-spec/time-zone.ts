@@ -1,7 +1,7 @@
 import { shorten } from '../shorten.ts';
 import { nearest } from './suggest.ts';
 
-/** What is wrong with the name of a time zone, and what is allowed. Null: nothing is wrong. */
+/** Why a time zone name is invalid, and what is allowed. Null if it is valid. */
 export function timeZoneFault(text: string): string | null {
   if (isTimeZone(text)) return null;
   const meant = nearest(text, Intl.supportedValuesOf('timeZone'));
@@ -9,10 +9,7 @@ export function timeZoneFault(text: string): string | null {
   return `${JSON.stringify(shorten(text))} is no time zone (allowed: UTC, or a name such as Europe/Paris${hint})`;
 }
 
-/**
- * Time zones that were found good. A check takes a third of a millisecond, and a fleet names the same few zones again
- * and again.
- */
+/** Caches valid time zones. A check takes a third of a millisecond, and a fleet repeats the same few zones. */
 const good = new Set<string>();
 
 /** Fixed offsets such as +02:00 are refused here, though some versions of Node accept them as time zones. */

@@ -1,22 +1,22 @@
 const DAY_MS = 86_400_000;
 
-/** Clocks on the wall of a time zone. They show times as if these were UTC, in ms since the epoch. */
+/** A time zone's local time, represented as if it were UTC, in ms since the epoch. */
 export interface WallClock {
-  /** The latest time that they have shown by `at`. When they are set back, that stays for an hour. */
+  /** The latest local time reached by `at`. It stays constant for an hour after clocks are set back. */
   readonly reached: (at: number) => number;
-  /** When they first show this time, or a later one because they were set forward. */
+  /** The first instant with this local time, or with a later one if clocks skipped it. */
   readonly firstAt: (shown: number) => number;
 }
 
-/** Pure. Throws on a time zone that is none. Two changes within a day are not told apart: no zone has them. */
+/** Pure. Throws on an invalid time zone. Assumes at most one offset change per day, which holds for every zone. */
 export function wallClockOf(timeZone: string): WallClock {
   const format = new Intl.DateTimeFormat('en-US', { timeZone, timeZoneName: 'longOffset' });
-  /** How far the clocks are ahead of UTC, in ms. */
+  /** The UTC offset, in ms. */
   function aheadAt(at: number): number {
     const [, sign, hours, minutes] = /GMT([+-])(\d\d):(\d\d)/.exec(format.format(at)) ?? [];
     return hours === undefined ? 0 : (sign === '-' ? -1 : 1) * (Number(hours) * 60 + Number(minutes)) * 60_000;
   }
-  /** When the clocks are changed to what they are at `to`. */
+  /** The instant at which the offset changes to its value at `to`. */
   function changeBetween(from: number, to: number): number {
     const after = aheadAt(to);
     let [low, high] = [from, to];

@@ -2,7 +2,7 @@ import { whyNot } from '../swarm/harmful-engines.ts';
 import { cronWarnings } from './cron-syntax.ts';
 import type { ClusterSpec } from './schema.ts';
 
-/** What the operator should know about a document that is not wrong. */
+/** Warnings about a valid spec. */
 export function warningsOf({ spec }: ClusterSpec): readonly string[] {
   return [
     ...(spec.managers.count === 1
@@ -43,8 +43,8 @@ function isMixed({ provider, managers, workers, aws }: ClusterSpec['spec']): boo
 }
 
 /**
- * Whether the image probably boots from another device. A document does not say what an image contains, but the name of
- * its parameter or of its user usually does.
+ * Whether the image probably boots from a different device. The spec does not state the image's OS, but the SSM
+ * parameter or SSH user usually reveals it.
  */
 const bootsElsewhere = (aws: ClusterSpec['spec']['aws']): boolean =>
   aws?.image !== undefined &&

@@ -2,7 +2,7 @@ import type { Located } from './locate.ts';
 import { type Path, partAt } from './place.ts';
 import { DEFAULT_ADDRESS_POOLS } from './schema.ts';
 
-/** Reads a document as it is written, without defaults, for checks that also run when other fields are wrong. */
+/** Helpers that read the raw document, without defaults, for validations that run even if other fields are invalid. */
 
 export type ComplainAt = (path: Path, message: string) => void;
 
@@ -26,7 +26,7 @@ export function pathsAt(root: Located, path: Path): readonly Path[] {
   return (partAt(root, path)?.items ?? []).map((_, i) => [...path, i]);
 }
 
-/** The text at `path`, or the texts of the list there. */
+/** The string at `path`, or the strings in the list there. */
 export function textsAt(root: Located, path: Path): readonly Item[] {
   const part = partAt(root, path);
   if (typeof part?.value === 'string') return [{ path, text: part.value }];

@@ -4,7 +4,7 @@ import type { BackupWay } from './snapshot.ts';
 /** How a service is backed up. */
 export interface BackupMethod {
   readonly way: BackupWay;
-  /** What happens to the service during the final pass over its files. Dumps are always `live`. */
+  /** What happens to the service during the final incremental copy of its files. Dumps are always `live`. */
   readonly mode: 'live' | 'freeze' | 'stop';
 }
 

@@ -5,7 +5,7 @@ import { workSchema } from './noted-work.ts';
 import { operationSchema, requestResultSchema } from './operation.ts';
 import { BACKUP_WAYS, type BackupWay, type Snapshot } from './snapshot.ts';
 
-/** What the record knows about the backups of a cluster. Times are in ms since the epoch. */
+/** The persisted backup state of a cluster. Times are in ms since the epoch. */
 
 const optional = z.exactOptional;
 const flag = optional(z.literal(true));
@@ -23,7 +23,7 @@ const notedSchema = z.object({
 const serviceSchema = z.object({
   /** Since when the service has needed backups. */
   since: z.number(),
-  /** The swarm that this entry is about. Left out: skep 0.6 wrote the entry. */
+  /** The swarm that this entry belongs to. Omitted by skep 0.6. */
   swarm: optional(z.string()),
   /** Snapshots without a swarm tag that skep 0.6 took of this swarm. Retention removes no other untagged snapshot. */
   untagged: optional(ids),
@@ -102,7 +102,7 @@ export const backupsNoteSchema = z.object({
   results: optional(z.array(requestResultSchema).readonly()),
   /** The last service that was moved with its data, or that is being moved. */
   move: optional(moveSchema),
-  /** Volumes whose services moved to other nodes with their data, by the host names of the nodes that still have them. */
+  /** Node hostname → the volumes left there by services that moved away with their data. */
   outdated: optional(z.record(z.string(), ids)),
 });
 

@@ -4,25 +4,27 @@ import type { Problem } from '../problem.ts';
 import type { BackupWay, DatabaseWay, Snapshot } from './snapshot.ts';
 
 /**
- * Work on the data of one service. A container of restic does it on one node, beside the tasks, and goes on when skep
- * ends. Nothing of it has a secret in it, so it may stand on records.
+ * Work on one service's data. It runs in a restic container on one node, and continues if skep exits. It contains no
+ * secrets, so it can be stored on the record.
  */
 export interface DataWork {
-  /** The planner notes it on the record before the work begins. Work begun twice under one id is done once. */
+  /** Persisted on the record before the work starts. Starting the same ID twice runs it once. */
   readonly id: string;
-  /** As Docker names it, e.g. `shop_db`. */
+  /** The Docker service name, e.g. `shop_db`. */
   readonly service: string;
   readonly act: DataAct;
 }
 
 export type DataAct =
-  /** Of the task that runs on this node, or of `sources` while it stands still. `marks`: kept with the backup, for whoever lists them. */
+  /** Backs up the task on this node, or `sources` while the service is stopped. `marks` are stored as snapshot tags. */
   | {
       readonly kind: 'backup';
       readonly way: BackupWay;
       readonly sources?: readonly string[];
       readonly marks?: readonly string[];
-      /** Pause the containers that use the files during a final incremental pass. They resume without the controller. */
+      /**
+       * Pause the containers that use the files during a final incremental copy. They resume without the controller.
+       */
       readonly freeze?: true;
     }
   /** The restore test: does what `stage` does, with the same code, and then removes the staged data. */
@@ -31,10 +33,12 @@ export type DataAct =
   | Swap
   /** Removes the staged data of a restore that will not be swapped in. Succeeds when there is none. */
   | { readonly kind: 'discard'; readonly sources: readonly string[]; readonly mark: string }
-  /** Into the database of the task that runs on this node. What it has now stays under other names, which end with `mark`. */
+  /**
+   * Restores into the database of the task on this node. The current data is retained under names that end in `mark`.
+   */
   | { readonly kind: 'restore'; readonly way: DatabaseWay; readonly backup: string; readonly mark: string }
   | FilesRestore
-  /** Brings back what a restore put aside under the mark `before`. What is there now is put aside with `mark`. */
+  /** Brings back the data that a restore set aside under `before`. The current data is set aside under `mark`. */
   | { readonly kind: 'undo'; readonly way: DatabaseWay; readonly before: string; readonly mark: string }
   | (Omit<FilesRestore, 'kind' | 'backup' | 'bytes' | 'isAhead' | 'isOfMove'> & {
       readonly kind: 'undo';
@@ -43,7 +47,7 @@ export type DataAct =
   /** Ends a move: moves the contents of the volumes to replaced data under `mark`. No container may use them. */
   | { readonly kind: 'aside'; readonly sources: readonly string[]; readonly mark: string }
   | Copy
-  /** Removes backups, and what only they need. */
+  /** Removes snapshots, and the data that only they reference. */
   | { readonly kind: 'forget'; readonly backups: readonly string[] };
 
 /**
@@ -80,8 +84,8 @@ export interface Swap {
 }
 
 /**
- * Into volumes and folders of this node, by their names and paths. No container may use them. What they have is put aside
- * first: into a folder of their own, whose name ends with `mark`.
+ * Restores into volumes and directories on this node, given by name or path. No container may use them. Their contents
+ * are first moved to a separate directory whose name ends in `mark`.
  */
 export interface FilesRestore {
   readonly kind: 'restore';
@@ -89,24 +93,24 @@ export interface FilesRestore {
   readonly backup: string;
   readonly sources: readonly string[];
   readonly mark: string;
-  /** How much room it needs. */
+  /** The disk space required. */
   readonly bytes: number;
-  /** True: it is only brought to the node, and the next restore there needs to bring no more than what is new. */
+  /** True if the data is only prefetched to the node, so that the next restore there transfers just the changes. */
   readonly isAhead?: true;
-  /** True: it is a copy of the living data, which may take the place of what an earlier move left on the node. */
+  /** True if this is a copy of live data for a move. It may overwrite what an earlier move left on the node. */
   readonly isOfMove?: true;
 }
 
-/** Copies volumes and folders of this node, to restore them on another one. It is no backup. */
+/** Copies this node's volumes and directories for a restore on another node. Not a backup. */
 interface Copy {
   readonly kind: 'copy';
   readonly sources: readonly string[];
-  /** `first`: everything is read. `again`: what is new. `last`: the same, and no container may use them. */
+  /** `first`: a full copy. `again`: incremental. `last`: incremental, and no container may use the sources. */
   readonly round: (typeof COPY_ROUNDS)[number];
 }
 export const COPY_ROUNDS = ['first', 'again', 'last'] as const;
 
-/** For people. It begins with a verb that takes an s. */
+/** A human-readable description. The first word must be a verb that takes an s. */
 export function describeWork({ service, act }: DataWork): string {
   switch (act.kind) {
     case 'backup':
@@ -132,7 +136,7 @@ export function describeWork({ service, act }: DataWork): string {
   }
 }
 
-/** Rows of all tables of a database, or files. */
+/** What a restore test counted: the rows of all database tables, or files. */
 export interface Proof {
   readonly of: 'rows' | 'files';
   readonly count: number;
@@ -148,11 +152,11 @@ interface DatabaseFile {
   readonly path: string;
 }
 
-/** How such work ended. */
+/** The outcome of a `DataWork`. */
 export interface DataResult {
-  /** Why it failed, for people. Null: it did not. */
+  /** The failure reason. Null on success. */
   readonly problem: string | null;
-  /** Something ended it that has nothing to do with the work: it may go well another time. */
+  /** True if the work was interrupted by something unrelated, so a retry may succeed. */
   readonly isCut?: true;
   /** A container uses the sources, so nothing was touched. The work can be repeated once that container has stopped. */
   readonly isInUse?: true;
@@ -166,25 +170,25 @@ export interface DataResult {
   readonly caveat?: string;
   /** With `swap`: the volumes or directories that hold the replaced data. Empty: there was no data to replace. */
   readonly replaced?: readonly string[];
-  /** With `backup`: the new one. */
+  /** With `backup`: the new snapshot. */
   readonly made?: Snapshot;
-  /** With `copy`: what a restore needs to know of it. */
+  /** With `copy`: what a restore needs to know about the copy. */
   readonly copied?: { readonly id: string; readonly bytes: number };
-  /** With `prove` and `stage`: what was there after the restore. */
+  /** With `prove` and `stage`: what the restored data contained. */
   readonly proof?: Proof;
-  /** The backups of the service that the store has now, oldest first. Left out: the store did not say. */
+  /** The service's snapshots in the repository, oldest first. Omitted if the repository did not list them. */
   readonly backups?: readonly Snapshot[];
 }
 
-/** The container that does such work, as its node shows it. */
+/** The container that runs a `DataWork`, as observed on its node. */
 export interface DataHelper {
-  /** That of its work. */
+  /** The work's ID. */
   readonly id: string;
-  /** Null: it is still at work. */
+  /** Null while still running. */
   readonly result: DataResult | null;
-  /** What it meets and tries again at this moment, for people. Left out: nothing that it tells of. */
+  /** The error that the container is currently retrying, if it reports one. */
   readonly trouble?: string;
-  /** What it is doing now, such as `loading the dump`. Left out: it does not say. */
+  /** The current activity, such as `loading the dump`, if reported. */
   readonly progress?: string;
 }
 
@@ -206,11 +210,11 @@ export interface ObservedListing {
 /** A swap completes even when the repository's settings have become unreadable, because its services are stopped. */
 export const needsRepository = ({ kind }: DataAct): boolean => !['swap', 'discard', 'aside'].includes(kind);
 
-/** What a pass saw of the work that the record names. */
+/** The observed state of the work on the record. */
 export interface ObservedData {
-  /** Null: there is none, or no work is noted. */
+  /** Null if there is no container, or no work on the record. */
   readonly helper: Result<DataHelper | null, Problem>;
-  /** Why the store's keys cannot be read. Null: they can, or nobody needs them now. */
+  /** Why the repository's credentials cannot be read. Null if they can, or are not needed now. */
   readonly trouble: string | null;
   readonly listing?: ObservedListing;
 }

@@ -2,33 +2,33 @@ import { z } from 'zod';
 
 /** The move of a service and its data to another node. The record keeps it until the next move. */
 export const moveSchema = z.object({
-  /** As Docker names it. */
+  /** The Docker service name. */
   service: z.string(),
-  /** The host names of the nodes. */
+  /** Node hostnames. */
   from: z.string(),
   to: z.string(),
-  /** The names of its volumes. */
+  /** The names of the service's volumes. */
   sources: z.array(z.string()).readonly(),
-  /** How many replicas it has: one, or none when it was stopped before. */
+  /** The replica count: 1, or 0 if the service was already stopped. */
   replicas: z.int(),
-  /** Others that use its volumes and so move with it: how many replicas each has. Left out: none. */
+  /** Other services that share the volumes and move too, with their replica counts. */
   others: z.exactOptional(z.record(z.string(), z.int())),
-  /** True: the new node had no volume of these names, so what a move leaves there may go. */
+  /** True if the destination had no volumes with these names, so whatever the move leaves there can be deleted. */
   isFresh: z.exactOptional(z.literal(true)),
-  /** When a person asked for it, in ms since the epoch. */
+  /** When the move was requested, in ms since the epoch. */
   asked: z.number(),
   /** The downtime limit, in ms. */
   limitMs: z.number(),
   /** In this order. `return` and `tidy` follow a cancellation. */
   phase: z.enum(['copy', 'bring', 'stop', 'last-copy', 'last-bring', 'start', 'aside', 'return', 'tidy', 'over']),
-  /** When the phase began. */
+  /** When the phase started. */
   since: z.number(),
   /** The number of completed copy rounds while the service ran, and when the current round started. */
   rounds: z.int(),
   roundAt: z.number(),
   /** How long the last round took, in ms. */
   roundMs: z.exactOptional(z.number()),
-  /** How often in a row the work of this phase failed. */
+  /** The number of consecutive failures in this phase. */
   failures: z.int(),
   /** How many times the final copy was started. */
   finalCopies: z.exactOptional(z.int()),
@@ -42,7 +42,7 @@ export const moveSchema = z.object({
   isWhole: z.exactOptional(z.literal(true)),
   /** The downtime, in ms. */
   awayMs: z.exactOptional(z.number()),
-  /** Why the work of this phase failed the last time. */
+  /** The last failure in this phase. */
   trouble: z.exactOptional(z.string()),
   /** Why the move was canceled or refused. */
   why: z.exactOptional(z.string()),
@@ -50,7 +50,7 @@ export const moveSchema = z.object({
 
 export type Move = Readonly<z.output<typeof moveSchema>>;
 
-/** All services that move, the one that was asked for first. */
+/** All services in the move, starting with the requested one. */
 export const movingWith = ({ service, others = {} }: Pick<Move, 'service' | 'others'>): readonly string[] => [
   service,
   ...Object.keys(others),

@@ -5,7 +5,7 @@ import { actSchema, machineSchema } from './noted-work.ts';
 
 const REQUEST_KINDS = ['Backup', 'Restore', 'Undo', 'StartEmpty'] as const;
 
-/** Identifies the intent that an operator left. */
+/** Identifies the operator's intent. */
 const requestSchema = z.object({ id: z.string(), kind: z.enum(REQUEST_KINDS), at: z.number() });
 
 /** How a request ended. A command that waits for the request reads this from the status. */
@@ -38,7 +38,7 @@ const backupSchema = z.object({
   isScheduled: z.boolean(),
   /** The work of the `snapshot` phase. */
   act: actSchema,
-  /** The replicas to start again. Left out: the service keeps running. */
+  /** The replicas to start again. Omitted if the service keeps running. */
   replicas: z.exactOptional(z.int()),
   /** When the service was told to stop. */
   stoppedAt: z.exactOptional(z.number()),
@@ -66,7 +66,7 @@ const restoreSchema = z.object({
   /** Identifies the staged data, and then the replaced data. */
   mark: z.string(),
   sources: z.array(z.string()).readonly(),
-  /** The work of the `stage` phase. Left out for an undo. */
+  /** The work of the `stage` phase. Omitted for an undo. */
   stage: z.exactOptional(actSchema),
   /** The work of the `swap` phase. */
   swap: actSchema,

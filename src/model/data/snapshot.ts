@@ -1,6 +1,6 @@
 import { z } from 'zod';
 
-/** How the data of a service is copied: dumped by the database's own client, or its volumes as they are. */
+/** Backup methods: a dump by the database's own client, or a file copy of the volumes. */
 export const BACKUP_WAYS = ['postgres', 'mysql', 'files'] as const;
 export type BackupWay = (typeof BACKUP_WAYS)[number];
 export type DatabaseWay = Exclude<BackupWay, 'files'>;

@@ -6,32 +6,32 @@ import type { Sign } from './signs.ts';
 import type { SkippedCheck } from './skipped-check.ts';
 import type { Survey } from './survey.ts';
 
-/** A swarm as `skep doctor` sees it, whoever keeps it. */
+/** A swarm as `skep doctor` sees it, whether or not skep manages it. */
 export interface CheckUp {
   /** With `displaced` services, if skep manages the swarm. */
   readonly swarm: SwarmView;
-  /** The manager through which skep looked. */
+  /** The manager through which the swarm was observed. */
   readonly self: NodeId;
   readonly keptBy: Survey['keptBy'];
   readonly networks: SwarmNetworks;
-  /** Those that two looks showed. */
+  /** Faults seen in two rounds of probes. */
   readonly faults: readonly NetworkFault[];
-  /** There is one entry for each member that the swarm calls ready. */
+  /** One entry for each ready member. */
   readonly servers: readonly CheckedServer[];
-  /** What is on the disk of each node. Null or left out: not known. */
+  /** The contents of each node's disk. Null or omitted if unknown. */
   readonly things?: ReadonlyMap<NodeId, readonly LocalThing[] | null>;
 }
 
 export interface CheckedServer {
   readonly node: NodeId;
-  /** What an operator types after `ssh` to get there. */
+  /** The SSH destination. */
   readonly ssh: string;
-  /** Why nothing is known of it. Null: it answered. */
+  /** Why the server could not be checked. Null if it responded. */
   readonly trouble: string | null;
-  /** Null: it was not asked for them. */
+  /** Null if host conditions were not queried. */
   readonly signs: readonly Sign[] | null;
-  /** The host checks that could not run. Left out: none. */
+  /** The host checks that could not run, if any. */
   readonly skippedChecks?: readonly SkippedCheck[];
-  /** Null: it did not answer. */
+  /** Null if the server did not respond. */
   readonly network: NetworkFindings | null;
 }

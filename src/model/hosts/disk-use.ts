@@ -1,26 +1,26 @@
-/** What fills the disk on which an engine keeps its images. Sizes in bytes. */
+/** Usage of the disk that stores an engine's images, in bytes. */
 export interface DiskUse {
   readonly total: number;
   readonly free: number;
-  /** Where they lie, when the engine's other data is on another disk. Left out: all of it is on this one. */
+  /** The images' location, if the engine's other data is on a different disk. */
   readonly imagesAt?: string;
-  /** What services left there: images that Docker can pull again, that have no tag, and that no container has. */
+  /** Images left by services: untagged, used by no container, and available to pull again. */
   readonly images: readonly LeftImage[];
-  /** Empty while the disk is not fuller than the document allows, and when they are on another one. */
+  /** Empty while usage is within the spec's limit, or if volumes are on a different disk. */
   readonly volumes: readonly { readonly name: string; readonly size: number }[];
 }
 
 export interface LeftImage {
   readonly id: string;
-  /** By which registries and services name it. */
+  /** The references by which registries and services identify the image. */
   readonly digests: readonly string[];
-  /** Other images may share a part of it, which then stays. */
+  /** Includes layers shared with other images, which removal does not free. */
   readonly size: number;
-  /** For how long this skep has seen it without a container. */
+  /** How long this controller has seen the image without a container. */
   readonly unusedMs: number;
 }
 
-/** @param limit as the document has it, e.g. `80%` */
+/** @param limit as written in the spec, e.g. `80%` */
 export const isFuller = ({ total, free }: Pick<DiskUse, 'total' | 'free'>, limit: string): boolean =>
   total - free > total * partOf(limit);
 

@@ -1,8 +1,8 @@
 /** A server that may become a node, as `skep doctor a b c` sees it. */
 export interface FreeServer {
-  /** What an operator types after `ssh` to get there. */
+  /** The SSH destination. */
   readonly ssh: string;
-  /** Why nothing is known of it. Null: its engine answers. */
+  /** Why the server could not be checked. Null if its engine responds. */
   readonly trouble: string | null;
   readonly engine: FreeEngine | null;
 }
@@ -11,13 +11,13 @@ export interface FreeEngine {
   readonly hostname: string;
   readonly version: string;
   readonly isInSwarm: boolean;
-  /** Docker refuses a swarm while this is on. */
+  /** Docker refuses swarm mode while live-restore is enabled. */
   readonly isLiveRestoring: boolean;
-  /** How far its clock is ahead of the clock here, in ms. */
+  /** How far the server's clock is ahead of the local one, in ms. */
   readonly aheadMs: number;
-  /** Its own address by which ssh comes in. */
+  /** The server's own address for the SSH connection. */
   readonly address: string;
-  /** TCP ports of the other servers that gave it no answer. Null: the check could not run. */
+  /** TCP ports on the other servers that this one could not reach. Null if the check could not run. */
   readonly unanswered: readonly TcpPort[] | null;
 }
 

@@ -1,6 +1,6 @@
 /**
- * Facts about a host, as skep learns them before it makes a local cluster there. `null` and `unknown` mean that a fact
- * is not known. Sizes are in bytes, times in ms since the epoch.
+ * Facts that skep gathers about a host before creating a local cluster there. `null` and `unknown` mean that a fact is
+ * not known. Sizes are in bytes, and times in ms since the epoch.
  */
 
 export type EngineAnswer =
@@ -8,19 +8,19 @@ export type EngineAnswer =
   | {
       readonly answers: false;
       readonly why: string;
-      /** True: the engine is there and refuses every API version that skep speaks. */
+      /** True if the engine is running but rejects every API version that skep supports. */
       readonly refusesOurVersion: boolean;
     };
 
 export interface EngineFacts {
-  /** Where the engine listens, and how skep found it, for people. */
+  /** Describes where the engine listens and how skep found it. */
   readonly place: string;
-  /** The path of its socket. */
+  /** The socket path. */
   readonly socket: string;
   readonly version: string;
-  /** The API versions that the engine speaks. */
+  /** The API versions that the engine supports. */
   readonly api: ApiRange;
-  /** The API versions that skep speaks. */
+  /** The API versions that skep supports. */
   readonly ourApi: ApiRange;
   readonly operatingSystem: string;
   readonly rootless: boolean;
@@ -29,19 +29,16 @@ export interface EngineFacts {
   readonly dataRoot: string;
   readonly memoryTotal: number;
   /**
-   * How far the engine's clock is ahead of skep's. The time that the question itself took may add up to `clockErrorMs`.
-   * Null: the engine gave no time.
+   * How far the engine's clock is ahead of skep's. Request latency may add up to `clockErrorMs`. Null if the engine
+   * reported no time.
    */
   readonly clockAheadMs: number | null;
   readonly clockErrorMs: number;
   readonly networks: readonly EngineNetwork[];
   readonly published: readonly PublishedPort[];
-  /** The swarm that the engine is in. Null: none. Only managers know how many nodes it has. */
+  /** Null if the engine is in no swarm. Only managers know the node count. */
   readonly swarm: { readonly nodes: number | null } | null;
-  /**
-   * Facts that skep read outside of the engine. Null: the engine runs under another kernel than skep (Docker Desktop, a
-   * VM).
-   */
+  /** Facts read outside the engine. Null if the engine runs on a different kernel than skep (Docker Desktop, a VM). */
   readonly host: HostFacts | null;
 }
 
@@ -53,7 +50,7 @@ interface ApiRange {
 
 export interface EngineNetwork {
   readonly name: string;
-  /** The cluster whose network it is. Null: none of skep's. */
+  /** The cluster that owns the network. Null if skep does not manage it. */
   readonly cluster: string | null;
   readonly subnets: readonly string[];
 }
@@ -65,32 +62,32 @@ export interface PublishedPort {
   readonly port: number;
 }
 
-/** `present`: the module is loaded or built in. `loadable`: its file is there. */
+/** `present`: the module is loaded or built in. `loadable`: its file exists. */
 export type ModuleState = 'present' | 'loadable' | 'unknown';
 export const KERNEL_MODULES = ['overlay', 'vxlan', 'ip_vs'] as const;
 export type KernelModule = (typeof KERNEL_MODULES)[number];
 
 export interface HostFacts {
   readonly modules: Readonly<Record<KernelModule, ModuleState>>;
-  /** Limits for one user. All nodes share them. */
+  /** Per-user limits, shared by all nodes. */
   readonly inotify: { readonly watches: number; readonly instances: number } | null;
-  /** The disk with the engine's data, or the fuller one of two. `at`: what of it lies there. */
+  /** The disk with the engine's data, or the fuller of two. `at` says which data is on it. */
   readonly disk: { readonly free: number; readonly total: number; readonly at?: string } | null;
   readonly memoryAvailable: number | null;
-  /** Networks that the host already has routes to, without the default route. Null: they could not be read. */
+  /** The host's existing routes, except the default route. Null if unreadable. */
   readonly routes: readonly { readonly device: string; readonly network: string }[] | null;
-  /** TCP ports that programs listen on. Null: they cannot be read. `0.0.0.0` means every address. */
+  /** Listening TCP ports. Null if unreadable. `0.0.0.0` means every address. */
   readonly listening: readonly { readonly address: string; readonly port: number }[] | null;
 }
 
-/** The result of a trial run of a node. `further`: fields of `spec.local` that it needs on this host in addition. */
+/** The result of starting a test node. `further`: the additional `spec.local` fields that it needs on this host. */
 export type NodeTrial =
   | { readonly kind: 'runs'; readonly imageOrigin: string; readonly further: Readonly<Record<string, unknown>> }
   | { readonly kind: 'fails'; readonly why: string }
-  /** A request to the engine failed or timed out, so the trial says nothing about nodes. */
+  /** An engine request failed or timed out, so the test is inconclusive. */
   | { readonly kind: 'unknown'; readonly why: string }
-  /** `why`: why the image could not be pulled. Null: it was not to be pulled. */
+  /** `why`: why the image could not be pulled. Null if no pull was attempted. */
   | { readonly kind: 'no-image'; readonly why: string | null };
 
-/** The facts that skep checks again while clusters live. */
+/** The facts that skep rechecks while clusters are running. */
 export type HostRoom = Pick<HostFacts, 'disk' | 'inotify'>;

@@ -1,11 +1,11 @@
 import { createHash } from 'node:crypto';
 
-/** Public keys of hosts as documents have them: `ssh-ed25519 AAAA…`, with an optional comment. */
+/** Public host keys as written in specs: `ssh-ed25519 AAAA…`, with an optional comment. */
 
-/** Whether both are the same key. Comments do not count. */
+/** Compares two keys, ignoring comments. */
 export const isSameHostKey = (one: string, other: string): boolean => bare(one) === bare(other);
 
-/** Whether a key was copied whole. Its data begins with its type, and each part begins with its length. */
+/** Whether a key was copied completely. Its data starts with its type, and each part is length-prefixed. */
 export function isWholeHostKey(key: string): boolean {
   const [type, data = ''] = key.split(' ');
   const bytes = Buffer.from(data, 'base64');
@@ -14,7 +14,7 @@ export function isWholeHostKey(key: string): boolean {
   return at === bytes.length && bytes.toString('latin1', 4, 4 + (type?.length ?? 0)) === type;
 }
 
-/** The fingerprint in the form of ssh and ssh-keygen: `ED25519 SHA256:…`. */
+/** The fingerprint in the format of ssh and ssh-keygen: `ED25519 SHA256:…`. */
 export function fingerprint(key: string): string {
   const [type = '', blob = ''] = key.split(' ');
   const digest = createHash('sha256').update(Buffer.from(blob, 'base64')).digest('base64').replace(/=+$/, '');

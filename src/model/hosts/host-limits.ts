@@ -1,13 +1,13 @@
 import type { HostFacts } from './host-facts.ts';
 
-/** Limits of a host that clusters may reach. `skep doctor` checks them beforehand, and notices warn of them later. */
+/** Host limits that clusters can exhaust. `skep doctor` checks them in advance, and notices warn about them later. */
 
 /**
- * Each node's dockerd needs one instance (measured on 28.5; none on 20.10). This many more are for what else this user
- * runs. Our choice.
+ * Headroom for the user's other processes. Each node's dockerd needs one inotify instance (measured on 28.5; none on
+ * 20.10).
  */
 const INSTANCES_BESIDE = 64;
-/** The limit of watches in Linux before 5.11, where it began to grow with memory. */
+/** The default watch limit before Linux 5.11, which made it scale with memory. */
 const LEAST_WATCHES = 8_192;
 
 /** How many fs.inotify.max_user_instances this many nodes may need. */
@@ -17,7 +17,7 @@ export function isInotifyShort({ instances, watches }: NonNullable<HostFacts['in
   return instances < inotifyInstancesFor(nodes) || watches < LEAST_WATCHES;
 }
 
-/** A tenth of the disk or 5 GB, whichever is less. Our choice: room for a few images. */
+/** The threshold is a tenth of the disk or 5 GB, whichever is less: enough for a few images. */
 export function isDiskLow({ free, total }: NonNullable<HostFacts['disk']>): boolean {
   return free < Math.min(total / 10, 5_000_000_000);
 }

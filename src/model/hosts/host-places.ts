@@ -6,19 +6,17 @@ import type { Machine } from '../observed.ts';
 import { isSameJson } from '../same-json.ts';
 import type { InventoryWords } from './inventory.ts';
 
-/** A machine of a cluster, and how skep reaches it by ssh. */
+/** A cluster's machine and its SSH connection details. */
 export interface SshMachine {
   readonly line: HostLine;
   readonly ssh: SshSettings;
-  /** False: its line is gone, and the host still has to leave the cluster. */
+  /** False if the host's entry was removed, and it has yet to leave the cluster. */
   readonly isDeclared: boolean;
-  /**
-   * When skep took the host out because it looked bad and did not answer, in ms since the epoch. Missing: skep did not.
-   */
+  /** Set if skep excluded the host as unhealthy and unreachable: the time, in ms since the epoch. */
   readonly benchedAt?: number;
   /**
-   * Which member of the cluster's swarm the host was when skep last saw it there. Workers cannot say which swarm they
-   * are in. Missing: skep did not see it there.
+   * The host's node ID when it was last seen in the cluster's swarm, since workers cannot report which swarm they are
+   * in. Omitted if it was never seen there.
    */
   readonly node?: string;
 }
@@ -32,7 +30,7 @@ const placeSchema = z.object({
 });
 export const placesSchema = z.array(placeSchema);
 
-/** Null: skep did not write this text, or a newer skep did. */
+/** Null if the text was not written by skep, or was written by a newer version. */
 export function parsePlaces(text: string): readonly SshMachine[] | null {
   try {
     return placesSchema.safeParse(JSON.parse(text)).data ?? null;
@@ -41,29 +39,29 @@ export function parsePlaces(text: string): readonly SshMachine[] | null {
   }
 }
 
-/** Where the hosts of each cluster are. Code that asks for a machine or a record knows only names. */
+/** The connection details of each cluster's hosts. Callers that need a machine or a record know only names. */
 export interface SshMachines {
   readonly words: InventoryWords;
   of(cluster: ClusterName): readonly SshMachine[];
   find(cluster: ClusterName, machine: MachineId): SshMachine | null;
   clusters(): readonly ClusterName[];
-  /** Takes over how the machines are listed now. A host that is not listed any more keeps its last line. */
+  /** Applies the current machine list. A host that is no longer listed retains its last entry. */
   declare(cluster: ClusterName, listed: { readonly machines: readonly HostLine[]; readonly ssh: SshSettings }): void;
   /**
-   * Takes over places that were kept elsewhere. Places that are known here are newer, but which hosts are excluded is taken from
-   * there, and the members that were not seen here.
+   * Merges persisted entries. In-memory entries are newer and take precedence, but exclusions and missing node IDs come
+   * from the persisted ones.
    */
   recall(cluster: ClusterName, kept: readonly SshMachine[]): void;
   /**
-   * Excludes a host. skep takes it again only when the operator says so, or when its line changes. Otherwise a
-   * broken spare would come back again and again.
+   * Excludes a host until the operator clears the exclusion or its entry changes. Otherwise a broken spare would be
+   * reused repeatedly.
    */
   exclude(cluster: ClusterName, machine: MachineId, at: number): void;
-  /** Notes which members the cluster's machines are now. */
+  /** Records the current node IDs of the cluster's machines. */
   meet(cluster: ClusterName, machines: readonly Pick<Machine, 'id' | 'engine'>[]): void;
-  /** The operator said so: hosts that were excluded before `at` are free. */
+  /** Clears the exclusions from before `at`, at the operator's request. */
   pardon(cluster: ClusterName, at: number): void;
-  /** When the operator last said so, in ms since the epoch. 0: never. */
+  /** When the operator last cleared exclusions, in ms since the epoch. 0 if never. */
   pardonedAt(cluster: ClusterName): number;
   forget(cluster: ClusterName): void;
 }

@@ -5,17 +5,17 @@ import { LABEL } from '../swarm/labels.ts';
 import { type Claim, type HostsSeen, memberOf, misnomerOf, poolLabel, type SeenHost } from './seen-host.ts';
 import type { Silence } from './silence.ts';
 
-/** What skep asks only of hosts that serve the cluster. */
+/** Details that skep queries only on hosts that belong to the cluster. */
 export type MoreOfHost = Pick<Machine, 'things' | 'stale' | 'signs' | 'skippedChecks' | 'restart' | 'disk'>;
 
 export interface WhoseHosts {
   readonly ours: readonly { readonly host: SeenHost; readonly machine: Machine }[];
-  /** The hosts of the document that no pool can take. */
+  /** Hosts in the spec that no pool can use. */
   readonly refused: readonly RefusedMachine[];
   readonly strangers: readonly Stranger[];
 }
 
-/** @param more what skep asked of the hosts that serve the cluster */
+/** @param more the details of the hosts that belong to the cluster */
 export function viewHosts(
   seen: HostsSeen,
   { ours, strangers, refused }: WhoseHosts,
@@ -28,7 +28,7 @@ export function viewHosts(
   const all = [...machines, ...withoutPlace(seen)];
   return {
     machines: all.sort((a, b) => (a.id < b.id ? -1 : 1)),
-    // Hosts have no infrastructure of skep's.
+    // Hosts have no shared infrastructure.
     shared: { state: 'ready', differences: [], forwardTo: null, leftovers: 0, images: {} },
     strangers,
     ...(benched.length > 0 && { benched }),
@@ -42,7 +42,7 @@ export function machineOf(host: SeenHost, claim: Claim | null, { members, spec, 
   const misnomer = misnomerOf(host, words);
   const member = memberOf(host, members);
   const pool = line.pool ?? poolLabel(member) ?? claim?.pool ?? null;
-  // Only a cloud says of a machine that is silent whose it is.
+  // Only a cloud can report the owner of an unreachable machine.
   const isNew = host.isBare === true && claim !== null;
   return {
     id,
@@ -50,15 +50,15 @@ export function machineOf(host: SeenHost, claim: Claim | null, { members, spec, 
     zone: line.zone,
     address: line.address ?? member?.address ?? null,
     hash: machineHashOf(spec, pool ?? ''),
-    // skep leaves a spare alone while it does not know the spare's pool. Everything that skep knows about a silent host
-    // is found by the host's name.
+    // A spare is left alone until its pool is known. Everything known about an unreachable host is looked up by its
+    // name.
     state: misnomer !== null || pool === null ? 'unknown' : host.isOff || isNew ? 'stopped' : 'running',
     neverStarted: isNew,
     createdAt: claim?.since ?? 0,
     engine,
     detail: misnomer ?? detail,
     ...(host.silence && { silence: isDeclared ? host.silence : withoutLine(host.silence) }),
-    // Another host joins before this one goes.
+    // A replacement joins before this host leaves.
     ...(!isDeclared && { leaving: { cause: 'undeclared', at: null } }),
   };
 }
@@ -66,7 +66,7 @@ export function machineOf(host: SeenHost, claim: Claim | null, { members, spec, 
 const withoutLine = (silence: Silence): Silence =>
   silence.kind === 'host-key-changed' ? { kind: 'former-host-key-changed' } : silence;
 
-/** Members that skep labelled and cannot reach, because their lines were lost. skep must not take them for gone. */
+/** Members that skep labelled but cannot reach, because their entries were lost. They must not be treated as gone. */
 function withoutPlace({ members, hosts, spec, words }: HostsSeen): readonly Machine[] {
   const ids = new Set(hosts.flatMap(({ engine }) => engine?.nodeId ?? []));
   const names = new Set<string>(hosts.map(({ id }) => id));

@@ -1,25 +1,25 @@
 import { ON_SERVER } from '../commands.ts';
 
 /**
- * What people read about the list of a cluster's machines, which says how each of them is reached. The sentences name
- * the place in which a person corrects it.
+ * Messages about a cluster's inventory, the list that says how to reach each machine. They name the place where the
+ * user can correct it.
  */
 export interface InventoryWords {
-  /** The field of the document that a refusal names. */
+  /** The spec field that a refusal names. */
   readonly field: string;
-  /** The entry of a machine, e.g. when it is gone. */
+  /** Refers to a machine's entry, e.g. when it was removed. */
   entryOf(machine: string): string;
-  /** Why skep cannot reach a machine that the list lacks. `it`, or the machine's name. */
+  /** Why a machine missing from the inventory is unreachable. Takes `it` or the machine's name. */
   lacks(machine: string): string;
-  /** The address of a machine leads to another machine of the list, which has this host name. */
+  /** A machine's address points to another listed machine, which has this hostname. */
   leadsTo(hostname: string): string;
-  /** A machine has another host name than in the list. */
+  /** A machine's hostname differs from its name in the inventory. */
   isNamed(hostname: string, machine: string): string;
-  /** What to do about a machine that does not answer. */
+  /** Remediation for an unreachable machine. */
   readonly wakeUp: string;
 }
 
-/** For servers that people list in the document. */
+/** For servers listed in the spec. */
 export const IN_DOCUMENT: InventoryWords = {
   field: 'spec.hosts',
   entryOf: (machine) => `the line of ${machine} in spec.hosts.machines`,

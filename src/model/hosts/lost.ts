@@ -3,9 +3,9 @@ import type { ClusterRecord, Lost } from '../record.ts';
 import { isBegun, type Recovery } from '../recovery.ts';
 
 /**
- * All lost managers, from the moment when their swarm goes on without them. skep believes nothing that they say, since
- * enough of them would be a majority of their own. Only where machines were there before skep: on other providers skep
- * removes them. The manager that is to go on alone now is not lost.
+ * All lost managers, from the moment their swarm continues without them. skep does not trust them, since enough of them
+ * could form their own quorum. Applies only to existing machines; other providers delete them. The current survivor is
+ * not included.
  */
 export function lostIn(record: ClusterRecord): readonly Lost[] {
   if (!areTheirs(record.spec.spec.provider)) return [];
@@ -22,7 +22,7 @@ function leftBy(recovery: Recovery, { givenUp = [] }: ClusterRecord): readonly L
   return isLeft ? recovery.removes.map((machine) => ({ machine, swarm: recovery.swarmId })) : [];
 }
 
-/** Leaves the field out when there are no lost managers. */
+/** Omits the field if there are no lost managers. */
 export function withLost({ lost: _, ...record }: ClusterRecord, lost: ClusterRecord['lost'] = []): ClusterRecord {
   return lost.length > 0 ? { ...record, lost } : record;
 }

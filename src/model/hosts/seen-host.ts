@@ -11,24 +11,24 @@ import type { Silence } from './silence.ts';
 export interface SeenHost {
   readonly place: SshMachine;
   readonly id: MachineId;
-  /** Null: the engine does not answer, and `detail` says why. */
+  /** Null if the engine is unreachable. `detail` gives the reason. */
   readonly engine: EngineView | null;
   readonly detail: string | null;
-  /** What ssh tells of a silent host. Missing: the engine answers, or ssh has not said anything yet. */
+  /** The SSH diagnosis of an unreachable host. Omitted if the engine responds, or SSH has reported nothing yet. */
   readonly silence?: Silence;
-  /** skep stopped its engine. Missing: it did not. */
+  /** True if skep stopped the engine. */
   readonly isOff?: true;
-  /** Set when the host has no Docker and never had one. Missing: it has Docker, or skep cannot tell. */
+  /** True if the host is known never to have had Docker. */
   readonly isBare?: true;
-  /** The swarm that the host is in, as only managers say it. Null: the host is not a manager, or in no swarm. */
+  /** The host's swarm, which only managers report. Null for other hosts. */
   readonly swarm: SwarmId | null;
-  /** The host's own name. Null: skep has not heard it. */
+  /** The hostname that the host reports. Null if unknown. */
   readonly hostname: string | null;
-  /** The ids by which its engine knows the managers of its swarm. */
+  /** The node IDs of the managers that the engine knows. */
   readonly managers: readonly string[];
-  /** Whose record its swarm has. Null: the swarm has none. Missing: skep does not know. */
+  /** The owner of the record in the host's swarm. Null if there is no record. Omitted if unknown. */
   readonly keeper?: Keeper | null;
-  /** How many containers run there, whatever started them. Missing: skep did not count them. */
+  /** The number of running containers of any origin. Omitted if not counted. */
   readonly containers?: number;
 }
 
@@ -38,11 +38,11 @@ export interface ListedMember {
   readonly hostname: string;
   readonly labels: Readonly<Record<string, string>>;
   readonly address: string | null;
-  /** Null: the member is not a manager. Missing: skep did not ask. */
+  /** Null if the member is not a manager. Omitted if not queried. */
   readonly manager?: { readonly reachability: string } | null;
 }
 
-/** The mark that a host serves a cluster before it is in the cluster's swarm. */
+/** Marks a host as belonging to a cluster before it joins the cluster's swarm. */
 export interface Claim {
   readonly owner: string;
   readonly cluster: string;
@@ -66,12 +66,12 @@ export interface HostsSeen {
   readonly words: InventoryWords;
 }
 
-/** The pool that skep wrote on an admitted member. */
+/** The pool label that skep set on an admitted member. */
 export const poolLabel = (member: ListedMember | null): string | null => member?.labels[LABEL.pool] ?? null;
 
 export const memberOf = ({ id, engine }: SeenHost, members: readonly ListedMember[] | null): ListedMember | null =>
   members?.find((m) => (engine?.nodeId ? m.id === engine.nodeId : m.hostname === id)) ?? null;
 
-/** Set when a host has another name than it is listed by, with what the operator can do. Null: the names agree. */
+/** The error and remediation for a hostname that differs from the listed name. Null if they match. */
 export const misnomerOf = ({ id, hostname }: SeenHost, words: InventoryWords): string | null =>
   hostname === null || hostname === id ? null : words.isNamed(hostname, id);

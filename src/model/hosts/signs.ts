@@ -1,15 +1,15 @@
 /**
- * What a server shows of itself that becomes trouble when nobody cares for it. A sign is a state that is looked at again,
- * never a line that was once in a log. Metrics have these names.
+ * Host conditions that become problems if ignored. Each is a state that is probed repeatedly, never a past log line.
+ * Metrics use these names.
  */
 export const SIGNS = [
-  /** Something that was updated works only after a restart. */
+  /** An update takes effect only after a reboot. */
   'RebootNeeded',
-  /** Something would keep it from coming back after a restart. Only told with `RebootNeeded`. */
+  /** Something would prevent the server from coming back after a reboot. Reported only with `RebootNeeded`. */
   'RebootBarred',
-  /** The server restarts by itself after updates. */
+  /** The server reboots automatically after updates. */
   'RebootsByItself',
-  /** Docker is upgraded there without skep, and so restarted. */
+  /** Docker is upgraded, and therefore restarted, outside skep's control. */
   'EngineMayRestart',
   /** Security updates are not installed. */
   'UpdatesWait',
@@ -20,7 +20,7 @@ export const SIGNS = [
   'MemoryLow',
   'ClockOff',
   'UnitFailed',
-  /** Containers that people started there do not run again since skep stopped Docker. */
+  /** Manually started containers have not restarted since skep stopped Docker. */
   'ContainersOff',
   /** Docker should have renewed the node's certificate by now. */
   'CertificateEnds',
@@ -30,26 +30,26 @@ export type SignName = (typeof SIGNS)[number];
 export interface Sign {
   readonly sign: SignName;
   /**
-   * What it is about: packages, a disk, a time. No number in it changes with each look, since a status that differs is
-   * written anew.
+   * The subject: packages, a disk, a time. Must not contain numbers that change on every probe, since any difference
+   * rewrites the status.
    */
   readonly what: string;
-  /** Since when, in ms since the epoch. Left out: not known. */
+  /** Start time in ms since the epoch, if known. */
   readonly since?: number;
-  /** What installs packages there. Left out: it does not matter. */
+  /** The package manager, where relevant. */
   readonly system?: 'apt' | 'dnf';
-  /** With `RebootBarred`: somebody at its console lets it boot, so an operator may ask for that. */
+  /** With `RebootBarred`: true if someone at the console can complete the boot, so an operator may still request it. */
   readonly atConsole?: true;
   /** With `ClockOff`: seconds by which the server's clock is ahead of skep's. */
   readonly aheadS?: number;
 }
 
-/** By how many seconds a clock may differ from most others. Certificates fail at an hour. Our choice. */
+/** The maximum offset from the median clock, in seconds. Certificates fail at one hour. */
 export const MOST_AHEAD_S = 30;
 
 /**
- * The signs of each server, by name. When most clocks differ from skep's own, the wrong one is skep's, and they show
- * nothing.
+ * Each server's conditions, by name. If most clocks differ from skep's, its own clock is assumed wrong and they are not
+ * reported.
  */
 export function signsOf(
   machines: readonly { readonly id: string; readonly signs?: readonly Sign[] }[],

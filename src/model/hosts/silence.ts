@@ -1,43 +1,44 @@
 import { SKEP } from '../commands.ts';
 
-/** Why skep hears nothing of a server, as far as ssh tells. Only `no-answer` fits a server that is off. */
+/** Why a server is unreachable, according to SSH. Only `no-answer` is consistent with a server that is off. */
 export interface Silence {
   readonly kind: /** ssh did not start, or does not know the server's name: it asked no server. */
     | 'ssh-not-started'
-    /** The bastion, or whatever else ssh goes through, lets nobody through: ssh did not ask the server itself. */
+    /** The bastion or proxy failed, so SSH never contacted the server. */
     | 'no-way'
-    /** A server answers there, and refuses skep's login. */
+    /** The server responds but rejects the login. */
     | 'login-refused'
-    /** A server answers there with another host key: it was reinstalled, or the address is another server's now. */
+    /** The host key changed: the server was reinstalled, or its address was reassigned. */
     | 'host-key-changed'
-    /** The same, and the server's line is gone from the document, so nobody can write the new key into it. */
+    /** The same, but the server's entry was removed from the spec, so the new key cannot be added to it. */
     | 'former-host-key-changed'
-    /** skep gave the machine its host key, and another one answers: the address is another machine's now. */
+    /** The host key differs from the one that skep installed, so the address now belongs to another machine. */
     | 'another-machine'
-    /** A machine answers there, and no sshd. */
+    /** A machine responds, but sshd does not. */
     | 'connection-refused'
-    /** skep can log in, and Docker does not answer there. */
+    /** The login succeeds, but Docker does not respond. */
     | 'docker-silent'
-    /** Nothing answers at the address. */
+    /** Nothing responds at the address. */
     | 'no-answer'
-    /** What ssh said fits none of these. */
+    /** The SSH error matches none of these. */
     | 'unclear';
-  /** The bastion that the document names, when ssh did not get further than to it. */
+  /** The bastion from the spec, if SSH got no further than that. */
   readonly through?: string;
 }
 
 /**
- * What a silence proves of a server that an operator wants to give up. `off`: it may be off for good. `another`: a server
- * lives there, which may be another one than before. `nothing`: the server lives, or skep did not get as far as to it.
+ * What an SSH failure proves about a server that an operator wants to declare lost. `off`: it may be permanently off.
+ * `another`: a server is running there, possibly a different one. `nothing`: the server is running, or was never
+ * contacted.
  */
 export type Proof = 'off' | 'another' | 'nothing';
 
 interface Group {
-  /** The names of the servers, for a sentence. */
+  /** The server names, formatted for a sentence. */
   readonly names: string;
-  /** The same names, as arguments of a command. */
+  /** The same names, as command arguments. */
   readonly args: string;
-  /** The bastion, for a sentence. */
+  /** The bastion, formatted for a sentence. */
   readonly bastion: string;
   readonly cluster: string;
 }
@@ -45,11 +46,11 @@ interface Group {
 interface Words {
   readonly proof: Proof;
   readonly what: (group: Group) => string;
-  /** What a person does about it. */
+  /** The remediation. */
   readonly cure: (group: Group) => string;
 }
 
-/** What a person does about a changed key when the document has no line of the server any more. */
+/** Remediation for a changed host key when the server is no longer in the spec. */
 export const withKeyAgain = (names: string): string =>
   `write the line of ${names} into the document again, with the new key as hostKey`;
 
@@ -97,7 +98,7 @@ const WORDS: Readonly<Record<Silence['kind'], Words>> = {
   'no-answer': {
     proof: 'off',
     what: ({ names }) => `the engine of ${names} does not answer`,
-    // A network or a VPN that is down here silences all servers at once.
+    // A local network or VPN outage makes all servers unreachable at once.
     cure: ({ names }) => `check the network of this computer, and start ${names}`,
   },
   unclear: {
@@ -107,11 +108,11 @@ const WORDS: Readonly<Record<Silence['kind'], Words>> = {
   },
 };
 
-/** A server that does not answer, as observed. */
+/** An unreachable server, as observed. */
 export interface SilentServer {
   readonly id: string;
   readonly silence?: Silence;
-  /** What ssh said, for people. */
+  /** The SSH error message. */
   readonly detail: string | null;
 }
 
@@ -120,8 +121,8 @@ const UNCLEAR: Silence = { kind: 'unclear' };
 export const proofOf = ({ silence = UNCLEAR }: Pick<SilentServer, 'silence'>): Proof => WORDS[silence.kind].proof;
 
 /**
- * Silent servers in words, those with one cause together. What ssh found out comes before servers that may just be off.
- * `why`: what is wrong. `cure`: what a person does about it.
+ * Describes unreachable servers, grouped by cause. Specific SSH failures come before servers that may simply be off.
+ * `why` is the problem, and `cure` the remediation.
  */
 export function tellSilent(
   servers: readonly SilentServer[],

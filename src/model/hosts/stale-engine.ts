@@ -3,8 +3,8 @@ import { LABEL } from '../swarm/labels.ts';
 import type { ListedMember } from './seen-host.ts';
 
 /**
- * Null: the declared version runs. For `28.5.2+dfsg4` a document has only the numbers, and may leave out the last
- * number.
+ * Describes a version mismatch, or returns null if the declared version is running. A spec gives only the numbers of
+ * `28.5.2+dfsg4`, and may omit the last.
  */
 export function otherEngine({ version }: Pick<EngineView, 'version'>, wanted: string | null): string | null {
   const runs = /^[\d.]+/.exec(version)?.[0] ?? '';
@@ -12,14 +12,11 @@ export function otherEngine({ version }: Pick<EngineView, 'version'>, wanted: st
   return `its engine is ${runs}, declared ${wanted}`;
 }
 
-/**
- * Whether skep drained the member to give it another engine. skep also has to finish that, even after a restart in
- * between.
- */
+/** Whether skep drained the member to change its engine. skep must finish that, even after a restart. */
 export const isInHand = (member: ListedMember | null): boolean =>
   member?.labels[LABEL.intent]?.startsWith('replace') ?? false;
 
-/** What differs between a host's engine and the declared version. Null: nothing, or skep cannot tell. */
+/** How a host's engine differs from the declared version. Null if it matches or cannot be determined. */
 export function staleEngine(engine: EngineView | null, member: ListedMember | null, wanted: string): string | null {
   if (engine !== null) return otherEngine(engine, wanted);
   return isInHand(member) ? `its engine does not answer, declared ${wanted}` : null;

@@ -2,51 +2,49 @@ import type { SshSettings } from '../cluster-spec/ssh-schema.ts';
 import type { NodeId } from '../ids.ts';
 import type { SwarmView } from '../swarm/swarm-view.ts';
 
-/** A swarm that people made, as skep finds it before it keeps it. */
+/** An existing swarm, as skep finds it before adoption. */
 export interface Survey {
   readonly swarm: SwarmView;
-  /** There is one entry for each member. */
+  /** One entry for each member. */
   readonly hosts: readonly SurveyedHost[];
   /** How skep reached the hosts. */
   readonly ssh: SshSettings;
-  /** The owner and cluster of the record that the swarm already has. Null: there is no record. */
+  /** The owner and cluster of the swarm's existing record. Null if there is none. */
   readonly keptBy: { readonly owner: string; readonly cluster: string } | null;
 }
 
 export interface SurveyedHost {
   readonly node: NodeId;
-  /** What an operator types after `ssh` to get there. */
+  /** The SSH destination. */
   readonly ssh: string;
-  /** Why skep could not reach the host. Null: the host's own engine says that it is this member. */
+  /** Why the host was unreachable. Null if its engine confirms that it is this member. */
   readonly trouble: string | null;
-  /**
-   * The host's public key, if known_hosts does not have it. Null: known_hosts has it, or skep could not reach the host.
-   */
+  /** The host's public key, if known_hosts lacks it. Null if it is known, or the host was unreachable. */
   readonly newKey: string | null;
 }
 
-/** Where a survey begins: at any manager. */
+/** The starting point of a survey: any manager. */
 export interface SurveyOptions {
-  /** What an operator types after `ssh`. */
+  /** The SSH destination. */
   readonly at: string;
   readonly ssh: SshSettings;
-  /** The engine's socket on this machine: `at` is this machine, and no ssh leads there. Left out: `at` is another one. */
+  /** The local engine socket. Set if `at` is this machine and is reached without SSH. */
   readonly socket?: string;
 }
 
 export interface ShownHostKey {
   readonly machine: string;
-  /** The public key. Null: the host shows none. */
+  /** The public key. Null if the host presents none. */
   readonly key: string | null;
-  /** Why the host shows no key. Null: it shows a key. */
+  /** Why the host presents no key. Null if it presents one. */
   readonly trouble: string | null;
 }
 
-/** Whether a machine of a document can serve, for `skep doctor`. */
+/** The result of `skep doctor`'s preflight check of a machine in a spec. */
 export interface MachineExam {
   readonly machine: string;
   readonly level: 'ok' | 'warning' | 'trouble';
   readonly saw: string;
-  /** What the operator can do. Null: there is nothing to do. */
+  /** The remediation. Null if none is needed. */
   readonly cure: string | null;
 }

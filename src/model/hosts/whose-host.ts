@@ -17,16 +17,15 @@ import {
 } from './seen-host.ts';
 
 /**
- * Judges which hosts are machines of a cluster, when the hosts were there before skep. It uses what each engine says
- * about itself, what the swarm lists, and which cluster claims the host. Pure, so that real and simulated hosts are
- * judged by the same code.
+ * Decides which existing hosts belong to a cluster, from each engine's own state, the swarm's node list and the host's
+ * claim. Pure, so that real and simulated hosts share this code.
  */
 
 interface Case {
   readonly host: SeenHost;
   /** The swarm that the record names. */
   readonly swarm: SwarmId | null;
-  /** Null: no manager of this swarm answers. */
+  /** Null if no manager of this swarm is reachable. */
   readonly members: readonly ListedMember[] | null;
   readonly claim: Claim | null;
   readonly owner: string;
@@ -34,28 +33,28 @@ interface Case {
 }
 
 /**
- * Whether a host serves this cluster. `ours`: it does. `nobody`: it stands by. Any other text says why the host belongs
- * elsewhere. skep does nothing to a host that does not serve it.
+ * Returns `ours` if the host belongs to this cluster, `nobody` if it is available, and otherwise the reason why it
+ * belongs elsewhere. skep never modifies a host that is not its own.
  */
 export function judge({ host, swarm, members, claim, owner, cluster }: Case): string {
   const { engine, id, place } = host;
   const isClaimed = claim?.owner === owner && claim.cluster === cluster;
   if (engine === null) {
-    // A cloud says it also of a machine that is silent.
+    // A cloud reports the claim even for an unreachable machine.
     if (isClaimed) return 'ours';
-    // The swarm knows a silent host. While the swarm is silent too, skep has only the document.
+    // The swarm still lists an unreachable host. If the swarm is unreachable too, only the spec is available.
     const isListed = members === null ? place.line.pool !== null : members.some((m) => m.hostname === id);
     return swarm !== null && isListed && place.benchedAt === undefined ? 'ours' : 'nobody';
   }
   if (engine.nodeId === null) {
     if (claim && !isClaimed)
       return `${whoseItIs(claim)}; if that skep is gone for good, run ${ON_SERVER.removeVolume('skep-host')} on ${id}`;
-    // The engine is locked, or its certificate expired. While the swarm is silent too, skep has only the document.
+    // The engine is locked, or its certificate expired. If the swarm is unreachable too, only the spec is available.
     const isListed = members === null ? place.line.pool !== null : members.some((m) => m.hostname === id);
     const isMute = engine.holdsSwarm === true || (engine.swarm !== 'inactive' && isListed);
     return claim || (swarm !== null && isMute) ? 'ours' : 'nobody';
   }
-  // skep founded this swarm a moment ago, and the record does not name it yet.
+  // skep has just initialized this swarm, and the record does not name it yet.
   if (swarm === null) return isClaimed ? 'ours' : inSwarmOf(host, cluster);
   const elsewhere = host.keeper
     ? `it is in another swarm: ${whoseItIs(host.keeper)}`
@@ -64,11 +63,11 @@ export function judge({ host, swarm, members, claim, owner, cluster }: Case): st
       : `it is in another swarm, which it does not reach: if that swarm is gone for good, run ${ON_SERVER.forceLeaveSwarm()} on ${id}`;
   if (host.swarm !== null && host.swarm !== swarm) return elsewhere;
   if (members === null) {
-    // A worker cannot say which swarm it is in: skep saw it in this one, or took it a moment ago.
+    // A worker cannot report its swarm. Rely on having seen it in this one, or having just claimed it.
     const isSame = place.node === undefined ? isClaimed : place.node === engine.nodeId;
-    // A manager into which a backup was put is another member than before.
+    // A manager restored from a backup has a different node ID than before.
     if (isSame || place.line.pool === MANAGERS) return 'ours';
-    // It may have joined this swarm again.
+    // The host may have rejoined this swarm.
     return host.keeper ? elsewhere : 'skep cannot tell in which swarm it is while no manager answers';
   }
   const isListed = members.some((m) => m.id === engine.nodeId);
@@ -76,7 +75,10 @@ export function judge({ host, swarm, members, claim, owner, cluster }: Case): st
   return isListed || wasOurs ? 'ours' : elsewhere;
 }
 
-/** Why a host stays as it is whose swarm this skep does not keep. Nobody is told to leave that swarm: it may live. */
+/**
+ * Why a host in a swarm that this skep does not manage is left alone. Never suggests leaving that swarm, which may be
+ * in use.
+ */
 function inSwarmOf({ keeper, place }: SeenHost, cluster: ClusterName): string {
   if (keeper) return `it is in a swarm: ${whoseItIs(keeper)}`;
   const withManager = keeper === null ? '' : ' with a manager of that swarm';
@@ -84,8 +86,7 @@ function inSwarmOf({ keeper, place }: SeenHost, cluster: ClusterName): string {
 }
 
 /**
- * Tells the other members of a swarm whose record it has, since only its managers know: `keepers` by the ids of their
- * nodes.
+ * Propagates a swarm's record owner, which only its managers know, to its other members. `keepers` is keyed by node ID.
  */
 export const withKeepers = (
   hosts: readonly SeenHost[],
@@ -97,9 +98,9 @@ export const withKeepers = (
   });
 
 /**
- * Whether a member was away when its swarm removed it from the node list. Its engine asks for that swarm for ever, and
- * can only leave. This does not hold for managers that were left behind when a swarm was begun again: they could go on
- * with the old swarm if they are a majority of the managers that they know.
+ * Whether the swarm removed a member while it was down. Its engine tries to reconnect forever, and can only leave.
+ * Excludes managers left behind by a recovery if they are a majority of the managers they know, since they could
+ * continue the old swarm.
  */
 function isForgotten({ engine, managers }: SeenHost, members: readonly ListedMember[] | null): boolean {
   if (members === null || !engine || engine.nodeId === null || engine.swarm === 'active') return false;
@@ -107,9 +108,7 @@ function isForgotten({ engine, managers }: SeenHost, members: readonly ListedMem
   return isOut(engine.nodeId) && (!engine.isManager || managers.filter(isOut).length < majority(managers.length));
 }
 
-/**
- * If the way to a host leads to another host that has a line of its own, the answer says nothing about the first host.
- */
+/** If a host's address points to another listed host, the response says nothing about the first. */
 function asItself(host: SeenHost, hosts: readonly SeenHost[], words: InventoryWords): SeenHost {
   const { id, hostname } = host;
   if (hostname === null || hostname === id || hosts.every((other) => other.id !== hostname)) return host;
@@ -117,7 +116,7 @@ function asItself(host: SeenHost, hosts: readonly SeenHost[], words: InventoryWo
   return { ...host, engine: null, detail, swarm: null, hostname: null, managers: [], containers: 0 };
 }
 
-/** Why skep cannot take a host that stands by. Null: it can. */
+/** Why an available host cannot be used. Null if it can. */
 function unfitnessOf(host: SeenHost, { metadata, spec }: ClusterSpec, words: InventoryWords): string | null {
   const { containers = 0, id, engine, detail } = host;
   if (host.isBare)
@@ -125,8 +124,8 @@ function unfitnessOf(host: SeenHost, { metadata, spec }: ClusterSpec, words: Inv
       ? 'there is no Docker: install it, or declare spec.engine.version, and skep does'
       : null;
   if (engine === null) return `it does not answer${detail ? ` (${detail})` : ''}: ${words.wakeUp}`;
-  // Its keys are locked, or its certificate ended. No container runs there then, and it may be a manager that a swarm
-  // needs for its majority.
+  // The keys are locked or the certificate expired. No containers run in that state, and the host may be a manager that
+  // a swarm needs for its quorum.
   if (engine.swarm === 'locked')
     return `it is in a swarm, and its keys are locked, so it cannot say in which: ${CURES.unlock(id, 'hosts')}`;
   if (engine.swarm !== 'inactive')
@@ -136,7 +135,7 @@ function unfitnessOf(host: SeenHost, { metadata, spec }: ClusterSpec, words: Inv
     : `${containers} containers run there, and skep takes only unused hosts: stop them, or ${bringIn(id, metadata.name)}`;
 }
 
-/** Whether only a claim can say that a host serves here, or in which pool. */
+/** Whether only the claim can determine the host's membership or its pool. */
 export function needsClaim(host: SeenHost, { members, swarm }: Pick<HostsSeen, 'members' | 'swarm'>): boolean {
   const isMet = members !== null || host.place.node !== undefined;
   const isKnown = host.engine?.nodeId != null && swarm !== null && isMet;
@@ -150,7 +149,7 @@ export function whoseHosts(all: HostsSeen): WhoseHosts {
   const ours = hosts.flatMap((seen) => {
     const host = asItself(seen, hosts, words);
     const { id, place } = host;
-    // An answer of another host tells nothing of this one.
+    // A response from a different host says nothing about this one.
     const claim = (host === seen && claims.get(id)) || null;
     const whose = judge({ host, swarm, members, claim, owner, cluster });
     if (whose === 'ours') {

@@ -1,28 +1,28 @@
 import { z } from 'zod';
 
-/** What the record knows of a service that runs at set times. All times are in ms since the epoch. */
+/** The persisted state of a scheduled job. Times are in ms since the epoch. */
 
 const runSchema = z.object({
-  /** The time that it is for. */
+  /** The scheduled time. */
   due: z.number(),
-  /** When skep decided to begin it. */
+  /** When skep decided to start the run. */
   at: z.number(),
-  /** True: its service was seen with it. From then on it is never begun again. */
+  /** True once the run was observed on the service. It is never started again after that. */
   hasBegun: z.exactOptional(z.literal(true)),
 });
 
 export const jobNoteSchema = z.object({
-  /** What its labels said. Another text counts from the moment when it was seen. */
+  /** The schedule from the labels. A changed schedule applies from when it is observed. */
   schedule: z.string(),
-  /** Up to this time all is decided. */
+  /** All scheduled times up to this one have been handled. */
   until: z.number(),
-  /** The run that is to begin or goes on. It is noted before it begins. */
+  /** The pending or current run. Persisted before it starts. */
   run: z.exactOptional(runSchema),
-  /** The last run that ended. `why`: why it failed; left out: it did not. */
+  /** The last finished run. `why` is set if it failed. */
   last: z.exactOptional(z.object({ due: z.number(), endedAt: z.number(), why: z.exactOptional(z.string()) })),
-  /** True: something that skep does not see started it last. */
+  /** True if the last run was started outside skep. */
   byOthers: z.exactOptional(z.literal(true)),
-  /** Runs that were left out since then: how many, for which time the last one, and why. */
+  /** Runs skipped since then: their count, the last one's scheduled time, and the reason. */
   missed: z.exactOptional(z.object({ count: z.int(), due: z.number(), why: z.string() })),
 });
 
@@ -30,15 +30,15 @@ export type JobNote = Readonly<z.output<typeof jobNoteSchema>>;
 
 export const JOB_STATES = ['Waiting', 'Running', 'Done', 'Failed', 'Missed'] as const;
 
-/** How a service that runs at set times fares, as the planner judges it. */
+/** A scheduled job's state, as evaluated by the planner. */
 export interface JobState {
   readonly service: string;
   readonly schedule: string;
   readonly state: (typeof JOB_STATES)[number];
-  /** Why, and what to do. Empty: all is well. */
+  /** The reason and remediation. Empty if healthy. */
   readonly because: string;
-  /** The last run that ended. Null: none did, or not under the eyes of skep. */
+  /** The last finished run. Null if skep observed none. */
   readonly last: { readonly due: number; readonly endedAt: number } | null;
-  /** Null: there is none, or skep does not know. */
+  /** Null if there is no next run, or it is unknown. */
   readonly next: number | null;
 }

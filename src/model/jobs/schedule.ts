@@ -2,30 +2,30 @@ import { cronFault, type Starts, startsOf } from '../cluster-spec/cron.ts';
 import { splitTimeZone, withPlainWildcards } from '../cluster-spec/cron-syntax.ts';
 import { LABEL } from '../swarm/labels.ts';
 
-/** What the labels of a service say of the times at which it is to run. */
+/** A service's schedule, parsed from its labels. */
 export interface Schedule {
-  /** The expression, for people. */
+  /** The cron expression. */
   readonly text: string;
-  /** Null: that of the cluster's maintenance. */
+  /** If null, the time zone of `spec.maintenance`. */
   readonly timeZone: string | null;
-  /** A run whose time comes while the one before goes on takes its place. Else it is left out. */
+  /** True if a due run replaces one that is still running. Otherwise it is skipped. */
   readonly replaces: boolean;
-  /** How many tasks a run has, where the mode of the service does not say it. */
+  /** Tasks per run, unless the service's mode determines that. */
   readonly replicas: number;
-  /** True: swarm-cronjob starts it, where that runs. */
+  /** True if swarm-cronjob, where deployed, starts the job. */
   readonly isCronjobs: boolean;
 }
 
 type Labels = Readonly<Record<string, string>>;
 
-/** As swarm-cronjob reads them. */
+/** Parses booleans as swarm-cronjob does. */
 const isTrue = (text: string | undefined): boolean => /^(1|t|T|TRUE|true|True)$/.test(text ?? '');
 
-/** Whether a service runs at set times, and not all the time. */
+/** Whether a service is a scheduled job rather than long-running. */
 export const isScheduled = (labels: Labels): boolean =>
   labels[LABEL.schedule] !== undefined || isTrue(labels[LABEL.cronjob]);
 
-/** Null: it has none, or none that can be read. */
+/** Null if there is no schedule, or it is invalid. */
 export function scheduleOf(labels: Labels): Schedule | null {
   if (!isScheduled(labels) || scheduleFault(labels) !== null) return null;
   const own = labels[LABEL.schedule];
@@ -47,7 +47,7 @@ export function scheduleOf(labels: Labels): Schedule | null {
   };
 }
 
-/** What is wrong with the schedule that these labels have. Null: nothing, or they have none. */
+/** Why the schedule in these labels is invalid. Null if it is valid or absent. */
 export function scheduleFault(labels: Labels): string | null {
   const own = labels[LABEL.schedule];
   if (own !== undefined)

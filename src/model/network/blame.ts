@@ -1,6 +1,6 @@
 import type { NodeId } from '../ids.ts';
 
-/** Whether packets came from one server to another. */
+/** Whether packets from one server reached another. */
 export interface Tried {
   readonly from: NodeId;
   readonly to: NodeId;
@@ -8,18 +8,18 @@ export interface Tried {
 }
 
 /**
- * `one`: this server reaches nobody, and the others reach each other. `pair`: others reach both. `many`: so many that none
- * of them is to blame.
+ * `one`: this server reaches no other, but the others reach each other. `pair`: only the path between these two fails.
+ * `many`: too many fail to attribute the fault to any of them.
  */
 export interface Blamed {
   readonly who: 'one' | 'pair' | 'many';
   readonly servers: readonly NodeId[];
 }
 
-/** When more servers than this part of them fail, the cause lies between them. Our choice. */
+/** If more than this fraction of the servers fail, the fault is attributed to the network between them. */
 const MOST_TO_BLAME = 1 / 3;
 
-/** Who is to blame for ways that fail. One closed direction looks like two, so a pair counts once. Pure. */
+/** Attributes failed paths to servers. A failure in one direction looks like both, so each pair counts once. Pure. */
 export function blame(tried: readonly Tried[]): readonly Blamed[] {
   const pairs = new Map<string, { readonly ends: readonly [NodeId, NodeId]; readonly isGood: boolean }>();
   for (const { from, to, isGood } of tried) {

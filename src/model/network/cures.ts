@@ -3,24 +3,24 @@ import type { NodeId } from '../ids.ts';
 import type { NetworkFault, SwarmNetworks } from '../network.ts';
 import { DATA_PORT, listed } from './judge.ts';
 
-/** What a person can do, as `restart its tasks, one after the other`. */
+/** A manual remediation, such as `restart its tasks, one after the other`. */
 export interface Cure {
-  /** Empty: the same as the one before. */
+  /** Empty if the previous description also covers this command. */
   readonly to: string;
-  /** What to type for that. Left out: no command does it. */
+  /** The command to run, if there is one. */
   readonly type?: string;
-  /** The server on which it is typed. Left out: where `skep` runs, or any manager. */
+  /** The server to run it on. If omitted, the controller's host or any manager. */
   readonly on?: NodeId;
 }
 
-/** By which servers tell each other of names and addresses. */
+/** The port on which servers exchange DNS records and addresses. */
 const GOSSIP_PORT = 7946;
-/** How many commands of one kind a fault gets: more are no help to anybody. */
+/** The maximum number of similar commands per fault. More would not help. */
 const MOST = 3;
 
 /**
- * What ends a fault, the smallest act first.
- * @param homeOf the server that must keep a service, since its data is there. Null: it may start anywhere
+ * The remediations for a fault, least disruptive first.
+ * @param homeOf returns the server that has a service's data, or null if the service can start anywhere
  */
 export function curesOf(
   { kind, servers, service, entries = [], carries, isGossipLost }: NetworkFault,

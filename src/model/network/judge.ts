@@ -2,16 +2,17 @@ import type { NodeId } from '../ids.ts';
 import type { EntryFound, NetworkFault, NetworkFindings, NetworkService, SwarmNetworks, WayFound } from '../network.ts';
 import { type Blamed, blame, type Tried } from './blame.ts';
 
-/** VXLAN's, unless the swarm was made with another one. */
+/** The default VXLAN port. */
 export const DATA_PORT = 4789;
-/** Names in a sentence. */
+/** The maximum number of names in a sentence. */
 const MOST_NAMES = 4;
 
 type Findings = ReadonlyMap<NodeId, NetworkFindings>;
 
 /**
- * Turns what all servers found into faults, one for each cause. Pure. A server that said nothing is no fault. A single
- * look means little: names lag behind tasks, and a busy server loses packets. So what counts is what several looks show.
+ * Turns all servers' probe results into faults, one per cause. Pure. A missing response is not a fault. One round of
+ * probes is unreliable, since DNS lags behind tasks and busy servers drop packets, so only faults seen in several
+ * rounds count.
  */
 export function judgeNetwork(findings: Findings, swarm: SwarmNetworks): readonly NetworkFault[] {
   const speak = speaker(swarm);
@@ -41,11 +42,11 @@ type Way = WayFound & { readonly from: NodeId };
 const tried = (ways: readonly Way[], isGood: (way: Way) => boolean): readonly Tried[] =>
   ways.map((way) => ({ from: way.from, to: way.to, isGood: isGood(way) }));
 
-/** Whether this explains why one does not reach the other. */
+/** Whether this fault explains why `a` cannot reach `b`. */
 const isBetween = ({ who, servers }: Blamed, a: NodeId, b: NodeId): boolean =>
   who === 'pair' ? servers.includes(a) && servers.includes(b) : servers.includes(a) || servers.includes(b);
 
-/** Without gossip a server soon knows no name, and no way either. */
+/** Without gossip, a server soon loses its DNS records and FDB entries. */
 const isNameless = ({ servers }: Blamed, findings: Findings): boolean =>
   servers.some((id) => (findings.get(id)?.names.length ?? 0) > 0);
 
@@ -54,7 +55,7 @@ interface Speaker {
   readonly dataPort: number;
   name(id: NodeId): string;
   names(ids: readonly NodeId[]): string;
-  /** Where something gets lost. */
+  /** Describes where packets are lost. */
   between(one: Blamed): string;
   serviceAt(entry: EntryFound): { readonly id: string; readonly name: string } | undefined;
 }
@@ -146,7 +147,7 @@ function packetsTooLarge(ways: readonly Way[], { between }: Speaker): readonly N
 
 type IsCut = (a: NodeId, b: NodeId) => boolean;
 
-/** One fault for each server and the server to which it has lost ways. */
+/** One fault for each pair of a server and a peer for which it lacks forwarding entries. */
 function waysLost(findings: Findings, isCut: IsCut, { name, serviceAt }: Speaker): readonly NetworkFault[] {
   return [...findings].flatMap(([on, { entries }]) => {
     const towards = [...new Set(entries.map(({ server }) => server))].filter((server) => !isCut(on, server));
@@ -210,7 +211,10 @@ function namesLost(findings: Findings, swarm: SwarmNetworks, isCut: IsCut, speak
   });
 }
 
-/** Whether each server that has a task on a network of the service has said that it finds none of the service's there. */
+/**
+ * Whether every server with a task on the service's networks reported that it resolves none of the service's tasks
+ * there.
+ */
 function isLostToAll(
   { tasks }: NetworkService,
   lacks: readonly { readonly on: NodeId; readonly network: string; readonly found: number }[],

@@ -1,19 +1,19 @@
 import type { SwarmNetworks } from '../network.ts';
 import { freeIn } from './addresses.ts';
 
-/** A network that has few free addresses. When it has none, new tasks wait or fail, and Docker does not say why. */
+/** A network that is running out of addresses. With none left, new tasks hang or fail, and Docker gives no reason. */
 export interface LowNetwork {
   readonly name: string;
-  /** How many it has. */
+  /** The total number of addresses. */
   readonly size: number;
-  /** True: none is free. */
+  /** True if no address is free. */
   readonly isFull: boolean;
 }
 
-/** When less than this part is free, it is time to plan. Our choice. */
+/** Warn when less than this fraction of the addresses is free. */
 const LEAST_FREE = 1 / 4;
 
-/** An update may start all tasks of a service anew before the old ones end. */
+/** An update may start all of a service's new tasks before the old ones stop. */
 export function lowNetworks({ networks, services }: SwarmNetworks): readonly LowNetwork[] {
   return networks.flatMap((network) => {
     const free = freeIn(network);

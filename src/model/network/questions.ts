@@ -2,21 +2,23 @@ import type { NodeId } from '../ids.ts';
 import type { NetworkFindings, NetworkQuestion, NetworkServer, SwarmNetworks } from '../network.ts';
 import { withDataAddresses } from './data-addresses.ts';
 
-/** In ms. A server learns of a task a moment after it starts. Measured: after 12 s all of them knew. */
+/** Time for a new task to propagate to all servers. Measured: all knew of it after 12 s. */
 export const SETTLED_MS = 30_000;
 
-/** How many others each server asks, unless something is wrong with them. All pairs of 50 servers would take 41 s. */
+/**
+ * The number of peers that each server probes when none is suspect. Probing all pairs of 50 servers would take 41 s.
+ */
 const ASKED = 2;
 
 export interface AskedSoFar {
-  /** What each server last said. A server that is not here was not asked yet. */
+  /** Each server's last result. Missing for servers not yet probed. */
   readonly findings: ReadonlyMap<NodeId, Pick<NetworkFindings, 'addresses' | 'dataAddress'>>;
-  /** Servers that all others ask, since a way to them or from them failed: see `doubtful`. */
+  /** Servers that all others probe, because a path to or from them failed. See `doubtful`. */
   readonly doubts: ReadonlySet<NodeId>;
   readonly now: number;
 }
 
-/** What to ask a server, so that all servers together know who is to blame. */
+/** The probes for one server, chosen so that the combined results locate any fault. */
 export function questionFor(
   server: NodeId,
   all: SwarmNetworks,
@@ -36,7 +38,8 @@ export function questionFor(
   const isHere = ({ id, isIngress }: SwarmNetworks['networks'][number]): boolean => here.has(id) || isIngress === true;
   const joined = networks.filter(isHere);
 
-  // One plain network, since all share their ways, and one encrypted one. Every server is on the ingress network.
+  // Probe one unencrypted network, since they all share the same paths, and one encrypted network. Every server is on
+  // the ingress network.
   const addressIn = (network: string, id: NodeId): string | undefined => findings.get(id)?.addresses[network];
   const common = [
     networks.find(({ isIngress }) => isIngress) ?? networks.find(({ id, isEncrypted }) => here.has(id) && !isEncrypted),
@@ -75,13 +78,13 @@ export function questionFor(
   };
 }
 
-/** The next ones in the order of their ids, and all that are in doubt. A server in doubt asks everybody. */
+/** The next servers in ID order, plus all suspects. A suspect probes every server. */
 function othersToAsk(server: NodeId, ready: readonly NetworkServer[], doubts: ReadonlySet<NodeId>): readonly NodeId[] {
   const at = ready.findIndex(({ id }) => id === server);
   const others = [...ready.slice(at + 1), ...ready.slice(0, Math.max(at, 0))].map(({ id }) => id);
   return others.filter((id, i) => i < ASKED || doubts.has(id) || doubts.has(server));
 }
 
-/** The servers at both ends of ways that failed. Once all others have asked them, it is clear who is to blame. */
+/** The servers at both ends of failed paths. Once all others have probed them, the fault can be located. */
 export const doubtful = (findings: ReadonlyMap<NodeId, Pick<NetworkFindings, 'ways'>>): ReadonlySet<NodeId> =>
   new Set([...findings].flatMap(([id, { ways }]) => ways.flatMap(({ to, is }) => (is === 'open' ? [] : [id, to]))));

@@ -3,44 +3,47 @@ import type { MachineId, NodeId } from '../ids.ts';
 import type { NetworkFault } from '../network.ts';
 import type { LowNetwork } from './low-networks.ts';
 
-/** What several looks at a swarm's networks showed. It goes into status files, so nothing in it changes with each look. */
+/**
+ * The combined result of several rounds of network probes. It is written to status files, so nothing in it may change
+ * on every round.
+ */
 export interface NetworkView {
-  /**
-   * The machines that were asked since their engines last began, whatever they answered: a question without an answer
-   * is no fault.
-   */
+  /** The machines probed since their engines last started, whatever the result. An unanswered probe is not a fault. */
   readonly asked: readonly MachineId[];
   readonly faults: readonly SeenFault[];
-  /** Networks that have few free addresses. Left out: there are none. */
+  /** Networks that are running out of addresses, if any. */
   readonly low?: readonly LowNetwork[];
-  /** By machine: the checks that cannot run there. Left out: there are none. */
+  /** The checks that cannot run, by machine. */
   readonly skipped?: Readonly<Record<string, readonly SkippedCheck[]>>;
 }
 
-/** A fault, over several looks. */
+/** A fault tracked across rounds of probes. */
 export interface SeenFault extends NetworkFault {
-  /** When a look first showed it, in ms since the epoch. */
+  /** When the fault was first detected, in ms since the epoch. */
   readonly since: number;
-  /** How many looks have shown it. It reaches `ENOUGH_LOOKS` with one that is `ENOUGH_MS` after the first, and stays there. */
+  /**
+   * The number of rounds that detected the fault. Capped at `ENOUGH_LOOKS`, which it reaches only with a round
+   * `ENOUGH_MS` after the first.
+   */
   readonly looks: number;
-  /** True: the last look learnt nothing of it. It may be over. */
+  /** True if the last round had no data on the fault, which may have cleared. */
   readonly isUnheard?: true;
 }
 
 /**
- * A single look means little: names lag behind tasks, and a busy server loses packets. Measured: of 50 looks during
- * updates, drains and changes of scale 7 showed something, and nothing lasted 12 s.
+ * One round is unreliable: DNS lags behind tasks, and busy servers drop packets. Measured: 7 of 50 rounds during
+ * updates, drains and scaling found something, and nothing lasted 12 s.
  */
 const ENOUGH_LOOKS = 3;
 const ENOUGH_MS = 30_000;
 
-/** Whether the fault counts. */
+/** Whether the fault is confirmed. */
 export const isLasting = ({ since, looks }: SeenFault, now: number): boolean =>
   looks >= ENOUGH_LOOKS && now - since >= ENOUGH_MS;
 
 /**
- * The faults after a look.
- * @param heard the servers that answered. What none of its servers says anything of stays as it was
+ * Updates the tracked faults after a round of probes.
+ * @param heard the servers that responded. A fault is carried over if none of its servers did
  */
 export function afterLook(
   before: readonly SeenFault[],
@@ -50,7 +53,7 @@ export function afterLook(
 ): readonly SeenFault[] {
   const seen = found.map((fault): SeenFault => {
     const { since = now, looks = 0 } = before.find(({ key }) => key === fault.key) ?? {};
-    // Time alone proves nothing: the fault may have ended since the last look.
+    // Elapsed time alone proves nothing: the fault may have cleared since the last round.
     const most = now - since >= ENOUGH_MS ? ENOUGH_LOOKS : ENOUGH_LOOKS - 1;
     return { ...fault, since, looks: Math.min(looks + 1, most) };
   });
@@ -60,19 +63,19 @@ export function afterLook(
 }
 
 /**
- * Each server is asked once a minute. A look begins with a pass, and routine ones are 53 to 66 s apart: it must be due by then, or
- * waits for the one after. Our choice.
+ * Each server is probed once a minute. Probes start during a reconciliation, and routine ones are 53 to 66 s apart, so
+ * a probe must be due by then or it waits for the next.
  */
 const EVERY_MS = 45_000;
-/** The same while a fault is young, or while a server was not asked yet. Our choice. */
+/** The interval while a fault is unconfirmed, or a server has not been probed yet. */
 export const SOON_MS = 10_000;
-/** Looks take a hundredth of a core at most. */
+/** Probes use at most 1% of a core. */
 const CPU_SHARE = 100;
 
 /**
- * How long to wait after a look.
- * @param cpuMs how much of its CPU the look took from a server
- * @param isPartial a server was not asked yet
+ * The delay before the next round of probes.
+ * @param cpuMs the CPU time that the last round used on a server
+ * @param isPartial whether a server has not been probed yet
  */
 export function pauseAfter(faults: readonly SeenFault[], cpuMs: number, now: number, isPartial = false): number {
   const isYoung = isPartial || faults.some((fault) => !isLasting(fault, now));

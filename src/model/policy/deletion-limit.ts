@@ -1,2 +1,2 @@
-/** Deletions that began within this time count towards `--max-deletions` (safety.md 9). */
+/** Deletions started within this time count towards `--max-deletions` (safety.md 9). */
 export const DELETIONS_WITHIN_MS = 3_600_000;

@@ -1,4 +1,4 @@
-/** How long steps took in this same cluster. The record keeps it, for the estimates of a plan. */
+/** Measured step durations in this cluster. Stored on the record for plan estimates. */
 export interface Durations {
   /** From the request for a machine until its node is admitted. */
   readonly startup?: Duration;
@@ -9,7 +9,7 @@ export interface Durations {
 interface Duration {
   /** Moving average, ms. */
   readonly ms: number;
-  /** How many were seen. */
+  /** The number of samples. */
   readonly count: number;
 }
 
@@ -18,10 +18,10 @@ export interface Sample {
   readonly ms: number;
 }
 
-/** Over how many of the last samples the average runs, roughly. Our choice: about the nodes of a pool. */
+/** The approximate number of samples in the moving average: about the size of a pool. */
 const SPAN = 10;
 
-/** Returns the averages with these samples. */
+/** Adds the samples to the averages. */
 export function durationsAfter(durations: Durations, samples: readonly Sample[]): Durations {
   const after: Partial<Record<Sample['kind'], Duration>> = { ...durations };
   for (const { kind, ms } of samples) {

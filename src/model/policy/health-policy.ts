@@ -7,7 +7,7 @@ export interface HealthPolicy {
   readonly startupTimeoutMs: number;
   readonly startupRetries: number;
   readonly unhealthyAfterMs: number;
-  /** How many nodes of the pool may look bad while skep removes one of them. */
+  /** The most nodes of the pool that may be unhealthy while skep removes one. */
   readonly maxUnhealthy: number;
   readonly replace: boolean;
   readonly undoManualDrain: boolean;
@@ -29,7 +29,7 @@ export function healthPolicy(health: Health, over: Words, count: number): Health
   };
 }
 
-/** Rounds up. A percentage above 0 always allows one node, also in a pool of no nodes. */
+/** Rounds up. A percentage above 0 always allows one node, even in an empty pool. */
 function nodesOf(most: number | string, count: number): number {
   return typeof most === 'string' && most !== '0%'
     ? Math.max(1, Math.ceil(nodeShare(most, count)))

@@ -2,11 +2,12 @@ import { LABEL } from '../swarm/labels.ts';
 import { withoutPin } from './pin.ts';
 
 /**
- * A service with a home runs on one node only, since its data is there. skep keeps it there by a constraint on its living
- * service, and a label that says which constraint is skep's. So one object says where the data is, and never two nodes.
+ * A pinned service (its "home") runs only on the node that has its data. skep adds a constraint to the running service,
+ * and a label that identifies the constraint as skep's. A single object therefore records where the data is, and never
+ * names two nodes.
  */
 
-/** The home of a service that must run nowhere for now. No host has such a name. */
+/** The pin of a service that must not run anywhere for now. Not a valid hostname. */
 export const NOWHERE = 'nowhere/its-data-moves';
 
 /**
@@ -18,36 +19,36 @@ export const AWAITING_RESTORE = 'nowhere/awaiting-restore';
 export const isAwaitingRestore = ({ constraints }: Pick<Placing, 'constraints'>): boolean =>
   constraints.includes(at(AWAITING_RESTORE));
 
-/** The part of a service that says where it may run. */
+/** The parts of a service that determine where it may run. */
 export interface Placing {
   readonly constraints: readonly string[];
   readonly labels: Readonly<Record<string, string>>;
 }
 
-/** What is changed on a living service. Left out: as it is. */
+/** Changes to a running service. Omitted fields are unchanged. */
 export interface Placement {
   /** The host name of the node to pin the service to. Null: remove skep's pin. */
   readonly home?: string | null;
   readonly replicas?: number;
 }
 
-/** The host name of that node. It stays when a server joins anew, and then it is another member. Null: it has none. */
+/** The pinned node's hostname, which survives a rejoin, unlike its node ID. Null if the service is not pinned. */
 export const homeOf = (labels: Readonly<Record<string, string>>): string | null =>
   labels[LABEL.home] === AWAITING_RESTORE ? null : (labels[LABEL.home] ?? null);
 
-/** What skep puts on a service to keep it there. */
+/** The constraint and label that pin a service to a node. */
 export const keptAt = (hostname: string): Placing => ({
   constraints: [at(hostname)],
   labels: { [LABEL.home]: hostname },
 });
 
-/** Somebody took the constraint out, or it was never there. */
+/** Whether the pin's constraint was removed or never added. */
 export const isAway = ({ constraints, labels }: Placing): boolean => {
   const home = homeOf(labels);
   return home === null || !constraints.includes(at(home));
 };
 
-/** Without what skep added to keep the service with its data: its home, and the pin of a deployment. */
+/** Removes both the permanent pin and the temporary pin of a deployment. */
 export function withoutHome(service: Placing): Placing {
   const { constraints, labels } = withoutPin(service);
   const { [LABEL.home]: home, ...rest } = labels;
@@ -57,15 +58,15 @@ export function withoutHome(service: Placing): Placing {
 }
 
 /**
- * The only node that a service may run on, by a constraint of skep's or of people. Null: it may run on others, also when skep's label is still
- * there and somebody took the constraint out.
+ * The only node that a service may run on, according to skep's or the user's constraint. Null if it may run elsewhere,
+ * even when skep's label remains without its constraint.
  */
 export const homeIn = ({ constraints }: Pick<Placing, 'constraints'>): string | null =>
   isAwaitingRestore({ constraints })
     ? AWAITING_RESTORE
     : (constraints.flatMap((one) => HOSTNAME.exec(one)?.[1] ?? []).at(0) ?? null);
 
-/** The service with another home. A constraint that people wrote stays theirs, and names the other node. */
+/** Pins the service to another node. A hostname constraint written by the user is rewritten, and remains the user's. */
 export function withHome(before: Placing, hostname: string | null): Placing {
   const { constraints, labels } = withoutHome(before);
   if (hostname === null) return { constraints, labels };

@@ -4,27 +4,28 @@ import { startsOf } from '../cluster-spec/cron.ts';
 export interface Maintenance {
   /** The IANA name. */
   readonly timeZone: string;
-  /** Empty: always. */
+  /** If empty, maintenance is always allowed. */
   readonly windows: readonly Window[];
 }
 
 interface Window {
   /** When the window opens, as a cron expression. */
   readonly start: string;
-  /** How long the window stays open, in elapsed time. A change to summer or winter time does not matter. */
+  /** How long the window stays open, in elapsed time, regardless of daylight saving changes. */
   readonly durationMs: number;
 }
 
 export interface WindowState {
   readonly open: boolean;
-  /** When that may change at the earliest, in ms since the epoch. Null: never. */
+  /** The earliest time at which `open` may change, in ms since the epoch. Null if never. */
   readonly changesAt: number | null;
 }
 
-/** How many adjoining windows are followed to the end of the last one. After that skep looks again at that end. */
+/** The maximum number of adjoining windows to merge. skep re-evaluates at the end of the last one. */
 const MAX_FOLLOWED = 10;
 /**
- * The last answer for each document. A forecast asks at every batch for the same moment, and each window takes nearly 1 ms.
+ * Caches the last result per spec. A forecast asks about the same instant for every batch, and each window takes nearly
+ * 1 ms.
  */
 const answered = new WeakMap<Maintenance, { readonly now: number; readonly state: WindowState }>();
 
@@ -44,7 +45,7 @@ export function windowAt(maintenance: Maintenance, now: number): WindowState {
 function stateAt({ timeZone, windows }: Maintenance, now: number): WindowState {
   if (windows.length === 0) return { open: true, changesAt: null };
   const runs = windows.map(({ start, durationMs }) => ({ starts: startsOf(start, timeZone), durationMs }));
-  /** When the last of the windows ends that began by `at`. */
+  /** The latest end among the windows that started by `at`. */
   const endOf = (at: number): number =>
     Math.max(...runs.map(({ starts, durationMs }) => (starts.last(at) ?? Number.NEGATIVE_INFINITY) + durationMs));
   let end = endOf(now);

@@ -1,13 +1,13 @@
 import { isSameJson } from '../same-json.ts';
 
-/** Names of fields, and of the fields within them. */
+/** A tree of field names. */
 export interface Fields {
   readonly [name: string]: true | Fields;
 }
 
 /**
- * Returns the value without new fields at their default. New are the fields that `first` does not have. So a field that
- * a later release adds changes nothing until a document sets it.
+ * Drops fields that are not in `first` and have their default value. A field added in a later release therefore changes
+ * nothing until a spec sets it.
  */
 export function withoutNewDefaults(value: unknown, byDefault: unknown, first: true | Fields | undefined): unknown {
   if (typeof value !== 'object' || value === null || typeof first !== 'object') return value;

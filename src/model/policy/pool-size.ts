@@ -1,19 +1,16 @@
 import { z } from 'zod';
 
-/**
- * What the record keeps of a worker pool whose `count` is a range. It is written only when `count`, `most` or `short`
- * changes.
- */
+/** The persisted state of an autoscaled worker pool. Written only when `count`, `most` or `short` changes. */
 export const poolSizeSchema = z.object({
-  /** How many nodes the pool has to have now. */
+  /** The current target number of nodes. */
   count: z.int(),
-  /** The most nodes that were needed since `since`. */
+  /** The peak number of nodes needed since `since`. */
   most: z.int(),
   /** ms since the epoch. */
   since: z.number(),
-  /** Since when tasks wait for machines that were asked for and are not even made, in ms since the epoch. */
+  /** When tasks started waiting for requested machines that have not been created, in ms since the epoch. */
   short: z.exactOptional(z.number()),
-  /** What a node of the pool has, for the time when there is none. */
+  /** The capacity of one node, for use while the pool is empty. */
   node: z.exactOptional(
     z.object({
       machineHash: z.string(),
@@ -23,5 +20,5 @@ export const poolSizeSchema = z.object({
   ),
 });
 export type PoolSize = z.output<typeof poolSizeSchema>;
-/** By name of the pool. */
+/** Keyed by pool name. */
 export type PoolSizes = Readonly<Record<string, PoolSize>>;

@@ -4,11 +4,11 @@ import { nodeShare } from '../swarm/node-share.ts';
 
 /** `spec.rollout` for one pool, in ms and nodes. */
 export interface RolloutPolicy {
-  /** How many nodes above the declared count there may be. This or `maxUnavailable` is above 0. */
+  /** The most nodes allowed above the declared count. Either this or `maxUnavailable` is above 0. */
   readonly maxSurge: number;
-  /** How many nodes may be unavailable, with those that already are. */
+  /** The most nodes that may be unavailable, including those that already are. */
   readonly maxUnavailable: number;
-  /** How long all must be healthy before the next node is replaced. */
+  /** How long everything must be healthy before the next node is replaced. */
   readonly settleMs: number;
   /** True: one node is replaced first and settles before the rest of the pool. */
   readonly canary: boolean;

@@ -6,24 +6,24 @@ interface Placing {
   readonly labels: Readonly<Record<string, string>>;
 }
 
-/** The nodes that skep's constraints on a service name. */
+/** The nodes that skep's constraints exclude for a service. */
 export function keptOff(labels: Readonly<Record<string, string>>): readonly NodeId[] {
   return (labels[LABEL.drainFrom] ?? '').split(' ').filter(Boolean) as NodeId[];
 }
 
-/** What skep has put on a service to keep it off nodes. A deployment would remove it. */
+/** The constraints and label that skep added to keep a service off nodes. A deployment would remove them. */
 export function surgeOf({ labels }: Pick<Placing, 'labels'>): Placing {
   const nodes = keptOff(labels);
   return { constraints: nodes.map(against), labels: nodes.length > 0 ? { [LABEL.drainFrom]: nodes.join(' ') } : {} };
 }
 
-/** A constraint keeps the service off this node, whether it is skep's or not. */
+/** Whether any constraint, skep's or not, keeps the service off this node. */
 export const isKeptOff = ({ constraints }: Pick<Placing, 'constraints'>, node: NodeId): boolean =>
   constraints.includes(against(node));
 
 const against = (node: NodeId): string => `node.id!=${node}`;
 
-/** Adds skep's constraint against `node`, or removes it. A constraint that others put there stays as it is. */
+/** Adds or removes skep's constraint against `node`. Constraints added by others are left alone. */
 export function withSurge({ constraints, labels }: Placing, node: NodeId, on: boolean): Placing {
   const nodes = keptOff(labels);
   if (on ? isKeptOff({ constraints }, node) : !nodes.includes(node)) return { constraints, labels };

@@ -3,7 +3,7 @@ import { BACKUP_STATES, BACKUP_WARNINGS } from '../data/backups.ts';
 import { BACKUP_WAYS } from '../data/snapshot.ts';
 import { time } from './time.ts';
 
-/** How the data of one service is backed up. */
+/** The backup status of one service. */
 export const backupSchema = z.strictObject({
   service: z.string().describe('As Docker names it'),
   way: z.enum(BACKUP_WAYS).optional().describe('How its data is copied; missing: nobody said'),

@@ -1,11 +1,11 @@
 import type { ClusterStatus } from './status.ts';
 
-/** Reason of the condition `Ready` of a cluster that will be deleted unless its document comes back. */
+/** The `Ready` condition's reason for a cluster that will be deleted unless its spec is restored. */
 export const DOCUMENT_MISSING = 'DocumentMissing';
 
-/** Begins the sentence of a cluster that skep keeps no more and that goes on. */
+/** The status message prefix for a released cluster, which keeps running unmanaged. */
 export const GIVEN_BACK = 'given back';
 
-/** When a cluster will be deleted unless its document comes back, in the words of its status; null: it will not be. */
+/** The status message about a pending deletion. Null if none is pending. */
 export const comingDeletion = (file: { readonly status: Pick<ClusterStatus, 'conditions'> } | null): string | null =>
   file?.status.conditions.find(({ type, reason }) => type === 'Ready' && reason === DOCUMENT_MISSING)?.message ?? null;

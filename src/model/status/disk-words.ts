@@ -2,13 +2,10 @@ import { z } from 'zod';
 import { type LocalThing, localThingSchema } from '../swarm/local-thing.ts';
 import type { StatusFile } from './status.ts';
 
-/** What engines last said about their disks, by machine. */
+/** The last disk contents that each engine reported, by machine. */
 export type DiskWords = Readonly<Record<string, readonly LocalThing[]>>;
 
-/**
- * The part of an observation that is about disks. Everything else in it is ignored, and so is what an older skep wrote
- * differently.
- */
+/** Parses only the disk fields of an observation. Other fields, and formats from older versions, are ignored. */
 const things = z.array(localThingSchema).nullish();
 const seenSchema = z.object({
   infrastructure: z.object({
@@ -22,7 +19,10 @@ const seenSchema = z.object({
   diskWords: z.record(z.string(), z.array(localThingSchema)).optional(),
 });
 
-/** Reads them from a status. They are with the machines that it saw. After a failed look they are in `diskWords`. */
+/**
+ * Reads the disk contents from a status. They are on the observed machines or, after a failed observation, in
+ * `diskWords`.
+ */
 export function diskWordsIn(file: StatusFile | null): DiskWords {
   const seen = seenSchema.safeParse(file?.status.observation);
   if (!seen.success) return {};

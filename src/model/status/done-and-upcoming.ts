@@ -1,9 +1,9 @@
 import { z } from 'zod';
 import { time } from './time.ts';
 
-/** A cluster that is well shows that it is cared for: by what skep did last, and by what comes next. */
+/** Recent and upcoming activity, which shows that a healthy cluster is being maintained. */
 
-/** So many things that skep did are shown. Our choice. */
+/** The number of recent actions shown. */
 export const DONE_SHOWN = 3;
 
 export const doneSchema = z.strictObject({

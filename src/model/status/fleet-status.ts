@@ -6,11 +6,11 @@ import { HEALTH_REASONS } from './health.ts';
 import { PHASES } from './status.ts';
 import { time } from './time.ts';
 
-/** The files of a status directory that are about the whole fleet. */
+/** The fleet-wide files in a status directory. */
 
 const apiVersion = () => z.literal('skep/v1alpha1').describe('Format of this file');
 
-/** `index.json`: the fleet at a glance. Fields that a file of an older skep lacks are optional. */
+/** `index.json`: a summary of the fleet. Fields that older versions did not write are optional. */
 export const indexFileSchema = z.strictObject({
   apiVersion: apiVersion(),
   kind: z.literal('FleetIndex').describe('What this file is'),
@@ -81,7 +81,7 @@ export const indexFileSchema = z.strictObject({
 });
 export type IndexFile = z.output<typeof indexFileSchema>;
 
-/** `_source.json`: what is wrong with the directory as a whole. */
+/** `_source.json`: problems with the specs directory as a whole. */
 export const sourceFileSchema = z.strictObject({
   apiVersion: apiVersion(),
   kind: z.literal('SourceStatus').describe('What this file is'),
@@ -148,20 +148,20 @@ export const controllerFileSchema = z.strictObject({
 });
 export type ControllerFile = z.output<typeof controllerFileSchema>;
 
-/** A trouble that a receiver of notifications was told of. */
+/** An alert that was sent to a notification receiver. */
 export interface ToldTrouble {
   readonly cluster: string;
-  /** Of one of the `troubles` in `index.json`. */
+  /** The reason of one of the `troubles` in `index.json`. */
   readonly reason: string;
   /** ms since the epoch */
   readonly toldAt: number;
-  /** The receiver knows that most of what it was told of together with this is over. */
+  /** True if the receiver knows that most of the alerts sent together with this one are resolved. */
   readonly isRest?: true;
-  /** Of a coming deletion: the time that was told. */
+  /** For a pending deletion: the time that was announced. */
   readonly deletesAt?: string;
 }
 
-/** `_told.json`: what receivers of notifications know, by their ids, so that the next controller repeats nothing. */
+/** `_told.json`: the alerts already sent, by receiver ID, so that the next controller does not repeat them. */
 export interface ToldFile {
   readonly kind: 'ToldTroubles';
   readonly receivers: Readonly<Record<string, readonly ToldTrouble[]>>;

@@ -1,9 +1,6 @@
 import type { StatusFile } from './status.ts';
 
-/**
- * Lists that every reader goes through. They are checked by hand, since a schema would refuse the new fields of a newer
- * skep.
- */
+/** Lists that every reader iterates. Checked without a schema, which would reject fields added by a newer skep. */
 const LISTS = ['conditions', 'holds', 'warnings', 'complaints', 'pools', 'nodes', 'endpoints', 'drift', 'strangers'];
 const MORE_LISTS = ['servicesBelowStrength', 'pendingTasks', 'history'];
 

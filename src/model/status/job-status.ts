@@ -2,7 +2,7 @@ import { z } from 'zod';
 import { JOB_STATES } from '../jobs/job.ts';
 import { time } from './time.ts';
 
-/** A service that runs at set times, as people and pipelines see it. */
+/** The status of a scheduled job. */
 export const jobSchema = z.strictObject({
   service: z.string().describe('As Docker names it'),
   schedule: z.string().describe('When it runs, as its label says'),

@@ -1,6 +1,6 @@
 import type { InfrastructureView } from '../observed.ts';
 
-/** The infrastructure in the observation of a status file. What machines share is called `carriers` there, since 0.1. */
+/** The infrastructure as stored in a status file's observation, where `shared` has been called `carriers` since 0.1. */
 export type KeptInfrastructure = Omit<InfrastructureView, 'shared'> & {
   readonly carriers: InfrastructureView['shared'];
 };

@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { SIGNS } from '../hosts/signs.ts';
 
-/** The part of a cluster's status that is about its nodes, one by one and counted. */
+/** The node and pool sections of a cluster's status. */
 
 const role = () => z.enum(['manager', 'worker']).describe('What its pool is for');
 

@@ -59,7 +59,7 @@ const clusterPlan = z.strictObject({
   observedAt: time('When skep looked at the cluster'),
 });
 
-/** `skep plan -o json`. Stable: fields are added, never changed or taken away. */
+/** Output of `skep plan -o json`. Stable: fields may be added, but are never changed or removed. */
 export const planListSchema = z.strictObject({
   apiVersion: z.literal('skep/v1alpha1'),
   kind: z.literal('PlanList'),

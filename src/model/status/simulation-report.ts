@@ -4,13 +4,13 @@ import { HOLD_REASONS } from '../hold.ts';
 import { PROVIDER_KINDS } from '../ids.ts';
 import { PHASES } from './status.ts';
 
-/** What `skep simulate` is asked, and what it found. All times are in ms of virtual time. */
+/** The input and output of `skep simulate`. Times are in ms of virtual time. */
 
 export interface Rehearsal {
-  /** The versions of one cluster's document: the first, and each one that replaces the one before. */
+  /** Successive versions of one cluster's spec. */
   readonly versions: readonly ClusterSpec[];
   readonly schedules: number;
-  /** The seed of the first schedule. Each further schedule has the next number. */
+  /** The seed of the first schedule. It increments for each further schedule. */
   readonly seed: number;
 }
 
@@ -95,7 +95,7 @@ const cluster = z.strictObject({
 export type SimulatedCluster = z.output<typeof cluster>;
 export type Timeline = z.output<typeof timeline>;
 
-/** `skep simulate -o json`. Stable: fields are added, never changed or taken away. */
+/** Output of `skep simulate -o json`. Stable: fields may be added, but are never changed or removed. */
 export const simulationReportSchema = z.strictObject({
   apiVersion: z.literal('skep/v1alpha1'),
   kind: z.literal('SimulationReport'),

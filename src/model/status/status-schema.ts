@@ -2,7 +2,7 @@ import { z } from 'zod';
 import { controllerFileSchema, indexFileSchema, sourceFileSchema } from './fleet-status.ts';
 import { statusFileSchema } from './status.ts';
 
-/** The files of a status directory, by the names that `skep schema` takes. */
+/** The files of a status directory, keyed by their `skep schema` names. */
 const FILES = {
   status: { schema: statusFileSchema, kind: 'ClusterStatus', description: 'One cluster: <status-dir>/<name>.json' },
   index: { schema: indexFileSchema, kind: 'FleetIndex', description: 'The fleet at a glance: index.json' },

@@ -9,7 +9,7 @@ import { jobSchema } from './job-status.ts';
 import { managersStatusSchema, nodeStatusSchema, poolStatusSchema, serviceStatusSchema } from './node-status.ts';
 import { time } from './time.ts';
 
-/** `<status-dir>/<name>.json`: what people and pipelines read. Times are ISO 8601 UTC. Never holds a secret. */
+/** `<status-dir>/<name>.json`, read by users and pipelines. Times are ISO 8601 UTC. Never contains secrets. */
 
 export const PHASES = [
   'Pending',
@@ -146,7 +146,7 @@ const plannedStep = z.strictObject({
   why: z.string().describe('What it is for'),
 });
 
-/** Fields that a status of an older skep lacks are optional. */
+/** Fields that older versions did not write are optional. */
 export const forecastStep = plannedStep.extend({
   marginAfter: z.int().nullable().optional().describe("The managers' margin after its batch; null: there is no swarm"),
   blinks: z.array(z.string()).optional().describe('Services whose tasks it stops before others run in their place'),
@@ -168,7 +168,7 @@ export const costSchema = z.strictObject({
   currency: z.string().describe('ISO 4217'),
 });
 
-/** A status shows so many changed fields of a document. Our choice. */
+/** The maximum number of changed spec fields in a status. */
 export const CHANGED_LINES = 20;
 
 const clusterStatus = z.strictObject({

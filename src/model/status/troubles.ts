@@ -2,11 +2,11 @@ import { HOLDS, type HoldKind } from '../hold.ts';
 import { comingDeletion, DOCUMENT_MISSING } from './coming-deletion.ts';
 import type { ClusterStatus } from './status.ts';
 
-/** What a person should look at. */
+/** A problem that needs an operator's attention. */
 export interface Trouble {
-  /** The reason of a hold, or another word that stays the same while the trouble lasts. */
+  /** A hold reason, or another identifier that is stable while the problem lasts. */
   readonly reason: string;
-  /** A sentence, for people. It may hold times. */
+  /** A human-readable sentence, which may contain times. */
   readonly because: string;
 }
 
@@ -15,31 +15,36 @@ type Told = Pick<
   'phase' | 'because' | 'holds' | 'conditions' | 'stacks' | 'simulated' | 'deletesAt' | 'notices'
 >;
 
-/** Reasons of holds that an operator asked for. */
+/** The reasons of holds that an operator requested. */
 const WISHED: readonly string[] = Object.entries<HoldKind>(HOLDS)
   .filter(([, { isWished }]) => isWished)
   .map(([reason]) => reason);
 
-/** Nothing is wrong with the cluster: skep asks whether to delete it. */
+/** Not a fault: the cluster's deletion awaits confirmation. */
 export const WAITS_FOR_WORD = 'DeletionHeld';
 
-/** States of a stack that end only when a person or a node comes back. */
+/** Stack states that clear only when an operator acts or a node returns. */
 const STACK_TROUBLES: readonly string[] = ['Degraded', 'Failed', 'RolledBack', 'Held'];
 
-/** Nobody looks for these until the day on which a backup, or what a job was to do, is needed. */
+/** Problems that would otherwise go unnoticed until a backup or a job's result is needed. */
 const QUIET_TROUBLES: readonly string[] = ['BackupOld', 'BackupShrank', 'RestoreOld', 'DataNodeLost', 'JobMissed'];
 
-/** skep mends most things faster than this, and reports nothing then. Trouble that comes back within this time was never over. */
+/**
+ * skep repairs most problems faster than this, and then sends no alert. A problem that recurs within this time counts
+ * as ongoing.
+ */
 export const LASTS_MS = 120_000;
-/** Trouble that is reported sooner: skep cannot mend a lost quorum itself, and a deletion goes on without an answer. */
+/**
+ * Problems with a shorter delay: skep cannot repair a lost quorum itself, and a deletion proceeds without a response.
+ */
 const TOLD_AFTER_MS: Readonly<Record<string, number>> = { QuorumLost: 30_000, [DOCUMENT_MISSING]: 0 };
 
-/** How long a trouble has to last before people hear of it. */
+/** How long a problem must last before it triggers an alert. */
 export const tellAfterMs = (reason: string): number => TOLD_AFTER_MS[reason] ?? LASTS_MS;
 
 /**
- * The troubles of a cluster, each reason once, a deletion that comes first. A rollout that goes well, a pause and a closed maintenance window are
- * none.
+ * A cluster's problems, one per reason, with a pending deletion first. A healthy rollout, a pause and a closed
+ * maintenance window are not problems.
  */
 export function troublesOf(status: Told): readonly Trouble[] {
   const { phase, because, holds, conditions, stacks = [], simulated, deletesAt, notices = [] } = status;
@@ -53,7 +58,7 @@ export function troublesOf(status: Told): readonly Trouble[] {
         : `held: ${what}, because ${why}; what ends it: ${release}`;
     troubles.set(reason, said);
   }
-  // A cluster that was never ready and is refused something has no hold.
+  // A cluster that was never ready has no hold when a step is refused.
   const stalled = conditions.find(({ type, status }) => type === 'Stalled' && status === 'True');
   if (phase === 'Degraded') troubles.set(phase, because);
   else if (stalled && holds.length === 0) troubles.set(stalled.reason, because);

@@ -1,15 +1,15 @@
 import type { Member } from './swarm-view.ts';
 
-/** What constraints look at in a node. */
+/** The node attributes that constraints can refer to. */
 export type ConstrainedNode = Pick<
   Member,
   'id' | 'hostname' | 'address' | 'manager' | 'labels' | 'engineLabels' | 'platform'
 >;
 
 /**
- * Whether a node meets all constraints of a service, as swarmkit judges them (manager/constraint). Keys and values
- * match in upper and lower case, but names of labels only exactly. A missing label counts as empty, and an unknown key
- * is never met. `node.ip` is compared as a single address: a range counts as not met.
+ * Whether a node meets all of a service's constraints, as SwarmKit evaluates them (manager/constraint). Keys and values
+ * are case-insensitive, but label names are case-sensitive. A missing label counts as empty, and an unknown key never
+ * matches. `node.ip` is compared as a single address, so a range does not match.
  */
 export function meetsConstraints(constraints: readonly string[], node: ConstrainedNode): boolean {
   return demandsOf(constraints).every(({ key, value, isEqual }) => {
@@ -20,11 +20,11 @@ export function meetsConstraints(constraints: readonly string[], node: Constrain
 
 interface Demand {
   readonly key: string;
-  /** In lower case. */
+  /** Lowercased. */
   readonly value: string;
   readonly isEqual: boolean;
 }
-/** The parsed constraints of a service. They are parsed once, since every node is checked against them. */
+/** Caches a service's parsed constraints, since every node is checked against them. */
 const known = new WeakMap<readonly string[], readonly Demand[]>();
 
 function demandsOf(constraints: readonly string[]): readonly Demand[] {
@@ -42,10 +42,7 @@ function demandsOf(constraints: readonly string[]): readonly Demand[] {
 const NODE_LABEL = 'node.labels.';
 const ENGINE_LABEL = 'engine.labels.';
 
-/**
- * The node's value for a key. Null: there is no such key. The role is the one that the node has, not the one that it
- * should get.
- */
+/** The node's value for a key, or null for an unknown key. The role is the actual one, not the desired one. */
 function wordOf(key: string, node: ConstrainedNode): string | null {
   const lower = key.toLowerCase();
   if (lower.startsWith(NODE_LABEL)) return node.labels[key.slice(NODE_LABEL.length)] ?? '';

@@ -1,20 +1,22 @@
-/** Releases of Docker with which a swarm should not be run, as its release notes and its source say. */
+/** Docker releases with known Swarm bugs, according to the release notes and source. */
 
 interface Releases {
   readonly from: string;
-  /** The first release without it. */
+  /** The first fixed release. */
   readonly until: string;
 }
 
 export interface Harm extends Releases {
   readonly what: string;
-  /** Only managers that run it do harm. */
+  /** True if the bug affects only managers. */
   readonly isOfManagers?: true;
-  /** What to declare, when releases soon after `until` do another harm. Left out: `until`. */
+  /** The version to recommend if releases just after `until` have another bug. Default: `until`. */
   readonly better?: string;
 }
 
-/** The state of a swarm goes to a new manager in parts of this size, which these releases mix up (moby/swarmkit#3232). */
+/**
+ * The swarm state is sent to a new manager in chunks of this size, which these releases corrupt (moby/swarmkit#3232).
+ */
 export const ONE_PART_BYTES = 4 << 20;
 const MIXES_PARTS: Harm = {
   from: '29.1.0',
@@ -31,13 +33,13 @@ const HARMS: readonly Harm[] = [
   { from: '29.6.0', until: '29.7.0', what: 'starts no task whose registry refuses the node, even if it has the image' },
 ];
 
-/** @param version as an engine says it (`28.5.2+dfsg4`), or as a document does, which may leave out the last number */
+/** @param version as an engine reports it (`28.5.2+dfsg4`), or as in a spec, which may omit the last number */
 export const harmOf = (version: string): Harm | null => HARMS.find((each) => isIn(each, version)) ?? null;
 
-/** Whether it does what `ONE_PART_BYTES` is about. */
+/** Whether this version has the bug described at `ONE_PART_BYTES`. */
 export const mixesParts = (version: string): boolean => isIn(MIXES_PARTS, version);
 
-/** What the release does, and what to declare in its place. Null: nothing is known against it. */
+/** Describes the release's bug and the version to use instead. Null if no bug is known. */
 export function whyNot(version: string): string | null {
   const harm = harmOf(version);
   return harm && `Docker ${version} ${harm.what}: declare ${harm.better ?? harm.until} or newer`;
@@ -46,7 +48,7 @@ export function whyNot(version: string): string | null {
 export const isIn = ({ from, until }: Releases, version: string): boolean =>
   compareVersions(version, from) >= 0 && compareVersions(version, until) < 0;
 
-/** Compares versions by their numbers. Negative: `a` is older. An `a` such as `28.2` stands for the last 28.2 that there is. */
+/** Compares versions numerically. Negative if `a` is older. An `a` such as `28.2` means the latest 28.2 release. */
 export function compareVersions(a: string, b: string): number {
   const [left, right] = [numbersOf(a), numbersOf(b)];
   for (const i of [0, 1, 2]) {

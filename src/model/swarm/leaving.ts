@@ -1,15 +1,16 @@
 import { timeInWords } from '../iso-time.ts';
 
-/** Why the provider will take a machine away, as the provider or the machine itself says. */
+/** Why a machine is about to be removed, as reported by the provider or the machine. */
 export interface Leaving {
   /**
-   * `terminating`: the provider has begun to end it, and waits only until skep lets it go. `spot`: the provider takes
-   * it back within minutes, whatever runs there. `rebalance`: the provider may take it back soon. `undeclared`: the
-   * machine was there before skep, and the document no longer lists it.
+   * `terminating`: the provider has started termination and waits only for skep to release the machine. `spot`: the
+   * provider reclaims it within minutes, regardless of its tasks. `rebalance`: the provider may reclaim it soon.
+   * `undeclared`: the machine existed before skep, and the spec no longer lists it.
    */
   readonly cause: 'terminating' | 'spot' | 'rebalance' | 'undeclared';
   /**
-   * When the machine is taken back, in ms since the epoch. For `rebalance`: when that was announced. Null: not known.
+   * When the machine will be reclaimed, in ms since the epoch. For `rebalance`, when that was announced. Null if
+   * unknown.
    */
   readonly at: number | null;
 }

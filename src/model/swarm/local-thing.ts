@@ -1,12 +1,12 @@
 import { z } from 'zod';
 import { LABEL } from './labels.ts';
 
-/** Something on a machine's own disk, where no other machine has it. */
+/** Data on a machine's own disk, which no other machine has. */
 export const localThingSchema = z.object({
   /**
-   * `volume`: a volume with a name. `folder`: a bind mount that a task may write to. `container`: a container that the
-   * swarm did not make. `free`: a volume that may go, since its content is elsewhere (NFS, another driver) or it is
-   * labelled `skep.data=discard`.
+   * `volume`: a named volume. `folder`: a writable bind mount. `container`: a container that the swarm did not create.
+   * `free`: a disposable volume, because its content is elsewhere (NFS, another driver) or it is labelled
+   * `skep.data=discard`.
    */
   kind: z.enum(['volume', 'folder', 'container', 'free']),
   /** Its name or path. */
@@ -17,16 +17,16 @@ export type LocalThing = Readonly<z.output<typeof localThingSchema>>;
 export const isDiscarded = (labels: Readonly<Record<string, string>> | null | undefined): boolean =>
   labels?.[LABEL.data] === 'discard';
 
-/** File system types (`mount -t`) with which a volume of the driver `local` is on another machine, or in memory. */
+/** File system types (`mount -t`) for which a `local` volume is remote or in memory. */
 const ELSEWHERE = ['nfs', 'nfs4', 'cifs', 'smb3', 'ceph', 'tmpfs'];
 
-/** Docker's own driver of volumes. */
+/** Docker's built-in volume driver. */
 export const OWN_DRIVER = 'local';
 
 /** Decides from the volume's spec alone. For other drivers only the engine knows more. */
 export const isLocalVolume = (driver: string, options: Readonly<Record<string, string>> | null | undefined): boolean =>
   driver === OWN_DRIVER && !ELSEWHERE.includes(options?.type ?? '');
 
-/** Sockets hold no data, and neither do paths that the kernel provides, that a restart empties, or that tell the time zone. */
+/** Excludes paths without data: sockets, kernel file systems, directories cleared on reboot, and time zone files. */
 export const isLocalFolder = (path: string): boolean =>
   !path.endsWith('.sock') && !/^\/(proc|sys|dev|run|var\/run|etc\/(localtime|timezone))(\/|$)/.test(path);

@@ -3,7 +3,7 @@ import type { ClusterSpec } from '../cluster-spec/schema.ts';
 import { traitsOf } from '../provider-traits.ts';
 import type { ServiceView } from './swarm-view.ts';
 
-/** A port on which services answer. */
+/** A port that services publish. */
 export interface Publication {
   /** With its protocol, e.g. `8080/tcp`. */
   readonly port: string;
@@ -11,7 +11,7 @@ export interface Publication {
   readonly services: readonly string[];
 }
 
-/** Every published port once, in order. */
+/** The unique published ports, sorted. */
 export function publicationsOf(services: readonly ServiceView[]): readonly Publication[] {
   const byPort = new Map<string, string[]>();
   for (const { name, ports = [] } of services)
@@ -21,21 +21,21 @@ export function publicationsOf(services: readonly ServiceView[]): readonly Publi
 }
 
 export interface Followed {
-  /** The ports that lead to the nodes, or should. */
+  /** The ports that are, or should be, forwarded to the nodes. */
   readonly open: readonly (Publication & {
     /** As in `PortsView.open`. */
     readonly as: string;
   })[];
-  /** Those that cannot, and why. */
+  /** The ports that cannot be forwarded, with reasons. */
   readonly refused: readonly (Publication & { readonly why: string })[];
 }
 
-/** What the provider does with the ports that services publish. Null: it does not follow them. */
+/** Which published ports the provider forwards. Null if it does not forward service ports. */
 export function followedPorts(spec: ClusterSpec, services: readonly ServiceView[]): Followed | null {
   const { follows, publishes } = traitsOf(spec);
   const following = follows(spec);
   if (following === null) return null;
-  // What the document says of a port goes first.
+  // Ports declared in the spec take precedence.
   const declared = publishes(spec).map((text) => `${parsePublish(text)?.hostPort}/tcp`);
   const free = publicationsOf(services).filter(({ port }) => !declared.includes(port));
   const judged = free.map((one) => ({ ...one, why: following.refuses(one.port) }));
@@ -47,7 +47,7 @@ export function followedPorts(spec: ClusterSpec, services: readonly ServiceView[
   };
 }
 
-/** Of Docker for AWS: `<ARN of a certificate>[@port,…]`. Without a port it means 443. */
+/** The Docker for AWS label: `<certificate ARN>[@port,…]`. The port defaults to 443. */
 const CERTIFICATE_LABEL = 'com.docker.aws.lb.arn';
 
 /** By port, e.g. `443/tcp`. */

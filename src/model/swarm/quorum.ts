@@ -5,14 +5,14 @@ import type { Member } from './swarm-view.ts';
 export const majority = (n: number): number => Math.floor(n / 2) + 1;
 
 export interface Raft {
-  /** How many members raft has, dead and demoted ones too. */
+  /** The number of Raft members, including dead and demoted ones. */
   readonly n: number;
   readonly reachable: number;
   /** reachable − majority(n). Negative: the quorum is lost. */
   readonly margin: number;
-  /** Members that should be managers and are not in raft yet. */
+  /** Members that should be managers but have not joined Raft yet. */
   readonly promoting: readonly Member[];
-  /** Members that should be workers and are still in raft. */
+  /** Members that should be workers but are still in Raft. */
   readonly demoting: readonly Member[];
 }
 
@@ -31,39 +31,39 @@ export function raftOf(members: readonly Member[]): Raft {
 type Count = Pick<Raft, 'n' | 'reachable'>;
 
 /**
- * Whether one more manager may be promoted. `replacing`: an old one goes afterwards, so there may be one more than
- * declared for a while.
- * No manager is promoted while any raft member is unreachable, since a new member is unreachable too until its first
- * contact. So the present members are a majority even with the new one. The second manager is the one exception: there
- * is no other way to get it.
+ * Whether another manager may be promoted. With `replacing`, an old one is removed afterwards, so there may temporarily
+ * be one more than declared.
+ *
+ * No promotion happens while any Raft member is unreachable, because a new member also counts as unreachable until
+ * first contact. The existing members thus remain a majority after it is added. The second manager is the one
+ * unavoidable exception.
  */
 export function mayPromote({ n, reachable }: Count, declared: number, replacing = false): boolean {
   return n > 0 && reachable >= n && (replacing ? n === declared : n < declared);
 }
 
 /**
- * Whether a reachable manager may be demoted. All must be reachable, and more than declared. So a majority stays, with
- * one to spare when three or more are declared. The last manager is never demoted.
+ * Whether a reachable manager may be demoted. All managers must be reachable, and there must be more than declared.
+ * That preserves the quorum, with one to spare if three or more are declared. The last manager is never demoted.
  */
 export function mayDemote({ n, reachable }: Count, declared: number): boolean {
   return n > 1 && reachable >= n && n > declared;
 }
 
 /**
- * Whether a dead manager may be taken out of raft: there is a leader, and the managers that are a majority now are one
- * without it too.
+ * Whether a dead manager may be removed from Raft: there is a leader, and the current majority remains one without it.
  */
 export function mayRemoveDead({ n, reachable }: Count): boolean {
   return reachable < n && reachable >= majority(n);
 }
 
 /**
- * Whether a demoted manager can leave raft. swarmkit keeps it in raft while the other reachable managers would be no
+ * Whether a demoted manager can leave Raft. SwarmKit prevents that while the other reachable managers would not be a
  * majority.
  */
 export function canLeave({ manager }: Member, { n, reachable }: Count): boolean {
   return reachable - (manager?.reachability === 'reachable' ? 1 : 0) >= majority(n - 1);
 }
 
-/** True: a change of the managers has begun and is not over. Only one may run at a time. */
+/** Whether a manager change is in progress. Only one may run at a time. */
 export const isChanging = ({ promoting, demoting }: Raft): boolean => promoting.length + demoting.length > 0;

@@ -1,8 +1,8 @@
 import { DOCKERS_OPTIONS, type Member, PLAIN_SERVICE, type SwarmView, type TaskView } from './swarm-view.ts';
 
 /**
- * Reads a swarm from a status file. A file of an older skep has fewer fields. Docker's defaults, and a service that
- * fits anywhere, take their place.
+ * Reads a swarm from a status file. Fields that older versions did not write get Docker's defaults, and those of an
+ * unconstrained service.
  */
 export function readSwarmView(kept: SwarmView): SwarmView {
   return {

@@ -1,19 +1,16 @@
 export interface SwarmSecurity {
   /**
-   * When the root certificate ends, in ms since the epoch. Null: it cannot be read. Docker does not tell when a node's
-   * own certificate ends.
+   * When the root certificate expires, in ms since the epoch. Null if unreadable. Docker does not report the expiry of
+   * node certificates.
    */
   readonly rootExpiresAt: number | null;
-  /** True: a restarted manager waits for the unlock key. */
+  /** True if a restarted manager waits for the unlock key. */
   readonly autolock: boolean;
-  /**
-   * Docker's `ForceRotate`. When this number changes, the swarm exchanges its root certificate. Left out: an older
-   * agent looked.
-   */
+  /** Docker's `ForceRotate`. Changing it rotates the root certificate. Omitted by older agents. */
   readonly rootRotations?: number;
 }
 
-/** Settings that a recovery has to know and a swarm without a quorum does not tell. */
+/** Settings that a recovery needs, and that a swarm without a quorum cannot report. */
 export type KnownSecurity = Required<Omit<SwarmSecurity, 'rootExpiresAt'>>;
 /** Docker's defaults for a new swarm. */
 export const DOCKERS_SECURITY: KnownSecurity = { autolock: false, rootRotations: 0 };

@@ -5,7 +5,7 @@ export interface SwarmView {
   readonly id: SwarmId;
   /** The version index of the swarm object. */
   readonly version: number;
-  /** The machine that answered. */
+  /** The machine that responded. */
   readonly through: MachineId;
   readonly members: readonly Member[];
   readonly services: readonly ServiceView[];
@@ -13,37 +13,37 @@ export interface SwarmView {
   readonly rootRotationInProgress: boolean;
   readonly init: SwarmInitOptions;
   readonly options: LiveSwarmOptions;
-  /** Left out: an older skep looked. */
+  /** Omitted by older versions of skep. */
   readonly security?: SwarmSecurity;
   /**
-   * About how large the state is that a new manager gets. Left out: no node joins, or no manager has an engine that
-   * spoils a large one.
+   * The approximate size of the state sent to a new manager. Omitted unless a node is joining and a manager's engine
+   * corrupts large states.
    */
   readonly stateBytes?: number;
-  /** Members whose engines start no task on a network of the swarm until they are restarted. Left out: none is known. */
+  /** Members whose engines cannot start tasks on swarm networks until restarted, if any are known. */
   readonly withoutNetworks?: readonly NodeId[];
 }
 
-/** Options that are set when a swarm is made and never change. */
+/** Options that are fixed when a swarm is initialized. */
 export interface SwarmInitOptions {
   readonly addressPools: readonly string[];
   readonly subnetSize: number;
   readonly dataPathPort: number;
 }
 
-/** Options that can change on a living swarm. */
+/** Options that can change on a running swarm. */
 export interface LiveSwarmOptions {
-  /** Ended tasks kept for each replica. */
+  /** Finished tasks retained per replica. */
   readonly taskHistoryLimit: number;
   readonly dispatcherHeartbeatMs: number;
   readonly certExpiryMs: number;
 }
 
-/** How the swarm should be founded. */
+/** Options for initializing a swarm. */
 export interface NewSwarmOptions extends SwarmInitOptions, LiveSwarmOptions {
   /**
-   * The ids of swarms that an operator gave up, and of founders that are gone. Where a provider notes which swarm was
-   * founded, the new swarm may take the place of these only. Left out: of none.
+   * The IDs of swarms that an operator declared lost, and of founders that are gone. Where a provider records which
+   * swarm was initialized, the new swarm may replace only these.
    */
   readonly givenUp?: readonly string[];
 }
@@ -61,30 +61,30 @@ export type Role = 'manager' | 'worker';
 
 export interface Member {
   readonly id: NodeId;
-  /** Version index as seen: every write carries it. */
+  /** The observed version index, sent with every write. */
   readonly version: number;
-  /** Of a manager: when the swarm last changed it, by the leader's clock, in ms since the epoch. Missing: nobody said. */
+  /** For a manager: its last update by the leader's clock, in ms since the epoch. Omitted if not reported. */
   readonly changedAt?: number;
   readonly hostname: string;
   readonly address: string | null;
-  /** The role that the member should have (`Spec.Role`). Only `manager` says which one it has. */
+  /** The desired role (`Spec.Role`). Only `manager` shows the actual role. */
   readonly role: Role;
   readonly availability: Availability;
-  /** `unknown` is normal for a while after a leader change and never counts as bad. */
+  /** `unknown` is normal for a while after a leader change, and never counts as unhealthy. */
   readonly state: 'ready' | 'down' | 'unknown' | 'disconnected';
-  /** Null: the member has no manager status, so it is not in raft. */
+  /** Null if the member has no manager status, and so is not in Raft. */
   readonly manager: { readonly leader: boolean; readonly reachability: 'reachable' | 'unreachable' | 'unknown' } | null;
   readonly labels: Readonly<Record<string, string>>;
   readonly engineVersion: string;
-  /** All resources of the engine. Reservations are taken from them. */
+  /** The engine's total resources, before reservations. */
   readonly resources: Resources;
   /** Labels of the engine itself (`engine.labels.…` in a constraint). */
   readonly engineLabels: Readonly<Record<string, string>>;
-  /** As the engine says it: `linux`, `x86_64`. */
+  /** As the engine reports it: `linux`, `x86_64`. */
   readonly platform: { readonly os: string; readonly arch: string };
 }
 
-/** Billionths of a CPU and bytes, as the Engine API counts. */
+/** Billionths of a CPU and bytes, the units of the Engine API. */
 export interface Resources {
   readonly nanoCpus: number;
   readonly memoryBytes: number;
@@ -92,56 +92,56 @@ export interface Resources {
 
 export interface ServiceView {
   readonly id: string;
-  /** Version index as seen: every write carries it. */
+  /** The observed version index, sent with every write. */
   readonly version: number;
   readonly name: string;
-  /** One that runs at set times is a job, whatever mode Docker calls it. */
+  /** A scheduled service counts as a job, whatever its mode in Docker. */
   readonly mode: 'replicated' | 'global' | 'replicated-job' | 'global-job';
-  /** Without its digest. Left out: not known, or an older agent looked. */
+  /** Without the digest. Omitted if unknown, and by older agents. */
   readonly image?: string;
-  /** Of that image, and of the one to which a rollback returns. Left out: none is known, or an older agent looked. */
+  /** The digests of the current image and the rollback image. Omitted if unknown, and by older agents. */
   readonly digests?: readonly string[];
-  /** Only for swarm-cronjob itself: the time zone of its schedules. Absent: not known. */
+  /** Only for swarm-cronjob itself: the time zone of its schedules, if known. */
   readonly timeZone?: string;
   /** Declared replicas; null for global services. */
   readonly replicas: number | null;
-  /** Those of skep, Docker and swarm-cronjob. */
+  /** Only the labels of skep, Docker and swarm-cronjob. */
   readonly labels: Readonly<Record<string, string>>;
-  /** Sources of `local` volumes and writable bind mounts (sockets left out). */
+  /** Sources of `local` volumes and writable bind mounts, excluding sockets. */
   readonly localData: readonly string[];
   /**
-   * Volumes of other drivers. The engine of a node says whether such a volume is there. Left out: there are none, or an
-   * older agent looked.
+   * Volumes of other drivers. Each node's engine reports whether it has them. Omitted if there are none, and by older
+   * agents.
    */
   readonly pluginData?: readonly string[];
   /** As Docker writes them, e.g. `node.labels.tier==web`. */
   readonly constraints: readonly string[];
   /** What each task reserves. */
   readonly reservations: Resources;
-  /** The platforms that its image is made for, as registries write them (`amd64`). Left out: any, or not known. */
+  /** The image's platforms in registry notation (`amd64`). Omitted if unrestricted or unknown. */
   readonly platforms?: readonly { readonly os: string; readonly arch: string }[];
-  /** True: each task reserves something that only some nodes have, such as a GPU. Left out: none does, or not known. */
+  /** True if each task is known to reserve a resource that only some nodes have, such as a GPU. */
   readonly hasDevices?: true;
-  /** 0: any number. */
+  /** 0 means unlimited. */
   readonly maxReplicasPerNode: number;
   /** Fixed ports that each task needs on its node, e.g. `8080/tcp`. */
   readonly hostPorts: readonly string[];
-  /** Ports on which nodes answer for it, e.g. `8080/tcp`. Left out: there are none, or an older agent looked. */
+  /** Published ports, e.g. `8080/tcp`. Omitted if there are none, and by older agents. */
   readonly ports?: readonly string[];
-  /** After which ends of a task Docker starts another one. */
+  /** The restart condition. */
   readonly restart: 'any' | 'on-failure' | 'none';
-  /** 0: any number. */
+  /** 0 means unlimited. */
   readonly restartMaxAttempts: number;
   readonly updateOrder: 'stop-first' | 'start-first';
-  /** True: an update or a rollback of the service is under way. */
+  /** True while an update or rollback is in progress. */
   readonly updating: boolean;
-  /** Docker's counter. When it rises, Docker restarts all tasks. */
+  /** Incrementing this counter makes Docker restart all tasks. */
   readonly forceUpdate: number;
-  /** Left out: the service is of no compose stack, or an older agent looked. */
+  /** Omitted for services outside a Compose stack, and by older agents. */
   readonly deployment?: StackFacts;
   /**
-   * Set from the record, not by providers: the service runs on the nodes `to`, and used its volumes on the nodes `from`
-   * before. Left out: it runs where its volumes were.
+   * Set from the record, not by providers: the service runs on the nodes `to`, but earlier used its volumes on the
+   * nodes `from`. Omitted if it has not moved.
    */
   readonly displaced?: {
     readonly volumes: readonly string[];
@@ -150,54 +150,54 @@ export interface ServiceView {
   };
 }
 
-/** What skep must know of a service to keep its compose stack deployed. */
+/** What skep needs to know about a service to manage its Compose stack. */
 export interface StackFacts {
-  /** The hash of its spec, without what skep changes on living services. */
+  /** The hash of the service spec, excluding what skep changes on running services. */
   readonly specHash: string;
-  /** For comparison with its files. Left out: the swarm is simulated, or an older agent looked. */
+  /** For comparison with the service's files. Omitted in simulated swarms, and by older agents. */
   readonly spec?: {
     /** Field → a digest of its value. See `spec-fields.ts`. */
     readonly fields: Readonly<Record<string, string>>;
-    /** Of its image. Empty: it has none. */
+    /** The image digest. Empty if it has none. */
     readonly digest: string;
     /** A hash of its networks' IDs. */
     readonly networks: string;
   };
-  /** How long a task must run until Docker calls it good. */
+  /** How long a task must run before Docker considers its update successful. */
   readonly monitorMs: number;
-  /** When the newest of its running tasks started, in ms since the epoch by the node's clock. Null: none runs. */
+  /** When the newest running task started, in ms since the epoch by the node's clock. Null if none is running. */
   readonly startedAt: number | null;
   /** Set when Docker stopped an update because tasks failed. */
   readonly stopped?: 'paused' | 'rolled back';
   /** True: the rollback was requested with `docker service rollback`, and was not Docker's own decision. */
   readonly isManualRollback?: true;
   /**
-   * Why its last failed task failed. `isOfThis`: the task was made from the spec that the service has now. Left out:
-   * none did, or all its tasks run.
+   * Why the last failed task failed. `isOfThis`: the task was created from the current spec. Omitted if none failed, or
+   * all tasks are running.
    */
   readonly error?: { readonly why: string; readonly at: number; readonly isOfThis?: true };
-  /** How many of its tasks ended well, and are not started again. Left out: none, or it is a job. */
+  /** Tasks that completed and will not be restarted. Omitted if there are none, and for jobs. */
   readonly done?: number;
-  /** How many of its tasks failed, and are not started again. Left out: none. */
+  /** Tasks that failed and will not be restarted, if any. */
   readonly givenUp?: number;
-  /** Left out: it does not run at set times, or no task was made since it was last updated. */
+  /** Omitted if the service is not scheduled, or no task was created since its last update. */
   readonly run?: RunFacts;
 }
 
-/** How the tasks fare that the last start of a job made. Of each replica the newest one counts. */
+/** The state of the tasks of a job's last run. Only the newest task of each replica counts. */
 export interface RunFacts {
-  /** When the first of them was made, in ms since the epoch by the leader's clock. */
+  /** When the first task was created, in ms since the epoch by the leader's clock. */
   readonly madeAt: number;
-  /** Those that run or are still to. */
+  /** Tasks that are running or pending. */
   readonly open: number;
   readonly ended: number;
-  /** When the last of them ended. Null: none did. */
+  /** When the last task finished. Null if none has. */
   readonly endedAt: number | null;
-  /** Why one of them failed. Left out: none did. */
+  /** Why one of the tasks failed, if any did. */
   readonly why?: string;
 }
 
-/** A service that fits anywhere, with Docker's defaults for the rest. */
+/** An unconstrained service with Docker's defaults. */
 export const PLAIN_SERVICE = {
   version: 0,
   mode: 'replicated',
@@ -218,20 +218,20 @@ export const PLAIN_SERVICE = {
 export interface TaskView {
   readonly id: string;
   readonly serviceId: string;
-  /** Null: not assigned yet. */
+  /** Null if not assigned yet. */
   readonly nodeId: NodeId | null;
   readonly desired: string;
   readonly state: string;
-  /** Docker's reason: the error, otherwise the message. Cut to one line. */
+  /** Docker's error or, failing that, its message, truncated to one line. */
   readonly detail: string | null;
   /**
-   * How often the replica was started again, after drains and failures alike. Always 0 for a service without
+   * How often the replica was restarted, after drains and failures alike. Always 0 for a service without
    * `restartMaxAttempts`.
    */
   readonly restarts: number;
   /**
-   * True: an update of the service failed, and Docker paused it before it reached this task. A new task in its place
-   * would be made from the spec that failed.
+   * True if Docker paused a failed update before reaching this task. A replacement would be created from the failed
+   * spec.
    */
   readonly spared?: true;
 }

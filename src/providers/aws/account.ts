@@ -24,21 +24,20 @@ import { createAutoScaling } from './termination-hook.ts';
 
 export interface AccountOptions {
   readonly owner: string;
-  /** Name of the table of an account and region. */
+  /** Name of the DynamoDB table. There is one per account and region. */
   readonly table: string;
   /** Minor version of this skep, e.g. `0.4`. */
   readonly writer: string;
-  /** The specs directory, absolute. */
+  /** Absolute path of the specs directory. */
   readonly specs: string;
-  /** Reads a variable of the environment that skep was started in. */
+  /** Reads an environment variable of the skep process. */
   readonly variable: (name: string) => string | undefined;
   readonly clock: Clock;
   readonly random: Random;
 }
 
 /**
- * Stacks, groups and the table as one AWS identity sees them: everything that keeps the clusters of one account and
- * region.
+ * Manages the clusters of one account and region: stacks, Auto Scaling groups and the table, under one AWS identity.
  */
 export interface Account {
   readonly infrastructure: Omit<Infrastructure, 'hints'>;
@@ -51,7 +50,7 @@ export interface Account {
   close(): void;
 }
 
-/** @param role null: the SDK finds the credentials by its own rules (files, environment, the instance's role) */
+/** @param role null uses the SDK's default credential chain (files, environment, instance role) */
 export function createAccount(
   { owner, table: name, writer, specs, variable, clock, random }: AccountOptions,
   role: Role | null,
@@ -109,7 +108,9 @@ export function createAccount(
     digestKey: ({ cluster, term }, signal) =>
       takeDigestKey(shared, cluster, { key: random.id(DIGEST_KEY_LENGTH), term }, signal),
   });
-  /** Clusters whose views are followed: those that were observed. While there are none, skep asks AWS nothing. */
+  /**
+   * Clusters that have been observed, and whose views are therefore polled. No AWS calls are made while this is empty.
+   */
   const followed = new Set<ClusterName>();
 
   return {
@@ -129,7 +130,7 @@ export function createAccount(
     table,
     sweep,
     hints: (onHint, signal) => {
-      followViews({ table, clock }, async () => [...followed], onHint, signal).catch(() => {}); // it ends with `signal`
+      followViews({ table, clock }, async () => [...followed], onHint, signal).catch(() => {}); // runs until `signal` aborts
     },
     close() {
       sweeps.close();

@@ -7,18 +7,18 @@ import type { Records } from '../records.ts';
 import type { Account } from './account.ts';
 import type { Role } from './role.ts';
 
-/** Finds the AWS identity and the table of each cluster: skep's own, or those that its document names. */
+/** Resolves each cluster's AWS identity and table: skep's own, or those in the cluster spec. */
 export interface Accounts {
-  /** Routes each call about a cluster to the account that the cluster is in; `part` picks what answers it. */
+  /** Routes each call to the cluster's account. `part` selects the interface that handles the call. */
   routed<T extends object>(part: (account: Account) => T): T;
   readonly hints: Infrastructure['hints'];
   all(): readonly Account[];
 }
 
-/** Where a cluster is. Null: the same role or table as skep's own. */
+/** A cluster's role and table. A null field means skep's own. */
 interface AccountPlace {
   readonly role: Role | null;
-  /** The name of its table. */
+  /** Table name. */
   readonly table: string | null;
 }
 
@@ -28,7 +28,7 @@ export interface AccountsOptions {
   /** Name of the table of skep's own account. */
   readonly table: string;
   readonly open: (role: Role, table: string) => Account;
-  /** The record says where a cluster is when the caller knows only its name. */
+  /** Used to find a cluster's account when the caller has only the cluster name. */
   readonly records: Pick<Records, 'read'>;
 }
 
@@ -38,7 +38,7 @@ export function createAccounts({ own, table: ownTable, open, records }: Accounts
   const listeners: Parameters<Infrastructure['hints']>[] = [];
 
   /**
-   * Each account has one table. Its policies allow no other, and skep's own records are in the table of skep's own
+   * Each account has one table, and its IAM policies allow no other. Records are stored in the table of skep's own
    * account.
    */
   function accountOf({ role, table }: AccountPlace): Result<Account, Problem> {

@@ -15,7 +15,7 @@ import type { Tunnels } from '../remote/ssh/tunnels.ts';
 type Aws = NonNullable<ClusterSpec['spec']['aws']>;
 
 export interface DialOptions {
-  /** The specs directory, absolute. */
+  /** Absolute path of the specs directory. */
   readonly specs: string;
   readonly records: Pick<Records, 'read'>;
   /** The swarm as its managers last reported it. */
@@ -24,8 +24,8 @@ export interface DialOptions {
 }
 
 /**
- * Opens a stream over ssh to the engine of the first manager that accepts the connection, the leader first. The
- * managers are those that the swarm last reported, read anew each time. No controller needs to run.
+ * Connects over SSH to the engine of the first manager that accepts, trying the leader first. Each call rereads the
+ * managers from the swarm's last report. Works without a running controller.
  */
 export async function dialManager(
   options: DialOptions,
@@ -47,7 +47,10 @@ export async function dialManager(
   return fail({ kind: 'unreachable', what, detail: troubles.join('; ') || 'no manager is known' });
 }
 
-/** Opens a stream over ssh to the engine of any node that the swarm last reported, or with `port` to where that node connects. */
+/**
+ * Connects over SSH to the engine of a node in the swarm's last report or, if `port` is given, forwards a connection
+ * through that node.
+ */
 export async function dialNode(
   options: DialOptions,
   ...[cluster, machine, port, signal]: Parameters<Provider['reach']>
@@ -78,13 +81,13 @@ async function waysTo({ records, lastView, specs }: DialOptions, cluster: Cluste
 }
 
 interface Instance {
-  /** The id of its instance. */
+  /** EC2 instance ID. */
   readonly id: string;
   /** Private IPv4 address. */
   readonly address: string;
 }
 
-/** Another instance may have the same address one day, so ssh knows the host by its instance. */
+/** Private addresses are reused, so SSH identifies the host by instance ID. */
 export const wayTo = (
   { user, identityFile, proxyCommand }: Omit<Aws['access']['ssh'], 'from'>,
   { id, address }: Instance,
@@ -100,7 +103,7 @@ export const wayTo = (
 const INSTANCE = /^i-[0-9a-f]{8,17}$/;
 const IPV4 = /^\d{1,3}(\.\d{1,3}){3}$/;
 
-/** The managers that answer, the leader first. */
+/** The reachable managers, leader first. */
 export function managersIn(members: readonly Member[]): readonly Instance[] {
   const managers = members.filter(({ manager }) => manager?.reachability === 'reachable');
   const leader = managers.filter(({ manager }) => manager?.leader);
@@ -108,8 +111,8 @@ export function managersIn(members: readonly Member[]): readonly Instance[] {
 }
 
 /**
- * Nodes report their own names and addresses. Entries that are not an instance id with a private address are left out,
- * since ssh would read some texts as options.
+ * Nodes report their own names and addresses. Entries without a valid instance ID and IPv4 address are dropped, because
+ * ssh could parse them as options.
  */
 const instancesIn = (members: readonly Member[]): readonly Instance[] =>
   members.flatMap(({ hostname: id, address }) =>

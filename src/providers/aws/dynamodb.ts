@@ -3,12 +3,9 @@ import { keepQuietAboutNode } from './node-support.ts';
 import { requestHandler } from './request-handler.ts';
 import type { Identity } from './role.ts';
 
-/** Tries of one request. With the SDK's waits between them they take less time than the table's own limit. */
+/** Attempts per request. Including the SDK's backoff, they fit within the table's call timeout. */
 const ATTEMPTS = 3;
-/**
- * A request that is not answered within this time is tried on another connection. DynamoDB usually answers within 10
- * ms.
- */
+/** A request that times out is retried on another connection. DynamoDB usually responds within 10 ms. */
 const REQUEST_MS = 1_500;
 const CONNECT_MS = 1_000;
 
@@ -19,10 +16,10 @@ interface DynamoDbOptions {
 }
 
 /**
- * The SDK finds region, credentials and endpoint by its own rules: files, environment (also
- * `AWS_ENDPOINT_URL_DYNAMODB`), the instance's role. It renews credentials without a restart.
- * @param attempts 1 for requests that must not take effect late, e.g. a lease
- * @param region given where it is known, e.g. on an instance: the SDK then does not ask the instance for it
+ * Uses the SDK's default region, credentials and endpoint: files, environment (including `AWS_ENDPOINT_URL_DYNAMODB`)
+ * and instance role. The SDK refreshes credentials without a restart.
+ * @param attempts 1 for requests that must not take effect late, such as lease writes
+ * @param region pass it if known, e.g. on an instance, to avoid a metadata lookup
  */
 export function createDynamoDb({ attempts = ATTEMPTS, region, credentials }: DynamoDbOptions = {}): DynamoDBClient {
   keepQuietAboutNode();

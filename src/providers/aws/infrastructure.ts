@@ -32,50 +32,50 @@ import { type Refusal, viewGoing, viewStacks } from './stacks/view.ts';
 import { termOf } from './swarm/swarm-options.ts';
 import type { Sweep } from './sweeps.ts';
 
-/** What the clusters of an account and region are kept with. */
+/** Dependencies for managing the clusters of one account and region. */
 export interface AwsInfrastructureOptions extends StackOptions, ValuesOptions, MachinesOptions, RemovalOptions {
   readonly cloudformation: CloudFormationClient;
-  /** The region that skep is set to. Rejects when none is set. */
+  /** The configured region. Rejects if none is set. */
   readonly region: () => Promise<string>;
   readonly sweep: (signal: AbortSignal) => Answer<Sweep>;
   readonly images: Pick<Images, 'named'>;
   readonly templates: Pick<StoredTemplates, 'put'>;
-  /** How many items the agents and the controller left in the cluster's table. */
+  /** Counts the cluster's leftover table items, written by the agents and the controller. */
   readonly remains: (cluster: ClusterName, signal: AbortSignal) => Answer<number>;
-  /** Removes these items. */
+  /** Deletes the leftover items. */
   readonly clear: (ref: { readonly cluster: ClusterName; readonly term: number }, signal: AbortSignal) => Answer;
 }
 
-/** What exists of a cluster. */
+/** A cluster's observed stacks. */
 interface ExistingStacks {
   readonly sweep: Sweep;
   readonly stacks: readonly ClusterStack[];
 }
 
-/** What exists, together with what it should be. */
+/** The observed stacks, each paired with its desired state. */
 interface DesiredStacks {
   readonly plans: readonly StackPlan[];
-  /** What image references name now. */
+  /** What each image reference currently resolves to. */
   readonly images: SharedInfrastructure['images'];
 }
 
 /**
- * Stacks that carry Auto Scaling groups, and the instances in these groups. skep's own templates make several stacks
- * for a cluster; a user's template makes one. Each look finds the stacks with their groups, then works out what they
- * should be; the rest is the same for both.
+ * Manages CloudFormation stacks, their Auto Scaling groups and the instances. The built-in templates create several
+ * stacks per cluster, and a custom template creates one. The two cases differ only in how groups are found and how the
+ * desired stacks are computed.
  */
 export function createAwsInfrastructure(options: AwsInfrastructureOptions): Omit<Infrastructure, 'hints'> {
   const { owner, cloudformation, autoscaling, templates, clock } = options;
   const machinesOf = createMachinesLook(options);
   const balancer = createBalancer(options);
   const boundGroups = createBoundGroups(cloudformation, autoscaling);
-  /** Hash of what each machine is made from, by machine id, as last seen. */
+  /** The last observed machine hash, by machine ID. */
   const hashes = new Map<string, string>();
   const refusals = new Map<string, Refusal>();
 
   /**
-   * Finds what exists of a cluster. It refuses clusters of other regions: skep would not find them here and would make
-   * them a second time.
+   * Finds a cluster's existing stacks. Rejects a cluster in another region, because skep would not find it and would
+   * create a duplicate.
    */
   async function find(ref: ClusterRef, signal: AbortSignal): Answer<ExistingStacks> {
     const here = await answer('AWS', signal, options.region);
@@ -97,7 +97,7 @@ export function createAwsInfrastructure(options: AwsInfrastructureOptions): Omit
     });
   }
 
-  /** @param seen the machines, if they were already looked at */
+  /** @param seen the machines, if already observed */
   async function desiredStacks(
     ref: ClusterRef,
     { sweep, stacks }: ExistingStacks,
@@ -119,7 +119,7 @@ export function createAwsInfrastructure(options: AwsInfrastructureOptions): Omit
     return ok({ plans: [planOwnStack(ref, there, { values: values.value, hasAgent }, options)], images: {} });
   }
 
-  /** Everything that carries the cluster, and the role that changes it. */
+  /** Returns the cluster's stack plans and the service role that applies them. */
   async function changeable(
     ref: ClusterRef,
     signal: AbortSignal,
@@ -157,7 +157,7 @@ export function createAwsInfrastructure(options: AwsInfrastructureOptions): Omit
         return viewGoing(cloudformation, [...made, ...planned], signal);
       });
       if (!shared.ok) return shared;
-      // Asked only when no stack is left: while one exists, the deletion is not over anyway.
+      // Count table items only after the last stack is gone. Until then the deletion is incomplete anyway.
       const isLast = ref.isGoing === true && shared.value.leftovers === 0;
       const remains = isLast ? await options.remains(ref.cluster, signal) : ok(0);
       if (!remains.ok) return remains;
@@ -199,8 +199,8 @@ export function createAwsInfrastructure(options: AwsInfrastructureOptions): Omit
     },
 
     /**
-     * Changes only the group. In a user's template the parameter keeps the declared number, while the group has the
-     * present one for a while.
+     * Changes only the group. With a custom template, the parameter retains the declared count while the group's
+     * capacity temporarily differs.
      */
     async resize(ref, { pool, count }, signal) {
       const found = await find(ref, signal);
@@ -213,7 +213,7 @@ export function createAwsInfrastructure(options: AwsInfrastructureOptions): Omit
       const found = await find(ref, signal);
       if (!found.ok) return found;
       const groups = found.value.stacks.flatMap((each) => each.groups.map(({ group }) => group));
-      // A user's template may want at least one machine, but a cluster that is deleted keeps none.
+      // A custom template may set a minimum size, which would block deleting the cluster.
       const allowed = ref.isGoing ? await allowNone(autoscaling, groups, signal) : ok(undefined);
       if (!allowed.ok) return allowed;
       return removeInstance(options, groups, { ref, machine }, signal);
@@ -225,7 +225,7 @@ export function createAwsInfrastructure(options: AwsInfrastructureOptions): Omit
       const { sweep, stacks } = found.value;
       const cleared = await options.clear({ cluster: ref.cluster, term: termOf(ref) }, signal);
       if (!cleared.ok) return cleared;
-      // It is in the network of the base stack.
+      // The load balancer uses the base stack's network, so delete it first.
       if (balancerOf(ref, sweep)) return balancer.close(ref, sweep, signal);
       const pools = stacks.filter(({ stack }) => isPoolStack(stack.name));
       const due = (pools.length > 0 ? pools : stacks).filter(({ stack }) => answerTo(stack.status) !== 'wait');

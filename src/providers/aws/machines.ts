@@ -15,7 +15,9 @@ import type { Looks, SeenReport } from './swarm/looks.ts';
 import { type BootFailure, describeBootFailure } from './table/boot.ts';
 import type { Report } from './table/report.ts';
 
-/** How long an instance that has not reported is called booting. skep's own boot within 1–3 minutes. Our choice. */
+/**
+ * How long an instance without a report counts as booting. Instances from the built-in templates boot in 1–3 minutes.
+ */
 const BOOTING_MS = 300_000;
 
 const TERMINATING: Leaving = { cause: 'terminating', at: null };
@@ -25,18 +27,15 @@ interface Told {
   /** ms since the epoch */
   readonly createdAt: number;
   readonly now: number;
-  /** The caller decides nothing by it, so an older report is better than none. */
+  /** The caller is read-only, so a stale report is better than none. */
   readonly isRead: boolean;
   /** The group is terminating the instance. */
   readonly isTerminating: boolean;
-  /** What its boot script reported; null: nothing. */
+  /** The failure reported by the boot script, if any. */
   readonly failure: BootFailure | null;
 }
 
-/**
- * The part of a report that counts. An older report than this look counts only when the caller decides nothing by it
- * (`isRead`).
- */
+/** Returns the report if it is fresh. A stale report is returned only to a read-only caller (`isRead`). */
 export const heardOf = (seen: SeenReport | null, isRead = false): Report | null =>
   seen !== null && (seen.isFresh || isRead) ? seen.report : null;
 
@@ -76,9 +75,9 @@ function detailOf(isSilent: boolean, failure: BootFailure | null): string | null
 }
 
 /**
- * The stack's outputs hold the machine hash and the newest version of the launch template, which is made from it. An
- * older version may have the same machine hash, since CloudFormation also makes a new version for changes that do not
- * concern machines. Null: only the agent can tell.
+ * The stack outputs the machine hash and the matching, latest launch template version. An older version may have the
+ * same hash, because CloudFormation also creates versions for changes that do not affect machines. Returns null if only
+ * the agent can tell.
  */
 const hashOf = (version: string | null, { outputs }: Stack): string | null =>
   version !== null && version === outputs.LaunchTemplateVersion ? (outputs.MachineHash ?? '') : null;
@@ -86,7 +85,7 @@ const hashOf = (version: string | null, { outputs }: Stack): string | null =>
 export interface MachinesOptions {
   readonly autoscaling: AutoScalingClient;
   readonly looks: Looks;
-  /** The boot failures that machines reported, in the order of `machines`; null: none. */
+  /** Returns the reported boot failure, or null, for each of `machines`. */
   readonly bootFailures: (
     cluster: ClusterName,
     machines: readonly MachineId[],
@@ -96,8 +95,8 @@ export interface MachinesOptions {
 }
 
 /**
- * The instances of a cluster's groups, with their agents' reports. Where an agent has not reported, the boot script may
- * have.
+ * Observes the instances of a cluster's groups with their agents' reports. If an agent has not reported, checks for a
+ * boot failure.
  */
 export function createMachinesLook({ autoscaling, looks, bootFailures, clock }: MachinesOptions) {
   const launches = createLaunches(autoscaling);
@@ -118,7 +117,7 @@ export function createMachinesLook({ autoscaling, looks, bootFailures, clock }: 
     const reports = await looks.reports(ref, ids, signal);
     if (!reports.ok) return reports;
     const reported = new Map(ids.map((id, i) => [id as string, reports.value[i] ?? null]));
-    // Only the boot script of skep's own template reports a failed boot.
+    // Only the built-in template's boot script reports failures.
     const silent = idsOf(all.filter(({ bound }) => bound === null)).filter((id) => !reported.get(id));
     const failures = await bootFailures(ref.cluster, silent, signal);
     if (!failures.ok) return failures;
@@ -126,7 +125,7 @@ export function createMachinesLook({ autoscaling, looks, bootFailures, clock }: 
     return answer('the groups', signal, async () => {
       const machines: Machine[] = [];
       for (const { stack, pool, group, bound, instances } of all) {
-        // A terminating instance without an agent is left to the user's template and its hooks.
+        // A terminating instance without an agent is left to the custom template's hooks.
         const seen = instances.filter((each) => !bound || group.instances.includes(each) || reported.get(each.id));
         const createdAt = await launches.of({ ...group, instances: seen }, clock.now(), signal);
         for (const instance of seen) {
@@ -136,8 +135,8 @@ export function createMachinesLook({ autoscaling, looks, bootFailures, clock }: 
           const failure = failed.get(instance.id) ?? null;
           const told = { pool, ...since, isRead: ref.term === undefined, isTerminating, failure };
           const machine = viewMachine(instance, stack, report, told);
-          // skep cannot know what a user's template makes a machine from, so the machine is never outdated. It may have
-          // no agent, so silence is no fault.
+          // skep cannot know a custom template's launch settings, so its machines are never outdated. They may have no
+          // agent, so a missing report is not a failure.
           const its = bound && { hash: bound.machineHash, ...(report === null && { state: 'unknown' as const }) };
           machines.push({ ...machine, ...its });
         }

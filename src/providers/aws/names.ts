@@ -2,34 +2,31 @@ import { sha256 } from '../../model/hash.ts';
 import type { ClusterName } from '../../model/ids.ts';
 import type { ClusterRef } from '../provider.ts';
 
-/** The stack of manifests/cloudformation/account.yaml. An account and region has it once. */
+/** The stack of manifests/cloudformation/account.yaml. There is one per account and region. */
 export const ACCOUNT_STACK = 'skep-account';
 
-/**
- * Clusters and pools have lower-case names, so the capital marks where the name ends, and no two stack names are the
- * same.
- */
+/** Cluster and pool names are lowercase, so the capital letter acts as a delimiter and prevents name collisions. */
 export const baseStack = (cluster: ClusterName): string => `skep-${cluster}-Base`;
 export const balancerStack = (cluster: ClusterName): string => `skep-${cluster}-Balancer`;
 /**
- * Begins the names of the balancer's target groups, so that skep knows them when their stack is gone. AWS allows 32
- * characters, and a cluster's name may be longer.
+ * Name prefix of the load balancer's target groups, which identifies them after their stack is deleted. Uses a hash
+ * because AWS allows 32 characters and a cluster name may be longer.
  */
 export const targetsPrefix = (cluster: ClusterName): string => `skep-${sha256(cluster).slice(0, 10)}-`;
 /** Also the name of the pool's Auto Scaling group. */
 export const poolStack = (cluster: ClusterName, pool: string): string => `skep-${cluster}-Pool-${pool}`;
 
 export const isPoolStack = (stack: string): boolean => /^skep-[a-z0-9-]+-Pool-/.test(stack);
-/** Null: the stack is not a pool of this cluster. */
+/** Null if the stack is not a pool of this cluster. */
 export function poolOf(cluster: ClusterName, stack: string): string | null {
   const prefix = poolStack(cluster, '');
   return stack.startsWith(prefix) ? stack.slice(prefix.length) : null;
 }
 
-/** `template`: hash of the user's own template that the stack is made from. */
+/** `template` holds the hash of the stack's custom template. */
 export const TAG = { owner: 'skep:owner', cluster: 'skep:cluster', template: 'skep:template' } as const;
 
-/** Tags of every stack of a cluster: those that its document declares, the owner and the cluster. */
+/** Tags for all of a cluster's stacks: those in the cluster spec, plus the owner and cluster name. */
 export const tagsOf = (
   { cluster, spec }: Pick<ClusterRef, 'cluster' | 'spec'>,
   owner: string,

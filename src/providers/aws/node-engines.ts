@@ -4,7 +4,7 @@ import type { ClusterName, MachineId } from '../../model/ids.ts';
 import { detailOf } from '../../model/problem.ts';
 import type { Provider } from '../provider.ts';
 
-/** Connections to one engine that stay open between calls. */
+/** Keep-alive connections per engine. */
 const KEPT_CONNECTIONS = 2;
 
 /** The Docker engines of the instances, over SSH. */

@@ -2,14 +2,16 @@ import { NoAnswerInTime } from '../../base/limit.ts';
 import { fail, ok, type Result } from '../../base/result.ts';
 import type { Problem } from '../../model/problem.ts';
 
-/** How many characters of AWS's own message are kept: one line for people. */
+/** AWS error messages are truncated to one line of this length. */
 const DETAIL_LIMIT = 300;
-/** AWS does not say how long to wait. The SDK has already waited between its own tries. Our choice. */
+/**
+ * Retry delay after throttling. AWS does not specify one, and the SDK has already backed off between its own attempts.
+ */
 const THROTTLED_MS = 5_000;
 
 /**
- * Runs `fn` and returns AWS's errors as values. Rejects only when `signal` is aborted or skep has a bug.
- * @param what names for people what was asked for
+ * Runs `fn` and returns AWS errors as values. Rejects only if `signal` aborts or on a bug in skep.
+ * @param what describes the requested resource in messages
  */
 export async function answer<T>(what: string, signal: AbortSignal, fn: () => Promise<T>): Promise<Result<T, Problem>> {
   try {
@@ -21,9 +23,7 @@ export async function answer<T>(what: string, signal: AbortSignal, fn: () => Pro
   }
 }
 
-/**
- * Turns an error of the SDK into a problem, by its code and never by its message. Only this function knows AWS's codes.
- */
+/** Maps an SDK error to a problem by its code, never by its message. Only this function knows the AWS error codes. */
 export function toProblem(error: unknown, what: string): Problem {
   if (error instanceof NoAnswerInTime) return { kind: 'unreachable', what, detail: error.message };
   if (!(error instanceof Error) || isOurFault(error)) throw error;
@@ -72,7 +72,7 @@ export function toProblem(error: unknown, what: string): Problem {
     case 'ValidationError':
       return { kind: 'refused', field: null, detail };
   }
-  // The remaining errors may pass: no connection, a 5xx, credentials that are being renewed.
+  // The remaining errors may be transient: connection failures, 5xx responses, credentials that are being refreshed.
   return { kind: 'unreachable', what, detail };
 }
 

@@ -11,8 +11,8 @@ import { TAG } from './names.ts';
 import { createTableRecords } from './table/records.ts';
 
 /**
- * Keeps clusters in the account and region that the SDK finds by its own rules, and in those whose role a document
- * names. The table of the first account holds the records of all.
+ * Manages clusters in the SDK's default account and region, and in accounts whose role a cluster spec names. All
+ * records are stored in the default account's table.
  */
 export function createAwsProvider(options: AccountOptions & { readonly failpoint?: Failpoint }): Provider {
   const { owner } = options;

@@ -16,9 +16,9 @@ export interface RemovalOptions {
 }
 
 /**
- * Removes an instance: it leaves its swarm, so that nothing waits for it, and is terminated. The hook of its group
- * holds it until its agent lets it go. If the agent or its engine is silent, skep ends the hook here. An instance that
- * is held already is not terminated a second time, since this would make the group smaller once more.
+ * Makes an instance leave its swarm, so that nothing waits for it, then terminates it. The lifecycle hook holds the
+ * instance until its agent completes the hook. If the agent or engine is unreachable, skep completes the hook here. An
+ * instance that is already held is not terminated again, because that would shrink the group twice.
  */
 export async function removeInstance(
   { autoscaling, looks, leave }: RemovalOptions,
@@ -34,17 +34,15 @@ export async function removeInstance(
   const { report, isBehind, isSilent } = last.value;
   if (held && (isSilent || !report?.engine)) return letGo(autoscaling, held, machine, signal);
   const isMember = (report?.engine?.swarm ?? 'inactive') !== 'inactive';
-  // An agent that has not answered the last look will not answer this request either, and skep would wait half a minute
-  // for it.
+  // An agent that missed the last poll will not respond to this request either, and skep would wait 30 s for it.
   if ((there || held) && isMember && !isBehind) await leave(ref, machine, signal);
   return held ? ok(undefined) : terminateInstance(autoscaling, there, machine, signal);
 }
 
 /**
- * Empties a group before its stack is deleted. Otherwise CloudFormation waits in vain for instances that are protected
- * from scale-in, and fails. Usually the machines of a deleted cluster are gone by then; this removes those that came
- * late or would still come.
- * @returns true: the group is empty and stays so
+ * Empties a group before its stack is deleted. Otherwise CloudFormation times out waiting for instances with scale-in
+ * protection. The cluster's machines are usually gone by then, so this handles late and pending launches.
+ * @returns true if the group is empty and will stay empty
  */
 export async function emptyGroup(
   options: RemovalOptions,
@@ -65,8 +63,7 @@ export async function emptyGroup(
 }
 
 /**
- * Ends the termination hook of an instance whose agent does not end it. Auto Scaling then terminates the instance at
- * once.
+ * Completes the lifecycle hook on behalf of an instance's agent. Auto Scaling then terminates the instance immediately.
  */
 function letGo(
   client: AutoScalingClient,

@@ -1,6 +1,6 @@
 import { OutwardAgent } from '../../base/http/agent.ts';
 
-/** How a client of the SDK sends its requests. Without `throwOnRequestTimeout` the SDK only warns of a late answer. */
+/** HTTP options for SDK clients. Without `throwOnRequestTimeout`, a timeout only logs a warning. */
 export const requestHandler = ({
   connectMs,
   requestMs,

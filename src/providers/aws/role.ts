@@ -2,18 +2,18 @@ import type { fromTemporaryCredentials } from '@aws-sdk/credential-providers';
 
 type Credentials = ReturnType<typeof fromTemporaryCredentials>;
 
-/** A role that a cluster's document names. skep assumes it with the credentials that it has by the SDK's rules. */
+/** An IAM role from a cluster spec. skep assumes it with the SDK's default credentials. */
 export interface Role {
   readonly arn: string;
   readonly externalId: string | null;
 }
 
-/** Credentials for a client of the SDK. Empty: the SDK finds them by its own rules. */
+/** Credentials for an SDK client. If empty, the SDK uses its default chain. */
 export interface Identity {
   readonly credentials?: Credentials;
 }
 
-/** The SDK asks for new credentials some minutes before these expire, so they are renewed without a restart. */
+/** The SDK refreshes these credentials a few minutes before they expire, so no restart is needed. */
 export function credentialsOf({ arn: RoleArn, externalId }: Role): Credentials {
   let taking: Promise<Credentials> | null = null;
   return async (identity) => {
@@ -21,7 +21,7 @@ export function credentialsOf({ arn: RoleArn, externalId }: Role): Credentials {
     return (await taking)(identity);
   };
 
-  /** Loaded only when needed: most clusters are in the account that skep runs in. */
+  /** Imported lazily, because most clusters are in skep's own account. */
   async function load(): Promise<Credentials> {
     const { fromTemporaryCredentials: taken } = await import('@aws-sdk/credential-providers');
     const params = { RoleArn, RoleSessionName: 'skep', ...(externalId === null ? {} : { ExternalId: externalId }) };

@@ -9,7 +9,7 @@ import { listStacks, type Stack } from './cloudformation/stacks.ts';
 import { isPoolStack } from './names.ts';
 import { answer } from './problems.ts';
 
-/** All stacks of the account and region, and the groups of pools, as read at one time. */
+/** A snapshot of all stacks and pool groups in the account and region. */
 export interface Sweep {
   readonly stacks: ReadonlyMap<string, Stack>;
   readonly groups: ReadonlyMap<string, Group>;
@@ -21,14 +21,14 @@ export interface SweepsOptions {
   readonly clock: Clock;
 }
 
-/** From the beginning of one sweep to the beginning of the next. CloudFormation throttles early. Our choice. */
+/** Minimum interval between the starts of two sweeps. CloudFormation has low rate limits. */
 const APART_MS = 2_000;
-/** Limit for one sweep with the SDK's own tries: 200 clusters take about ten calls. */
+/** Timeout for a sweep, including SDK retries. 200 clusters take about ten calls. */
 const LIMIT_MS = 60_000;
 
 /**
- * Looks for all clusters at once. Callers that ask while a sweep runs share the next one, so no answer is older than
- * its question.
+ * Reads all clusters at once. Callers that arrive during a sweep share the next one, so a result never predates its
+ * request.
  */
 export function createSweeps({ cloudformation, autoscaling, clock }: SweepsOptions) {
   const closing = new AbortController();

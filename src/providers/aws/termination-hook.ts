@@ -12,11 +12,11 @@ import { answer } from './problems.ts';
 import { requestHandler } from './request-handler.ts';
 import type { Identity } from './role.ts';
 
-/** The lifecycle hook that keeps one instance alive while Auto Scaling wants to terminate it. */
+/** The lifecycle hook that delays the termination of one instance. */
 export interface TerminationHook {
-  /** Restarts the hook's timeout. `refused`: the hook does not hold the instance, or no longer. */
+  /** Resets the hook's timeout. Fails with `refused` if the hook does not currently hold the instance. */
   heartbeat(signal: AbortSignal): Promise<Result<void, Problem>>;
-  /** Lets the instance go now. `refused`: as above. */
+  /** Lets the termination proceed. Fails with `refused` like `heartbeat`. */
   complete(signal: AbortSignal): Promise<Result<void, Problem>>;
 }
 
@@ -24,18 +24,17 @@ export interface TerminationHook {
 export const TERMINATION_HOOK = 'skep-terminate';
 
 /**
- * The same as for DynamoDB. Auto Scaling usually answers within 0.3 s, and a late heartbeat is soon sent again. Our
- * choice.
+ * Configured like the DynamoDB client. Auto Scaling usually responds within 0.3 s, and a late heartbeat is soon resent.
  */
 const REQUEST_MS = 3_000;
 const CONNECT_MS = 1_000;
 const ATTEMPTS = 3;
-/** The longest time of one call with the SDK's own tries. */
+/** Timeout for a call, including SDK retries. */
 const LIMIT_MS = 15_000;
 
 /**
- * The SDK finds credentials and endpoint (also `AWS_ENDPOINT_URL_AUTO_SCALING`) by its own rules.
- * @param region given where it is known; otherwise the SDK finds it too
+ * Uses the SDK's default credentials and endpoint, including `AWS_ENDPOINT_URL_AUTO_SCALING`.
+ * @param region defaults to the SDK's region
  */
 export function createAutoScaling({
   region,

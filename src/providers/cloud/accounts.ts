@@ -1,21 +1,21 @@
 import type { Listing, Settings } from './program/protocol.ts';
 
-/** Finds out which documents lead to one account at a cloud, so that all clusters there share a list. */
+/** Detects which cluster specs use the same cloud account, so that their clusters share one listing. */
 export interface Accounts {
-  /** A key for the account to which these settings lead. */
+  /** Returns a key for the account that these settings select. */
   of(program: string, settings: Settings): string;
-  /** Call it with each list that came for these settings. */
+  /** Call this with each listing received for these settings. */
   learn(program: string, settings: Settings, listing: Listing): void;
 }
 
 /**
- * A program lists all machines of an account, whatever the settings are. But settings may choose the account, or the region
- * of a cloud that has a list for each. So two settings share a list once both lists had a machine in common.
+ * A plugin lists all machines of an account, but its settings may select the account, or the region on clouds that list
+ * per region. Two sets of settings therefore share a listing only once their listings have had a machine in common.
  */
 export function createAccounts(): Accounts {
-  /** Keys of accounts by program and settings, once a list had machines. */
+  /** Account keys by plugin and settings. Set at the first non-empty listing. */
   const known = new Map<string, string>();
-  /** Ids of machines by the keys of accounts, by the last list. */
+  /** The machine IDs of the last listing, by account key. */
   const machines = new Map<string, { readonly program: string; readonly ids: ReadonlySet<string> }>();
   const keyOf = (program: string, settings: Settings): string => JSON.stringify([program, settings]);
   const of = (program: string, settings: Settings): string => {

@@ -1,4 +1,4 @@
-/** RFC 4648, in lower case and without padding: every cloud can keep it in a tag. */
+/** RFC 4648, lowercase and unpadded, which is valid in every cloud's tags. */
 const ALPHABET = 'abcdefghijklmnopqrstuvwxyz234567';
 
 export function toBase32(bytes: Buffer): string {
@@ -6,7 +6,7 @@ export function toBase32(bytes: Buffer): string {
   return (bits.match(/.{1,5}/g) ?? []).map((five) => ALPHABET[Number.parseInt(five.padEnd(5, '0'), 2)]).join('');
 }
 
-/** Null: a sign is not of the alphabet. */
+/** Returns null if a character is not in the alphabet. */
 export function fromBase32(text: string): Buffer | null {
   const fives = [...text].map((sign) => ALPHABET.indexOf(sign));
   if (fives.includes(-1)) return null;

@@ -17,7 +17,7 @@ const claimSchema = z.object({
   isFound: z.exactOptional(z.literal(true)),
   isMissing: z.exactOptional(z.literal(true)),
 });
-/** In files the claims are called orders. */
+/** The stored format calls claims `orders`. */
 const storedSchema = z
   .object({
     account: z.string().nullable(),
@@ -29,11 +29,14 @@ const storedSchema = z
 const textOf = ({ account, claims, ...others }: StoredClaims): string =>
   `${JSON.stringify({ account, orders: claims, ...others }, null, 2)}\n`;
 
-/** Keeps the claims of clusters. Rejects when they cannot be read or written. */
+/** Persists each cluster's machine claims. Rejects if they cannot be read or written. */
 export interface ClaimStore {
-  /** Null: nothing is noted of this cluster. */
+  /** Returns null if nothing is stored for the cluster. */
   read(cluster: ClusterName): Promise<StoredClaims | null>;
-  /** Changes of one cluster follow each other. A null removes all of them. Resolves when the change is stored. */
+  /**
+   * Changes to one cluster are serialized. Returning null from `next` deletes all its claims. Resolves once the change
+   * is stored.
+   */
   change(cluster: ClusterName, next: (stored: StoredClaims | null) => StoredClaims | null): Promise<void>;
   close(): Promise<void>;
 }
@@ -45,7 +48,7 @@ export function createClaimStore(notes: TextStore): ClaimStore {
     const text = await notes.read(cluster);
     if (text === null) return null;
     const claims = parsed(text);
-    // They must not look like none: skep would make all machines a second time.
+    // Unreadable claims must not be treated as empty, or skep would create every machine again.
     if (claims === null)
       throw new Error(
         `a newer skep wrote them, or they are damaged: start the newest skep, or remove ${notes.where(cluster)}, and skep finds the machines by their tags`,
@@ -84,11 +87,11 @@ export const withClaims = (stored: StoredClaims | null, claims: readonly Machine
 const changed = (stored: StoredClaims | null, name: MachineId, more: Partial<MachineClaim>): StoredClaims | null =>
   stored && { ...stored, claims: stored.claims.map((claim) => (claim.name === name ? { ...claim, ...more } : claim)) };
 
-/** A late answer may tell of a second machine, when the first is a node already: the first stays. */
+/** Never overwrites an ID: a late response may report a duplicate after the first machine has become a node. */
 export const withId = (stored: StoredClaims | null, name: MachineId, id: string): StoredClaims | null =>
   changed(stored, name, { id: stored?.claims.find((claim) => claim.name === name)?.id ?? id });
 
-/** Since when the list is in doubt. */
+/** Records when the listing first became suspect. */
 export const withDoubt = (stored: StoredClaims | null, at: number): StoredClaims | null =>
   stored && stored.emptySince === undefined ? { ...stored, emptySince: at } : stored;
 
@@ -96,10 +99,10 @@ export const withAgain = (stored: StoredClaims | null, name: MachineId, againAt:
   changed(stored, name, { againAt });
 
 /**
- * When the last machine is gone, an empty list is right.
+ * Marks a machine as being deleted, so that an empty listing is trusted once the last machine is gone.
  *
- * @param missing machines that the list lacks, while it has this one
- * @param account in which the list has this one. Null: not known
+ * @param missing machines absent from the listing that contains this one
+ * @param account the account of that listing, or null if unknown
  */
 export function withGoing(
   stored: StoredClaims | null,
@@ -112,7 +115,7 @@ export function withGoing(
   return noted && account !== null ? { ...noted, account } : noted;
 }
 
-/** @param id of the machine that has the key. Null: not known */
+/** @param id the ID of the machine that has the key, or null if unknown */
 export const withHostKey = (
   stored: StoredClaims | null,
   name: MachineId,

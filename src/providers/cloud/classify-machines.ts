@@ -2,21 +2,24 @@ import type { MachineClaim } from './machine-claim.ts';
 import { mayBeNode } from './machine-claim.ts';
 import type { ListedMachine } from './program/protocol.ts';
 
-/** Whether a machine is a node of a swarm, as it said when skep last asked. `silent`: it did not answer. */
+/** Whether a machine last reported being a swarm node. `silent`: it was unreachable. */
 export type NodeAnswer = 'node' | 'no node' | 'silent';
 
-/** Which of two machines with one name skep takes for the node, the best first. */
+/** The order of preference when choosing the node among machines with the same name. */
 const PREFERENCE: readonly (NodeAnswer | undefined)[] = ['node', undefined, 'silent', 'no node'];
 
-/** What the machines are that the cloud lists under one name. */
+/** The classification of the machines that the cloud lists under one name. */
 export interface Classified {
-  /** The machine that the claim is about. Null: the list lacks it. */
+  /** The claimed machine. Null if it is not listed. */
   readonly machine: ListedMachine | null;
-  /** The cloud has several, and none has said yet that it is the node. All of them stay. */
+  /** There are several machines, and none has confirmed that it is the node. None is deleted. */
   readonly isAmbiguous: boolean;
-  /** Second machines of the name, and half-made ones. They go. */
+  /** Duplicate and partially created machines, which are deleted. */
   readonly duplicates: readonly ListedMachine[];
-  /** Listed in place of a node that the list lacks. They stay until the node is there or gone. */
+  /**
+   * Machines listed under the name of a node that is itself unlisted. They are retained until the node reappears or is
+   * confirmed gone.
+   */
   readonly impostors: readonly ListedMachine[];
 }
 

@@ -22,18 +22,18 @@ export interface CloudInfrastructureOptions
     Pick<MachinesOptions, 'loginKeys' | 'startEngine' | 'ensureEngine' | 'isEngineOff'> {
   readonly owner: string;
   readonly cloud: Cloud;
-  /** The orders of machines. */
+  /** The store for machine claims. */
   readonly orders: TextStore;
-  /** Clusters of which skep has notes. */
+  /** Lists the clusters that have persisted state. */
   readonly noted: () => Promise<readonly string[]>;
   readonly retriedAt: (cluster: ClusterName) => number;
   readonly clock: Clock;
   readonly failpoint: Failpoint;
-  /** Aborts when skep ends. */
+  /** Aborts on shutdown. */
   readonly closed: AbortSignal;
 }
 
-/** Machines that a cloud makes and deletes: all that skep does with them but for asking the machines themselves. */
+/** All operations on cloud machines, except querying the machines themselves. */
 export interface CloudInfrastructure {
   readonly infrastructure: Pick<
     Infrastructure,
@@ -41,10 +41,10 @@ export interface CloudInfrastructure {
   >;
   readonly tracker: Tracker;
   readonly claimStore: ClaimStore;
-  /** The documents of clusters on clouds, by name. */
+  /** The specs of cloud clusters, by name. */
   readonly documents: Map<ClusterName, ClusterDocument>;
   learn(document: ClusterDocument): void;
-  /** The names of all clusters that skep keeps on clouds. */
+  /** The names of all cloud clusters that skep manages. */
   clusters(): Promise<readonly string[]>;
   readonly strangers: Provider['strangers'];
 }
@@ -53,7 +53,7 @@ export function createCloudInfrastructure(options: CloudInfrastructureOptions): 
   const { owner, cloud, noted, retriedAt, clock, failpoint, closed } = options;
   const claimStore = createClaimStore(options.orders);
   const documents = new Map<ClusterName, ClusterDocument>();
-  /** Documents count too: where notes were lost, the machines of their clusters still serve. */
+  /** Includes clusters that only have a spec: if their persisted state was lost, their machines are still in use. */
   const clusters = async (): Promise<readonly string[]> => [...documents.keys(), ...(await noted())];
   const hints = createHints<ClusterName>();
   const tracker = createTracker({ owner, cloud, claimStore, clock, retriedAt, onHint: hints.give });
@@ -71,7 +71,7 @@ export function createCloudInfrastructure(options: CloudInfrastructureOptions): 
     claimStore,
     documents,
     clusters,
-    /** Documents of other providers come too: their clusters may have been here. */
+    /** Also receives the specs of other providers, whose clusters may have used this one before. */
     learn(document) {
       const name = document.spec.metadata.name as ClusterName;
       if (document.spec.spec.cloud) documents.set(name, document);

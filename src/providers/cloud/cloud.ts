@@ -18,25 +18,28 @@ import {
 } from './program/protocol.ts';
 import { ownerTag } from './tags.ts';
 
-/** How long a list counts. Clouds allow about one request a second for an account. Our choice. */
+/** How long a listing is cached. Clouds allow about one request per second per account. */
 const FRESH_MS = 5_000;
 /**
- * How long a list counts for steps that change machines, if one of them asked for it: so all steps of a pass have one list,
- * which is another than the one by which they were planned. Our choice.
+ * The cache lifetime for steps that change machines, which reuse only a listing that one of them requested. The steps
+ * of one reconciliation thus share a listing that is newer than the one they were planned from.
  */
 const NEW_MS = 2_000;
-/** A program may say 0. Our choice. */
+/** A plugin may return a retry delay of 0. */
 const LEAST_WAIT_MS = 1_000;
-/** How long it counts what a cloud offers. Our choice. */
+/** How long a cloud's catalog (`about`) is cached. */
 const ABOUT_MS = 600_000;
-/** How long a list waits for that. Our choice. */
+/** How long a listing waits for the catalog. */
 const PATIENCE_MS = 5_000;
-/** How long a request goes on asking a cloud that is busy and says until when. A pass waits for a list. Our choice. */
+/**
+ * How long each request is retried while the cloud is busy and gives a retry delay. Short for listings, which block a
+ * reconciliation.
+ */
 const BUSY_MS = { list: 10_000, about: 0, end: 10_000, create: 60_000, delete: 60_000, start: 60_000 } as const;
 
 export interface CloudOptions {
   readonly owner: string;
-  /** Asks the program of this name one thing. Never rejects. */
+  /** Sends one request to the named plugin. Never rejects. */
   readonly ask: AskProgram;
   readonly clock: Clock;
 }
@@ -48,37 +51,37 @@ export type AskProgram = (
   closing: AbortSignal,
 ) => Promise<ProgramAnswer>;
 
-/** The last list of an account. Times are those of the monotonic clock. */
+/** An account's last listing. Times use the monotonic clock. */
 interface LastList {
   readonly askedAt: number;
-  /** A step that changes machines asked for it. */
+  /** True if a step that changes machines requested it. */
   readonly isNew: boolean;
-  /** From when on it gets old: a program may take longer than a list counts. */
+  /** When its cache lifetime starts: on completion, because a plugin may take longer than that lifetime. */
   readonly at: number;
   readonly listing: Promise<Result<Listing, Problem>>;
-  /** The cloud wants no other request before. */
+  /** The earliest time at which the cloud accepts another request. */
   readonly notBefore?: number;
 }
 
-/** The programs that speak to clouds. */
+/** A client for cloud provider plugins. */
 export interface Cloud {
   /**
-   * All machines that skep tagged in the account. All clusters there share a list. It has prices where the program tells
-   * them soon enough.
-   * @param isNew a list by which something was planned does not do
+   * Lists all machines that skep tagged in the account. All clusters in the account share a listing. It includes prices
+   * if the plugin reports them in time.
+   * @param isNew do not reuse a listing that was used for planning
    */
   list(block: CloudBlock, signal: AbortSignal, isNew?: boolean): Promise<Result<Listing, Problem>>;
   /**
-   * Has a machine made, started or deleted, or what is left of a cluster removed. Goes on when its caller waits no more:
-   * only `close` ends it.
-   * @param settings of the machine. Left out: those of the document
+   * Creates, starts or deletes a machine, or removes a cluster's remaining resources. Continues if the caller stops
+   * waiting; only `close` cancels it.
+   * @param settings the machine's settings. Defaults to those in the spec
    */
   act(
     block: CloudBlock,
     request: Exclude<Request, { do: 'list' | 'about' }>,
     settings?: Settings,
   ): Promise<Result<Done, Problem>>;
-  /** Ends the programs that run, and waits for their end. */
+  /** Terminates the running plugins and waits for them to exit. */
   close(): Promise<void>;
 }
 
@@ -88,7 +91,7 @@ export function createCloud({ owner, ask: askProgram, clock }: CloudOptions): Cl
   /** By account. */
   const lists = new Map<string, LastList>();
   const accounts = createAccounts();
-  /** By program: the offer is the same for all clusters. */
+  /** By plugin, because the catalog is the same for all clusters. */
   const offers = new Map<string, { readonly at: number; readonly about: Promise<About | null> }>();
 
   async function ask(program: string, settings: Settings, request: Request): Promise<ProgramAnswer> {
@@ -97,7 +100,7 @@ export function createCloud({ owner, ask: askProgram, clock }: CloudOptions): Cl
     return run.finally(() => running.delete(run));
   }
 
-  /** A cloud that is busy says when it may be asked again, and then it is, to the second. */
+  /** Retries a request after the delay that a busy cloud specifies. */
   async function insist(program: string, settings: Settings, request: Request): Promise<ProgramAnswer> {
     const until = clock.monotonic() + BUSY_MS[request.do];
     for (;;) {
@@ -106,7 +109,7 @@ export function createCloud({ owner, ask: askProgram, clock }: CloudOptions): Cl
       if (waitMs === null || clock.monotonic() + waitMs > until) return answer;
       const isOver = await clock.sleep(Math.max(waitMs, LEAST_WAIT_MS), closing.signal).then(
         () => false,
-        () => true, // skep ends
+        () => true, // skep is shutting down
       );
       if (isOver) return answer;
     }
@@ -118,14 +121,14 @@ export function createCloud({ owner, ask: askProgram, clock }: CloudOptions): Cl
     return fail(problemOf(program, 'error' in answer ? answer.error : unclear('it gave no list').error));
   }
 
-  /** Null: the program does not say, or not soon. */
+  /** Returns null if the plugin does not report its catalog in time. */
   async function offerOf(program: string, settings: Settings): Promise<About | null> {
     const last = offers.get(program);
     const isFresh = last !== undefined && clock.monotonic() - last.at < ABOUT_MS;
     const asked = isFresh ? last : { at: clock.monotonic(), about: aboutNow(program, settings) };
     offers.set(program, asked);
     const over = new AbortController();
-    const patience = clock.sleep(PATIENCE_MS, over.signal).catch(() => {}); // it ended before
+    const patience = clock.sleep(PATIENCE_MS, over.signal).catch(() => {}); // aborted when the catalog arrives
     const about = await Promise.race([asked.about, patience.then(() => null)]);
     over.abort(NO_LONGER);
     return about;
@@ -164,7 +167,7 @@ export function createCloud({ owner, ask: askProgram, clock }: CloudOptions): Cl
       lists.delete(accounts.of(program, settingsOf(block)));
       if ('done' in answer) return ok(answer.done);
       if (!('error' in answer)) throw new Error(`unexpected answer to ${request.do}`);
-      // Most clouds have nothing that belongs to a cluster as a whole.
+      // Most clouds have no cluster-wide resources.
       const isNothing = request.do === 'end' && answer.error.kind === 'unsupported';
       return isNothing ? ok({ id: null }) : fail(problemOf(program, answer.error));
     },

@@ -8,13 +8,13 @@ import { judgeOffer } from './judge-offer.ts';
 import { orphansIn } from './strangers.ts';
 import { ownerTag } from './tags.ts';
 
-/** A person waits this long for a cloud that is busy. Our choice. */
+/** How long an interactive command waits for a busy cloud. */
 const PATIENCE_MS = 15_000;
 
 interface ExamineOptions {
   readonly owner: string;
   readonly cloud: Cloud;
-  /** The names of all clusters that skep keeps on clouds. */
+  /** The names of all cloud clusters that skep manages. */
   readonly clusters: () => Promise<readonly string[]>;
   readonly loginKeys: (document: ClusterDocument, signal: AbortSignal) => Answer<readonly string[]>;
   readonly clock: Clock;
@@ -23,14 +23,14 @@ interface ExamineOptions {
 const count = (number: number, what: string): string => `${number} ${what}${number === 1 ? '' : 's'}`;
 
 /**
- * Whether the program of a document answers, and whether new machines would let skep in; and machines that cost money and
- * serve no cluster, which no status shows when there is no cluster in the account any more. Makes nothing.
+ * Checks that a spec's plugin responds and that skep could log in to new machines. Also reports billed machines that
+ * belong to no cluster, which no status shows once the account has no clusters left. Creates nothing.
  */
 export const createExamine =
   ({ owner, cloud, clusters, loginKeys, clock }: ExamineOptions) =>
   async (document: ClusterDocument, signal: AbortSignal): Promise<readonly MachineExam[]> => {
     const block = document.spec.spec.cloud as CloudBlock;
-    /** Asks again when the cloud names a time that is not too far off. */
+    /** Retries if the cloud's retry delay is within the deadline. */
     async function list(until: number): ReturnType<Cloud['list']> {
       const listed = await cloud.list(block, signal, true);
       const waitMs = !listed.ok && listed.problem.kind === 'throttled' ? listed.problem.retryAfterMs : null;

@@ -2,22 +2,22 @@ import { ECDH, generateKeyPairSync } from 'node:crypto';
 import { fromBase32, toBase32 } from './base32.ts';
 
 /**
- * The host key with which a machine is born. Its private half is in the machine's user data, its public half in a tag.
- * Both go with the one request that makes the machine. So the list of the account says which key each must show, also
- * after skep lost all that it had noted.
+ * A machine's initial SSH host key. The private key is in its user data and the public key in a tag, both set by the
+ * create request. The account's listing therefore gives each machine's expected key, even if skep has lost its
+ * persisted state.
  */
 export interface HostKey {
-  /** As sshd reads it. A secret. */
+  /** In the format that sshd reads. Secret. */
   readonly privateKey: string;
-  /** As in `known_hosts`. */
+  /** In `known_hosts` format. */
   readonly publicKey: string;
-  /** The public half in 53 letters and digits. */
+  /** The public key as 53 base32 characters. */
   readonly tag: string;
 }
 
 const CURVE = 'prime256v1';
 const NAMES = ['ecdsa-sha2-nistp256', 'nistp256'] as const;
-/** A point of the curve, with and without its second coordinate. */
+/** The lengths of an uncompressed and a compressed curve point. */
 const POINT_LENGTH = 65;
 const SHORT_LENGTH = 33;
 
@@ -31,14 +31,14 @@ export function newHostKey(): HostKey {
   };
 }
 
-/** The public key that a tag holds, as in `known_hosts`. Null: it holds none. */
+/** Decodes a tag to a public key in `known_hosts` format. Returns null if the tag is invalid. */
 export function hostKeyIn(tag: string): string | null {
   const short = fromBase32(tag);
   if (short === null || short.length !== SHORT_LENGTH) return null;
   try {
     return publicKeyOf(converted(short, 'uncompressed'));
   } catch {
-    return null; // no point of the curve
+    return null; // not a point on the curve
   }
 }
 

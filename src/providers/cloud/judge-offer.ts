@@ -11,7 +11,7 @@ import type { About } from './program/protocol.ts';
 const trouble = (machine: string, saw: string, cure: string): MachineExam => ({ machine, level: 'trouble', saw, cure });
 const fine = (machine: string, saw: string): MachineExam => ({ machine, level: 'ok', saw, cure: null });
 
-/** Whether a cloud has what a document asks for, and what that costs. Says nothing of what the cloud does not tell. */
+/** Checks a cluster spec against the cloud's catalog, and estimates its cost. Skips anything that the catalog omits. */
 export function judgeOffer(about: About, spec: ClusterSpec): readonly MachineExam[] {
   const block = spec.spec.cloud as CloudBlock;
   const { pools } = expand(spec, { path: '', line: 1, commit: null });
@@ -66,7 +66,7 @@ function judgeImages({ imageIn, images }: About, block: CloudBlock, pools: Pools
   );
 }
 
-/** Pools often have the same fault. */
+/** Removes duplicates, because pools often have the same problem. */
 const once = (exams: readonly MachineExam[]): readonly MachineExam[] => [
   ...new Map(exams.map((each) => [each.saw, each])).values(),
 ];
@@ -88,7 +88,7 @@ function judgeCost(about: About, spec: ClusterSpec, pools: Pools): readonly Mach
   return [fine('price', least === most ? text : `${least.toFixed(2)} to ${text}`)];
 }
 
-/** Null: not known. */
+/** Returns null if a price is unknown. */
 function costOfAll(
   prices: Prices,
   block: CloudBlock,

@@ -9,7 +9,7 @@ import { type Problem, refused } from '../../model/problem.ts';
 const LIMIT_MS = 10_000;
 const PUBLIC_KEY = /^(ssh|ecdsa|sk)-\S+ \S+/;
 
-/** Finds the public keys with which the ssh of the system logs in, so that new machines let skep in. */
+/** Finds the public keys that the system's ssh logs in with, to authorize them on new machines. */
 export type LoginKeys = (ssh: SshSettings, signal: AbortSignal) => Promise<Result<readonly string[], Problem>>;
 
 export function createLoginKeys(run: RunProgram, env: Readonly<Record<string, string>>): LoginKeys {
@@ -18,14 +18,14 @@ export function createLoginKeys(run: RunProgram, env: Readonly<Record<string, st
     return ran?.code === 0 ? ran.stdout.toString('utf8').split('\n') : [];
   }
 
-  /** Some people keep only the private half. */
+  /** Derives the public key if only the private key file exists. */
   async function publicHalf(file: string, signal: AbortSignal): Promise<readonly string[]> {
     const text = await readFile(`${file}.pub`, 'utf8').catch(() => null);
     return text === null ? said('ssh-keygen', ['-y', '-P', '', '-f', file], signal) : text.split('\n');
   }
 
   return async ({ identityFile, config }, signal) => {
-    // The host name stands for any machine: a new one has no name in a configuration yet.
+    // Uses a placeholder hostname, because a new machine has no entry in the SSH configuration yet.
     const asked = identityFile === null ? said('ssh', ['-G', ...(config ? ['-F', config] : []), 'host'], signal) : [];
     const files = (await asked).flatMap((line) => /^identityfile (.*)$/.exec(line)?.[1] ?? []);
     const halves = (identityFile === null ? files : [identityFile]).map((file) =>

@@ -1,50 +1,52 @@
 import type { MachineId } from '../../model/ids.ts';
 
-/** How long a list may still have a machine that was deleted, or lack one that was made. Our choice. */
+/** How long a listing may still include a deleted machine, or lack a newly created one. */
 export const LATE_MS = 60_000;
 
-/** A machine that skep wants, noted before the cloud is asked for it, and until the machine is gone. */
+/** A machine that skep wants. Persisted before the create request, and until the machine is gone. */
 export interface MachineClaim {
   readonly name: MachineId;
   readonly pool: string;
-  /** Where it was asked for, and then where the cloud listed it: a node keeps its zone while a list lacks it. Empty: not known. */
+  /**
+   * The requested zone, and later the listed one, so that a node keeps its zone while it is unlisted. Empty if unknown.
+   */
   readonly zone: string;
   /** The machine hash. */
   readonly hash: string;
   /** ms since the epoch. */
   readonly at: number;
-  /** The cloud's own id of the machine, once it was made. Left out: it is not known whether it was. */
+  /** The cloud's ID for the machine. Undefined if it is not known whether the machine was created. */
   readonly id?: string;
-  /** A list had the machine. Left out: none did, so nothing is lost when a list lacks it. */
+  /** Set once a listing has included the machine. Until then, its absence from a listing is not a loss. */
   readonly isListed?: true;
   /**
-   * When the cloud was asked again, since the first request had no clear answer. Two machines may come of it. ms since
-   * the epoch. Left out: it was asked once.
+   * When the create request was retried after an inconclusive response, which may produce two machines. In ms since the
+   * epoch. Undefined if it was sent once.
    */
   readonly againAt?: number;
-  /** The machine's own public host key. Left out: it has only the one that its tags tell. */
+  /** The public host key that the machine generated itself. Undefined if it has only the initial key from its tags. */
   readonly hostKey?: string;
-  /** skep has it deleted. This is noted before the cloud is asked, too. Left out: the machine stays. */
+  /** Set if the machine is being deleted. Also persisted before the request is sent. */
   readonly isGoing?: true;
-  /** skep found the machine in a list, and had no claim of it. Left out: skep asked for it. */
+  /** Set if skep found the machine in a listing without having a claim for it. */
   readonly isFound?: true;
-  /** A list that had other machines of the cluster lacked it when one of those was deleted. Left out: it did not. */
+  /** Set if, when another machine of the cluster was deleted, the listing had that machine but not this one. */
   readonly isMissing?: true;
 }
 
-/** What skep notes about one cluster. */
+/** The persisted state of one cluster. */
 export interface StoredClaims {
-  /** The account in which the machines are. Null: the program does not tell. */
+  /** The machines' cloud account. Null if the plugin does not report it. */
   readonly account: string | null;
   readonly claims: readonly MachineClaim[];
-  /** Since when the cloud lists none of the machines any more, in ms since the epoch. Left out: it lists some. */
+  /** Since when the cloud has listed none of the machines, in ms since the epoch. Undefined if it lists some. */
   readonly emptySince?: number;
 }
 
-/** Whether nothing can come any more of a machine that skep has deleted: the cloud made it, or had time enough. */
+/** Whether a deleted machine can no longer appear: its only create request completed, or enough time has passed. */
 export const isOver = ({ isGoing, id, at, againAt }: MachineClaim, now: number): boolean =>
   isGoing === true && ((id !== undefined && againAt === undefined) || now - (againAt ?? at) >= LATE_MS);
 
-/** Whether the machine may have been a node. Then it may have the only copy of something. */
+/** Whether the machine may have been a node, and so may hold the only copy of some data. */
 export const mayBeNode = (claim: MachineClaim | undefined): boolean =>
   claim === undefined || claim.isFound === true || claim.hostKey !== undefined;

@@ -6,24 +6,24 @@ import { isPublic } from './public-address.ts';
 import type { TrackedMachine } from './track-machines.ts';
 import type { Operation } from './tracker.ts';
 
-/** How long a silent machine is called booting. Clouds take up to two minutes. Our choice. */
+/** How long an unreachable new machine is reported as booting. Clouds take up to two minutes. */
 const BOOTING_MS = 180_000;
 
-/** What skep knows of a machine besides its claim, the list, and the machine's own answer. */
+/** What skep knows about a machine besides its claim, the listing and its own response. */
 export interface MachineContext {
-  /** Why the list cannot be trusted. Null: it can. */
+  /** Why the listing cannot be trusted. Null if it can. */
   readonly doubt: string | null;
-  /** What is under way for it. Null: nothing. */
+  /** The operation in progress, if any. */
   readonly operation: Operation | null;
-  /** The cloud made it a moment ago, so that its list may lack it. */
+  /** The machine was just created, so the listing may lack it. */
   readonly isNew: boolean;
-  /** The cloud made it, has not listed it for a while, and it never was a node. */
+  /** The machine was created, has been unlisted for a while, and never was a node. */
   readonly isUnlisted: boolean;
-  /** The cloud calls it off or deleted, and it does not answer. */
+  /** The cloud reports the machine as stopped or deleted, and it is unreachable. */
   readonly isDead: boolean;
-  /** What its disk held when its engine last said it. Null: it did not, since this skep began. */
+  /** The local data that its engine last reported. Null if there was no report since this process started. */
   readonly held: readonly LocalThing[] | null;
-  /** Why the last request failed. Null: it did not. */
+  /** Why the last request failed. Null if it did not. */
   readonly trouble: string | null;
   /** Whether the cloud refused the last request. */
   readonly isRefused: boolean;
@@ -32,8 +32,8 @@ export interface MachineContext {
 }
 
 /**
- * Joins what the cloud says of a machine with what the machine says itself. Pure.
- * @param visited Undefined: skep could not ask the machine
+ * Merges the cloud's view of a machine with the machine's own response. Pure.
+ * @param visited undefined if skep could not query the machine
  */
 export function machineOf(
   { spec }: ClusterRef,
@@ -66,7 +66,7 @@ export function machineOf(
   if (isOpen && !isNode && (engine !== null || lack !== null)) return { ...facts, state: 'unknown', detail: OPEN };
   if (!isNode && operation === 'install')
     return { ...facts, state: 'booting', detail: `Docker ${wanted} is being installed` };
-  // What answers is there, whatever the cloud says.
+  // A machine that responds exists, whatever the cloud reports.
   if (visited && engine !== null && lack === null) {
     const { state, detail, things = null, isForgotten } = visited;
     return { ...facts, state, engine, detail, things, ...(isForgotten && { isForgotten }) };
@@ -93,16 +93,16 @@ const OPEN =
 const BARE = 'there is no Docker in its image: declare spec.engine.version, and skep installs it';
 const UNLISTED = 'the cloud made it, and does not list it';
 
-/** What keeps a new machine from joining: it has no engine, or not the declared one. Null: nothing. */
+/** Why a new machine cannot join: it has no engine, or not the declared version. Null if it can. */
 function engineLack({ engine, neverStarted }: Machine, wanted: string | null): string | null {
   if (neverStarted) return 'there is no Docker yet';
   return engine === null || engine.nodeId !== null || engine.swarm !== 'inactive' ? null : otherEngine(engine, wanted);
 }
 
-/** A machine that the cloud lists, and that does not answer. */
+/** The state of a machine that is listed but unreachable. */
 function silentOf(visited: Machine | undefined): Pick<Machine, 'state' | 'detail' | 'silence'> {
   const { state = 'running', detail = 'nothing is known of it yet', silence } = visited ?? {};
-  // skep gave it its key, so no person can say that another one is right.
+  // skep assigned the host key, so an operator cannot approve a different one.
   if (silence?.kind === 'host-key-changed') return { state, detail: null, silence: { kind: 'another-machine' } };
   return { state, detail, ...(silence && { silence }) };
 }

@@ -20,9 +20,9 @@ import { deletable, type TrackedMachine } from './track-machines.ts';
 import type { Operation, Tracker } from './tracker.ts';
 import { userDataOf } from './user-data.ts';
 
-/** A pass does not wait longer for a cloud: what it does shows at the next look. Our choice. */
+/** How long a reconciliation waits for the cloud. A later observation picks up the result. */
 const PATIENCE_MS = 5_000;
-/** More than the pools need at most: one that goes while its successor comes, and one that is half made. Our choice. */
+/** Headroom above the pools' maximum: one machine that is being replaced, and one that is partially created. */
 const SPARE = 2;
 
 export interface MachinesOptions {
@@ -34,30 +34,33 @@ export interface MachinesOptions {
   readonly loginKeys: (ref: ClusterRef, signal: AbortSignal) => Promise<Result<readonly string[], Problem>>;
   /** Starts an engine that skep stopped. */
   readonly startEngine: Infrastructure['startMachine'];
-  /** Installs the engine that the document wants, where the image has none or another one. */
+  /** Installs the engine that the spec declares, if the image has none or a different version. */
   readonly ensureEngine: EnsureEngine;
   readonly isEngineOff: (cluster: ClusterName, machine: MachineId, signal: AbortSignal) => Promise<boolean>;
   readonly clock: Clock;
   readonly failpoint: Failpoint;
-  /** Aborts when skep ends. */
+  /** Aborts on shutdown. */
   readonly closed: AbortSignal;
 }
 
 const FIELD = 'spec.cloud';
 interface ListedBeside extends TrackedMachine {
-  /** Machines that the list lacks, although it has this one. */
+  /** Machines absent from the listing that contains this one. */
   readonly missing: readonly MachineId[];
-  /** Where the list has it. Null: the list lacks it, or does not tell. */
+  /** The account of that listing. Null if the machine is unlisted or the account is not reported. */
   readonly account: string | null;
 }
 type Machines = Pick<Infrastructure, 'resize' | 'startMachine' | 'removeMachine'>;
 
-/** Has machines made, started and deleted. Each claim is noted before the cloud hears of it. */
+/** Creates, starts and deletes machines. Each claim is persisted before the request is sent to the cloud. */
 export function createMachines(options: MachinesOptions): Machines {
   const { owner, cloud, tracker, claimStore, loginKeys, startEngine, ensureEngine, isEngineOff } = options;
   const { clock, failpoint, closed } = options;
 
-  /** Requests that failed after their pass had gone on. The next pass hears of it, and asks again all the same. */
+  /**
+   * Requests that failed after their reconciliation stopped waiting. The next one gets the error, and still retries the
+   * request.
+   */
   const failedLate = new Map<string, Result<void, Problem>>();
 
   async function act(
@@ -79,11 +82,11 @@ export function createMachines(options: MachinesOptions): Machines {
     return done;
   }
 
-  /** Answers after a moment, also when the cloud needs longer. */
+  /** Resolves as successful after a short wait if the cloud takes longer. */
   async function soon(work: Answer, signal: AbortSignal): Answer {
     const over = new AbortController();
     const patience = clock.sleep(PATIENCE_MS, over.signal).then(() => ok(undefined));
-    patience.catch(() => {}); // it ended before
+    patience.catch(() => {}); // aborted when the work finishes
     try {
       return await unlessAborted(Promise.race([work, patience]), signal);
     } finally {
@@ -91,7 +94,7 @@ export function createMachines(options: MachinesOptions): Machines {
     }
   }
 
-  /** Asks for a machine, of the next type or in another zone of its pool when there is no room. */
+  /** Creates a machine. If there is no capacity, falls back to the pool's other machine types and zones. */
   async function ask(ref: ClusterRef, { name, pool, zone, hash }: MachineClaim, signal: AbortSignal): Answer {
     const { cluster, spec } = ref;
     const block = spec.spec.cloud as CloudBlock;
@@ -99,7 +102,7 @@ export function createMachines(options: MachinesOptions): Machines {
     if (!authorizedKeys.ok) return authorizedKeys;
     const make = async (): Answer => {
       const zones = [zone, ...zonesOf(ref, pool).filter((other) => other !== zone)];
-      // Another type in the same zone comes first: pools are spread over zones for the day when one fails.
+      // Try other types in the same zone first, because pools are spread across zones to survive a zone failure.
       const places = zones.flatMap((at) => choicesOf(block, pool).map((settings) => ({ at, settings })));
       const full = new Set<string>();
       for (const { at, settings } of places) {
@@ -127,9 +130,10 @@ export function createMachines(options: MachinesOptions): Machines {
   }
 
   /**
-   * Why no machine may be made now. Null: it may.
+   * Returns a problem if creating `count` machines would exceed the limit, or null.
    *
-   * @param leaving how many are of pools that the document no longer has: they may go only when their successors are there
+   * @param leaving the number of machines in pools that were removed from the spec, which remain until their
+   *   replacements exist
    */
   function objection({ spec }: ClusterRef, count: number, there: number, leaving: number): Problem | null {
     const limit = spec.spec.cloud?.limit ?? needed(spec) + SPARE + leaving;
@@ -151,7 +155,7 @@ export function createMachines(options: MachinesOptions): Machines {
     if (missing.some(({ address }) => address !== undefined))
       return refused('a cloud chooses the addresses of its machines');
     const names = new Set(missing.map(({ id }) => id));
-    // A late list does not have all of them yet.
+    // A stale listing may not include all of them yet.
     const awaited = machines.filter(({ listed, claim }) => listed === null && !names.has(claim.name)).length;
     const pools = new Set(poolsOf(ref.spec).map(({ name }) => name));
     const leaving = machines.filter(({ claim }) => !pools.has(claim.pool)).length;
@@ -162,7 +166,7 @@ export function createMachines(options: MachinesOptions): Machines {
     if (claims.length > 0) await claimStore.change(cluster, (stored) => withClaims(stored, claims));
     failpoint('grow-pool:during');
     const made = await Promise.all(claims.map((each) => ask(ref, each, signal)));
-    // The last machine of this name is being deleted, and a late list does not show yet what comes of the new request.
+    // The previous machine with this name is being deleted, and a stale listing would not show the new one yet.
     const isReplaced = seen.value.stored?.claims.some(({ name, isGoing }) => isGoing && names.has(name));
     if (isReplaced) await clock.sleep(PATIENCE_MS, signal);
     return made.find((each) => !each.ok) ?? ok(undefined);
@@ -204,7 +208,7 @@ export function createMachines(options: MachinesOptions): Machines {
       await claimStore.change(cluster, (stored) => withGoing(stored, machine, missing, account));
       const deleted = thing === null ? ok(undefined) : await tracker.discard(ref, thing);
       failpoint('remove-machine:during');
-      // Only the claim tells of a machine that may still appear.
+      // Retain the claim while the machine may still appear, because nothing else tracks it.
       if (deleted.ok && isOver({ ...claim, isGoing: true }, clock.now()))
         await claimStore.change(cluster, (stored) => withoutClaim(stored, machine));
       return deleted;
@@ -227,7 +231,7 @@ export function createMachines(options: MachinesOptions): Machines {
     return ok({ ...found, missing, account: seen.value.listing.account });
   }
 
-  /** A note that cannot be read or written is a problem like any other. */
+  /** Reports a failure to read or write the claims as an ordinary problem. */
   const noted = async (cluster: ClusterName, signal: AbortSignal, act: () => Answer): Answer => {
     const done = await answer(`the notes about machines of ${cluster}`, signal, act);
     return done.ok ? done.value : done;
@@ -245,7 +249,7 @@ const poolsOf = (spec: ClusterRef['spec']) => expand(spec, { path: '', line: 1, 
 const zonesOf = ({ spec }: ClusterRef, name: string): readonly string[] =>
   poolsOf(spec).find((pool) => pool.name === name)?.zones ?? [];
 
-/** How many machines the cluster has at most, while all of its pools are rolled out. */
+/** The cluster's maximum number of machines while all its pools are being rolled out. */
 const needed = (spec: ClusterRef['spec']): number =>
   poolsOf(spec).reduce((sum, { count, range, rollout }) => sum + (range?.max ?? count) + rollout.maxSurge, 0);
 

@@ -17,21 +17,21 @@ import type { TrackedMachine } from './track-machines.ts';
 import type { ClusterMachines, Tracker } from './tracker.ts';
 import type { Watch } from './watch.ts';
 
-/** How long a list must lack a silent machine until skep believes that it is gone. Our choice. */
+/** How long an unreachable machine must be unlisted before it counts as gone. */
 const GONE_MS = 30_000;
-/** How long skep waits for a machine that its cloud calls off or deleted. Our choice: an engine that runs answers in a tenth of that. */
+/** Timeout for a machine that the cloud reports as stopped or deleted. A running engine responds in a tenth of this. */
 const BRIEFLY_MS = 1_000;
 
 export interface ObserveOptions {
   readonly owner: string;
-  /** The names of all clusters that skep keeps on clouds. */
+  /** The names of all cloud clusters that skep manages. */
   readonly clusters: () => Promise<readonly string[]>;
   readonly tracker: Tracker;
   readonly sshList: SshList;
-  /** Called at each look. */
+  /** Called at every observation. */
   readonly watch: Watch;
   readonly pulse: Pulse;
-  /** Asks the machines themselves. */
+  /** Queries the machines directly. */
   readonly visit: (
     ref: ClusterRef,
     signal: AbortSignal,
@@ -42,22 +42,22 @@ export interface ObserveOptions {
 
 export interface Observe {
   (ref: ClusterRef, signal: AbortSignal): Promise<Result<InfrastructureView, Problem>>;
-  /** Whether neither the cloud lists the node nor the node itself has answered, for a while. */
+  /** Whether the node has been both unlisted and unreachable for a while. */
   isGone(cluster: ClusterName, tracked: TrackedMachine): boolean;
-  /** Whether the machine was to be deleted, and still answers, while no deletion is under way any more. */
+  /** Whether a machine that was marked for deletion still responds, and no deletion is in progress. */
   isStaying(cluster: ClusterName, tracked: TrackedMachine): boolean;
 }
 
-/** Joins what the cloud says of its machines with what they say themselves. */
+/** Merges the cloud's listing with the machines' own responses. */
 export function createObserve(options: ObserveOptions): Observe {
   const { owner, clusters, tracker, sshList, watch, pulse, visit, clock } = options;
-  /** Since when machines are neither listed nor heard of, by the monotonic clock. */
+  /** Since when each machine has been unlisted and unreachable (monotonic clock). */
   const away = new Map<string, number>();
-  /** Machines that a list called running since skep last did something with them. */
+  /** Machines that were listed as running since skep's last operation on them. */
   const ran = new Set<string>();
-  /** Machines whose engines answered the last look. */
+  /** Machines whose engines responded at the last observation. */
   const heard = new Set<string>();
-  /** What the disks of machines held when their engines last said it. */
+  /** The local data that each machine's engine last reported. */
   const held = new Map<string, readonly LocalThing[]>();
   const keyOf = (cluster: ClusterName, { claim }: TrackedMachine): string => `${cluster}/${claim.name}`;
 
@@ -67,7 +67,7 @@ export function createObserve(options: ObserveOptions): Observe {
     return since !== undefined && clock.monotonic() - since >= GONE_MS;
   }
 
-  /** One that never was a node goes only as the planner has machines go, which counts how many failed. */
+  /** A machine that never was a node is removed only by the planner, which counts failed machines. */
   const isGone = (cluster: ClusterName, tracked: TrackedMachine): boolean =>
     mayBeNode(tracked.claim) && isAway(cluster, tracked);
 
@@ -77,14 +77,14 @@ export function createObserve(options: ObserveOptions): Observe {
     tracker.operationOn(cluster, tracked.claim.name) === null &&
     heard.has(keyOf(cluster, tracked));
 
-  /** A list may not have the machine yet. */
+  /** Whether the machine is so new that a listing may lack it. */
   const isYoung = (cluster: ClusterName, { claim: { name, at } }: TrackedMachine): boolean =>
     tracker.operationOn(cluster, name) !== null || tracker.isNew(cluster, name) || clock.now() - at < LATE_MS;
 
-  /** Whether the cloud says that the machine is off or deleted. A list that may be wrong or late says nothing. */
+  /** Whether the cloud reports the machine as stopped or deleted. False if the listing may be wrong or stale. */
   function isCalledOff(cluster: ClusterName, tracked: TrackedMachine, doubt: string | null): boolean {
     const { claim, listed, isAmbiguous } = tracked;
-    // Until a list had it running, a list may be from before it was made or started.
+    // Until the machine has been listed as running, a listing may predate its creation or start.
     const isLate = isYoung(cluster, tracked) && !ran.has(keyOf(cluster, tracked));
     if (doubt !== null || isAmbiguous || isLate) return false;
     return listed === null ? claim.id !== undefined : listed.state === 'stopped';
@@ -104,13 +104,13 @@ export function createObserve(options: ObserveOptions): Observe {
   async function strangersBeside({ cluster }: ClusterRef, { listing }: ClusterMachines): Promise<readonly Stranger[]> {
     const { machines } = listing;
     const others = othersIn(machines, owner, cluster);
-    // Most accounts have one cluster, and then the others need not be looked up.
+    // Most accounts have one cluster, so skip loading the cluster names.
     if (orphansIn(machines, owner, (name) => name === cluster).length === 0) return others;
     const known = new Set<string>([cluster, ...(await clusters())]);
     return [...others, ...orphansIn(machines, owner, (name) => known.has(name))];
   }
 
-  /** @param isAgain a machine fell silent during the look before, which did not wait for it */
+  /** @param isAgain true if the previous attempt was aborted because a machine became unreachable */
   async function observe(
     ref: ClusterRef,
     signal: AbortSignal,

@@ -9,19 +9,19 @@ import type { TrackedMachine } from './track-machines.ts';
 /** A year has 8,760 hours. */
 const HOURS_A_MONTH = 730;
 
-/** Some clouds ask for less than the sum of the hours. Null: the cloud does not say. */
+/** Some clouds cap the monthly price below the sum of its hours. Null if the cloud reports no price. */
 const monthOf = ({ perHour, perMonth }: Size): number | null => perMonth ?? (perHour && perHour * HOURS_A_MONTH);
 
 const isIn = (zone: string | null, size: Size): boolean => zone === null || size.zone === null || size.zone === zone;
 
-/** What a machine costs. Null: not known. */
+/** A machine's cost. Null if unknown. */
 export function costOfMachine(about: About, { size, zone }: Pick<ListedMachine, 'size' | 'zone'>): Cost | null {
   const found = about.sizes.find((each) => each.name === size && isIn(zone, each));
   const perMonth = found ? monthOf(found) : null;
   return found?.currency && perMonth !== null ? { perMonth, currency: found.currency } : null;
 }
 
-/** What the machines of a cluster cost, and further ones would. Undefined: the program does not say. */
+/** The prices of a cluster's current and potential machines. Undefined if the plugin reports none. */
 export function pricesOf(
   about: About | undefined,
   { spec }: ClusterSpec,
@@ -43,9 +43,9 @@ export function pricesOf(
   const usual = about.zone === null ? {} : { zone: about.zone };
   const prices: Prices = { currency, sizeIn, ...usual, sizes, machines: {} };
   const each = machines.flatMap(({ claim: { name, pool, zone, id }, listed }) => {
-    // Nobody pays for a machine that was never made.
+    // A machine that was never created costs nothing.
     if (listed === null && id === undefined) return [[name, 0] as const];
-    // One that is being made has no size yet.
+    // A machine that is being created has no size yet.
     const known = listed?.size
       ? (costOfMachine(about, listed)?.perMonth ?? null)
       : priceOfNew(prices, block, pool, zone);

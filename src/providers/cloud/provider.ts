@@ -25,9 +25,9 @@ export interface CloudProviderOptions {
   /** The specs directory, absolute. */
   readonly specs: string;
   readonly owner: string;
-  /** skep's notes on how machines are reached. The provider closes them. */
+  /** Persisted connection details of the machines. The provider closes this store. */
   readonly notes: TextStore;
-  /** The orders of machines. The provider closes them. */
+  /** The store for machine claims. The provider closes it. */
   readonly orders: TextStore;
   /** The environment of skep. */
   readonly env: Readonly<Record<string, string | undefined>>;
@@ -36,7 +36,7 @@ export interface CloudProviderOptions {
   readonly failpoint: Failpoint;
 }
 
-/** Clusters on machines that a program outside skep makes and deletes. skep reaches them by ssh. */
+/** The provider for machines that an external plugin creates and deletes. skep reaches them over SSH. */
 export function createCloudProvider({ specs, orders, env, ...options }: CloudProviderOptions): Provider {
   const { owner, clock, failpoint } = options;
   const closing = new AbortController();
@@ -81,7 +81,7 @@ export function createCloudProvider({ specs, orders, env, ...options }: CloudPro
       const call = { method: 'GET', path: '/version', limitMs } as const;
       const said = await answer(machine, closing.signal, () =>
         connections.to(cluster, machine).call(call, closing.signal),
-      ).catch(() => null); // skep ends
+      ).catch(() => null); // skep is shutting down
       return said?.ok === true;
     },
     startEngine: infrastructure.startMachine,

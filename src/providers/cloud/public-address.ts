@@ -1,6 +1,6 @@
 import { BlockList, isIPv6 } from 'node:net';
 
-/** Networks that do not lead through the internet: RFC 1918, 6598, 3927 and 4193, and loopback. */
+/** Networks that are not routed on the internet: RFC 1918, 6598, 3927 and 4193, and loopback. */
 const PRIVATE = new BlockList();
 for (const [network, prefix] of [
   ['10.0.0.0', 8],
@@ -14,5 +14,5 @@ for (const [network, prefix] of [
 PRIVATE.addSubnet('fc00::', 7, 'ipv6');
 PRIVATE.addSubnet('fe80::', 10, 'ipv6');
 
-/** Whether anybody on the internet may reach this address. */
+/** Whether the address is publicly routable. */
 export const isPublic = (address: string): boolean => !PRIVATE.check(address, isIPv6(address) ? 'ipv6' : 'ipv4');

@@ -1,36 +1,39 @@
 import type { Clock } from '../../base/clock.ts';
 import type { ClusterName, MachineId } from '../../model/ids.ts';
 
-/** How often skep asks a machine whether it lives, and how long the answer may take. Our choice. */
+/** The interval and timeout of the liveness probe. */
 const EVERY_MS = 1_000;
 const LIMIT_MS = 1_000;
-/** How many machines are asked in a second at most, in all clusters. Our choice: more of them are asked more rarely. */
+/** Maximum probes per second across all clusters. With more machines, the interval grows. */
 const A_SECOND = 20;
-/** How long a machine counts as silent after it was last asked. Our choice. */
+/** How long a failed probe marks a machine as unreachable. */
 const NEWS_MS = 5_000;
 
-/** Notices within two seconds that a machine fell silent. That alone says nothing: it is a reason to ask the cloud. */
+/**
+ * A liveness probe that detects an unreachable machine within two seconds. A failure only triggers a query to the
+ * cloud.
+ */
 export interface Pulse {
-  /** Call it at each look, with the machines that answered it. Others are not asked. */
+  /** Call this at every observation, with the machines that responded. Only those are probed. */
   follow(cluster: ClusterName, machines: readonly MachineId[]): void;
-  /** Whether the machine did not answer a moment ago. */
+  /** Whether the machine recently failed a probe. */
   isSilent(cluster: ClusterName, machine: MachineId): boolean;
 }
 
 export interface PulseOptions {
-  /** Whether the engine of the machine answers. Never rejects. */
+  /** Whether the machine's engine responds. Never rejects. */
   readonly ping: (cluster: ClusterName, machine: MachineId, limitMs: number) => Promise<boolean>;
-  /** Called each time that a machine does not answer. `isStill`: whether it has not answered since. */
+  /** Called for each failed probe. `isStill` returns whether the machine has not responded since. */
   readonly onSilence: (cluster: ClusterName, machine: MachineId, isStill: () => boolean) => void;
   readonly clock: Clock;
-  /** Aborts when skep ends. */
+  /** Aborts on shutdown. */
   readonly closed: AbortSignal;
 }
 
 export function createPulse({ ping, onSilence, clock, closed }: PulseOptions): Pulse {
   const followed = new Map<ClusterName, readonly MachineId[]>();
   const beating = new Set<ClusterName>();
-  /** When silent machines were last asked, by the monotonic clock. */
+  /** When each unreachable machine last failed a probe (monotonic clock). */
   const silent = new Map<string, number>();
 
   const pauseMs = (): number => {
@@ -46,7 +49,7 @@ export function createPulse({ ping, onSilence, clock, closed }: PulseOptions): P
       const lives = await Promise.all(machines.map((id) => ping(cluster, id, LIMIT_MS)));
       for (const [i, id] of machines.entries()) {
         const key = `${cluster}/${id}`;
-        // A busy machine answers late, and is back a moment later.
+        // A busy machine may miss one probe and pass the next.
         if (lives[i]) silent.delete(key);
         else silent.set(key, clock.monotonic());
         if (!lives[i]) onSilence(cluster, id, () => silent.has(key));
@@ -61,7 +64,7 @@ export function createPulse({ ping, onSilence, clock, closed }: PulseOptions): P
       if (machines.length === 0 || beating.has(cluster)) return;
       beating.add(cluster);
       beat(cluster)
-        .catch(() => {}) // skep ends
+        .catch(() => {}) // skep is shutting down
         .finally(() => beating.delete(cluster));
     },
     isSilent(cluster, machine) {

@@ -18,8 +18,8 @@ export interface CloudRecordsOptions {
 }
 
 /**
- * The record is older than the first machine, and is then in the notes of skep. Where those were lost, the cloud still
- * lists the machines, and the swarm on them has the record. So a cluster is never made a second time.
+ * Before the first machine exists, the record is only in skep's persisted state. If that state is lost later, the cloud
+ * still lists the machines, and their swarm has the record. A cluster is therefore never created twice.
  */
 export function createCloudRecords({ records, places, documents, tracker, sshList }: CloudRecordsOptions): Records {
   async function read(cluster: ClusterName, signal: AbortSignal): Promise<Result<ClusterRecord | null, Problem>> {
@@ -27,7 +27,7 @@ export function createCloudRecords({ records, places, documents, tracker, sshLis
     const document = documents.get(cluster);
     if (!found.ok || found.value !== null || !document || places.of(cluster).length > 0) return found;
     const seen = await tracker.look({ ...document, cluster }, signal);
-    // While the cloud does not answer, it is not known whether the cluster is there.
+    // While the cloud is unreachable, it is unknown whether the cluster exists.
     if (!seen.ok) return seen;
     const { machines } = seen.value.tracked;
     if (machines.length === 0) return ok(null);
@@ -35,11 +35,11 @@ export function createCloudRecords({ records, places, documents, tracker, sshLis
     const told = await records.read(cluster, signal);
     const twin = machines.find(({ isAmbiguous }) => isAmbiguous);
     if (!told.ok || told.value !== null || !twin) return told;
-    // The node may be the other one, and it has the record then.
+    // The other machine may be the node, and have the record.
     const detail = `the cloud has two machines ${twin.claim.name}, and neither has said yet that it is the node`;
     return fail({ kind: 'unreachable', what: `the record of ${cluster}`, detail });
   }
-  /** A cluster of this name may be there already, kept by another skep. */
+  /** Another skep may already manage a cluster with this name. */
   async function objection(next: ClusterRecord, signal: AbortSignal): Promise<Problem | null> {
     const { cluster, spec, source } = next;
     const seen = await tracker.look({ cluster, spec, path: source.path }, signal, true);

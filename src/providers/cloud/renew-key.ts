@@ -13,8 +13,8 @@ import type { SshList } from './ssh-list.ts';
 const LIMIT_MS = 30_000;
 
 /**
- * A second key, which never leaves the machine. The first one stays, so that skep can get in after it lost its notes. The
- * last line is the public half.
+ * Generates a second host key, whose private key never leaves the machine, and prints its public key last. The initial
+ * key remains, so that skep can log in after losing its persisted state.
  */
 const SCRIPT = `key=/etc/ssh/ssh_host_ed25519_key
 [ -e $key.pub ] || { rm -f $key; ssh-keygen -q -t ed25519 -N '' -f $key; } || exit 1
@@ -23,15 +23,15 @@ cut -d ' ' -f 1,2 $key.pub
 `;
 
 /**
- * Containers on many clouds can read the user data of their machine, and so the host key with which it was born. So a
- * machine shows a key of its own before the swarm trusts it with anything.
+ * On many clouds, containers can read their machine's user data, which contains the initial host key. A machine
+ * therefore switches to a key that it generated itself before it initializes or joins a swarm.
  */
 export function withOwnKeys(swarm: Swarm, { places, idOf }: SshList, tunnels: Tunnels, claimStore: ClaimStore): Swarm {
   async function renew(cluster: ClusterName, machine: MachineId, signal: AbortSignal): Answer {
     const place = places.find(cluster, machine);
     const known = (await claimStore.read(cluster))?.claims.find(({ name }) => name === machine);
     if (place === null || known === undefined || known.hostKey !== undefined) return ok(undefined);
-    // A later list may have another machine of this name first.
+    // A later listing may select a different machine with this name.
     const id = idOf(cluster, machine);
     const key = await tunnels.run(wayTo(place), SCRIPT, LIMIT_MS, signal);
     if (!isWholeHostKey(key)) return refused(`${machine} made no host key: ${oneLine(key)}`);

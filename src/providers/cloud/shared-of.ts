@@ -14,7 +14,10 @@ interface LookedAfter {
   readonly now: number;
 }
 
-/** What is to be noted or deleted, since the cloud's list and the notes differ. Pure. */
+/**
+ * Reports the differences between the cloud's listing and the stored claims, which require an update or a deletion.
+ * Pure.
+ */
 export function sharedOf(
   { cluster }: ClusterRef,
   { stored, tracked, listing }: ClusterMachines,

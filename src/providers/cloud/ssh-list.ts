@@ -13,22 +13,24 @@ import type { TrackedMachine } from './track-machines.ts';
 import { LOGIN } from './user-data.ts';
 import { IN_CLOUD } from './words.ts';
 
-/** Says how the machines are reached that the cloud lists, as a document says it of servers that people have. */
+/** The SSH inventory of listed cloud machines, equivalent to the host entries in a `hosts` spec. */
 export interface SshList {
   readonly places: SshMachines;
-  /** The cloud's own id of the machine that is reached by this name. Null: it was in no list. */
+  /** The cloud's ID for the machine reached under this name. Null if it is not listed. */
   idOf(cluster: ClusterName, name: MachineId): string | null;
   set(ref: ClusterRef, machines: readonly TrackedMachine[]): void;
 }
 
 export function createSshList(specs: string): SshList {
   const all = createPlaces(IN_CLOUD);
-  /** The machines of each cluster that there are, by the last list. */
+  /** Each cluster's machines as of the last listing. */
   const there = new Map<ClusterName, ReadonlySet<string>>();
   const ids = new Map<ClusterName, ReadonlyMap<string, string>>();
   const places: SshMachines = {
     ...all,
-    /** Records and notes have machines that are gone since. To ask those would take seconds each time. */
+    /**
+     * Drops machines that were deleted since they were persisted, because each attempt to reach one would take seconds.
+     */
     recall(cluster, kept) {
       const names = there.get(cluster);
       all.recall(
@@ -45,7 +47,7 @@ export function createSshList(specs: string): SshList {
       ids.set(cluster, new Map(machines.flatMap(({ claim, listed }) => (listed ? [[claim.name, listed.id]] : []))));
       const before = places.of(cluster);
       const lines = machines.flatMap((tracked) => {
-        // A machine that the list lacks today may still answer.
+        // A machine that is currently unlisted may still be reachable.
         const last = before.find(({ line }) => line.name === tracked.claim.name)?.line;
         return lineOf(tracked) ?? last ?? [];
       });
@@ -58,14 +60,14 @@ export function createSshList(specs: string): SshList {
   };
 }
 
-/** Null: the machine has no address yet, or its tags do not tell which host key it must show. */
+/** Returns null if the machine has no address yet, is stopped, or has no known host key. */
 function lineOf({ claim, listed }: TrackedMachine): HostLine | null {
   if (!listed?.address || listed.state === 'stopped') return null;
   const hostKey = claim.hostKey ?? hostKeyIn(factsOf(listed).key);
   if (hostKey === null) return null;
   const { name, pool, zone } = claim;
   const address = listed.private ?? listed.address;
-  // A line says where its zone is, and has no IPv6 address.
+  // A host entry requires a zone, and its `address` cannot be IPv6.
   return {
     name,
     pool: pool || null,
@@ -76,7 +78,7 @@ function lineOf({ claim, listed }: TrackedMachine): HostLine | null {
   };
 }
 
-/** The paths are relative to the document, and absolute afterwards. */
+/** Returns the spec's SSH settings, with paths resolved relative to the spec. */
 export function sshOf({ spec, path }: ClusterDocument, specs: string): SshSettings {
   const { ssh } = spec.spec.cloud as CloudBlock;
   const document = resolve(specs, path);

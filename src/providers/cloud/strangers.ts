@@ -3,9 +3,9 @@ import { costText } from '../../model/prices.ts';
 import type { ListedMachine } from './program/protocol.ts';
 import { factsOf, ownerIn, ownerTag } from './tags.ts';
 
-/** Machines that skep leaves alone, though they have its tags. */
+/** Machines that have skep's tags but that skep does not manage. */
 
-/** Machines that another owner made for a cluster of the same name. */
+/** Machines that another owner created for a cluster of the same name. */
 export const othersIn = (machines: readonly ListedMachine[], owner: string, cluster: string): readonly Stranger[] =>
   machines
     .filter((machine) => factsOf(machine).cluster === cluster && factsOf(machine).owner !== ownerTag(owner))
@@ -14,7 +14,7 @@ export const othersIn = (machines: readonly ListedMachine[], owner: string, clus
       why: `owner ${ownerIn(factsOf(machine).owner)} made it for a cluster of the same name`,
     }));
 
-/** Machines of this owner that cost money and serve no cluster. */
+/** This owner's machines that are still billed but belong to no cluster. */
 export const orphansIn = (
   machines: readonly ListedMachine[],
   owner: string,

@@ -4,7 +4,7 @@ import type { MachineRequest } from '../../model/step.ts';
 import { fromBase32, toBase32 } from './base32.ts';
 import type { ListedMachine, Tags } from './program/protocol.ts';
 
-/** The facts that are fixed on a machine when it is made. */
+/** The tags that are set on a machine at creation. */
 const TAG = {
   owner: 'skep-owner',
   cluster: 'skep-cluster',
@@ -17,24 +17,24 @@ const TAG = {
 
 const KEPT_BY_ALL = /^[a-z0-9-]{1,63}$/;
 
-/** Before a name that some clouds cannot keep as it is. */
+/** The prefix of a name that is base32-encoded because some clouds would reject it. */
 const CODED = 'x-';
 
-/** An operator may have chosen a name with capitals, or a long one. */
+/** Encodes an owner name as a tag value. The name may be long or contain uppercase letters. */
 export function ownerTag(owner: string): string {
   if (KEPT_BY_ALL.test(owner) && !owner.startsWith(CODED)) return owner;
   const coded = `${CODED}${toBase32(Buffer.from(owner))}`;
   return KEPT_BY_ALL.test(coded) ? coded : sha256(owner).slice(0, 12);
 }
 
-/** The name of an owner, as `--owner` takes it. Of a name over 38 letters there is only a hash. */
+/** Decodes an owner tag to the name that `--owner` takes. Names over 38 characters are available only as a hash. */
 export function ownerIn(tag: string): string {
   const name = tag.startsWith(CODED) ? fromBase32(tag.slice(CODED.length))?.toString('utf8') : undefined;
-  // Others may tag machines as they like.
+  // Tags are untrusted input.
   return name && !/\p{C}/u.test(name) ? name : tag;
 }
 
-/** An empty value is left out, since some clouds keep none. */
+/** Omits empty values, which some clouds do not store. */
 export function tagsFor(
   owner: string,
   cluster: ClusterName,
@@ -52,7 +52,7 @@ export function tagsFor(
   return Object.fromEntries(Object.entries(tags).filter(([, value]) => value !== ''));
 }
 
-/** What the tags of a machine say. An empty text: no tag does. */
+/** Parses a machine's tags. A missing tag yields an empty string. */
 export const factsOf = ({ tags }: Pick<ListedMachine, 'tags'>) => ({
   owner: tags[TAG.owner] ?? '',
   cluster: tags[TAG.cluster] ?? '',

@@ -4,23 +4,23 @@ import { isOver, LATE_MS, type MachineClaim, type StoredClaims } from './machine
 import type { ListedMachine, Listing } from './program/protocol.ts';
 import { factsOf, ownerIn, ownerTag } from './tags.ts';
 
-/** Compares the machines that skep wants with those that the cloud lists. Pure. */
+/** Compares the claimed machines with the cloud's listing. Pure. */
 
 export interface TrackingFacts {
   readonly owner: string;
   readonly cluster: ClusterName;
-  /** Null: nothing is noted yet. */
+  /** Null if nothing is stored yet. */
   readonly stored: StoredClaims | null;
   readonly listing: Listing;
-  /** Ids of machines that the cloud said to have deleted a moment ago. A late list may still have them. */
+  /** IDs of recently deleted machines, which a stale listing may still include. */
   readonly deleted: ReadonlySet<string>;
-  /** Ids of machines that a list had since this process began. */
+  /** IDs of machines that have been listed since this process started. */
   readonly listedBefore: ReadonlySet<string>;
-  /** What machines said of themselves, by id. */
+  /** The machines' own responses, by ID. */
   readonly answers: ReadonlyMap<string, NodeAnswer>;
-  /** Whether a request for the machine of this name is under way. */
+  /** Whether a request for the named machine is in progress. */
   readonly isAsked: (name: string) => boolean;
-  /** When an operator last said that skep should try again, in ms since the epoch. 0: never. */
+  /** When an operator last requested a retry, in ms since the epoch. 0 if never. */
   readonly retriedAt: number;
   /** ms since the epoch. */
   readonly now: number;
@@ -28,15 +28,15 @@ export interface TrackingFacts {
 
 export interface TrackedMachine {
   readonly claim: MachineClaim;
-  /** Null: the cloud does not list it. */
+  /** Null if the cloud does not list the machine. */
   readonly listed: ListedMachine | null;
-  /** The cloud has another one of this name, and either may be the node. Left out: it is the only one, or surely the right one. */
+  /** Set if the cloud has another machine with this name, and either may be the node. */
   readonly isAmbiguous?: true;
 }
 
 /**
- * What to delete of a machine. A list may lack one that was made, and its claim tells the id. Null: none was made, as far
- * as skep knows.
+ * The machine to delete. Falls back to the claim's ID, because a listing may lack a created machine. Null if none is
+ * known to have been created.
  */
 export const deletable = ({ claim: { id, name }, listed }: TrackedMachine): Pick<ListedMachine, 'id' | 'name'> | null =>
   listed ?? (id === undefined ? null : { id, name });
@@ -44,19 +44,22 @@ export const deletable = ({ claim: { id, name }, listed }: TrackedMachine): Pick
 export interface TrackedMachines {
   /** The machines of this cluster, claimed or only listed. */
   readonly machines: readonly TrackedMachine[];
-  /** What has to go and is no machine of the cluster: half-made ones, and the second of two with one name. */
+  /** Partially created and duplicate machines, which must be deleted. */
   readonly duplicates: readonly ListedMachine[];
-  /** Listed in place of a node of the same name, which the list lacks. They stay until the node is there or gone. */
+  /**
+   * Machines listed under the name of a node that is itself unlisted. They are retained until the node reappears or is
+   * confirmed gone.
+   */
   readonly impostors: readonly ListedMachine[];
-  /** How many machines the cloud lists of this cluster, without those that it said to have deleted. */
+  /** The number of listed machines of this cluster, excluding those that the cloud reported as deleted. */
   readonly listedCount: number;
-  /** The cloud said that these are deleted, and they run on by its list: it may be late, or the deletion failed. */
+  /** Machines that were reported as deleted but are still listed: the listing is stale, or the deletion failed. */
   readonly undeleted: readonly ListedMachine[];
-  /** Owners other than this one that have machines of a cluster with this name. */
+  /** Other owners that have machines in a cluster with this name. */
   readonly others: readonly string[];
-  /** Why the list cannot be trusted. Null: it can. */
+  /** Why the listing cannot be trusted. Null if it can. */
   readonly doubt: string | null;
-  /** Whether the list has none of the machines that were there. */
+  /** Whether the listing has none of the previously seen machines. */
   readonly isEmpty: boolean;
 }
 
@@ -85,7 +88,7 @@ export function trackMachines(facts: TrackingFacts): TrackedMachines {
   );
   return {
     machines: [...claimed, ...unclaimed],
-    // A machine that is being made looks like half of one.
+    // A machine that is still being created looks like a failed one.
     duplicates: [...classified].flatMap(([name, { duplicates }]) => (isAsked(name) ? [] : duplicates)),
     impostors: [...classified.values()].flatMap(({ impostors }) => impostors),
     listedCount: ours.filter(({ id }) => !deleted.has(id)).length,
@@ -96,7 +99,7 @@ export function trackMachines(facts: TrackingFacts): TrackedMachines {
   };
 }
 
-/** skep knows such a machine only by its tags: its claim was lost, or the cloud made it very late. */
+/** Builds a claim from a machine's tags, if its claim was lost or the cloud created it very late. */
 function claimFrom(listed: ListedMachine): MachineClaim {
   const { pool, zone, hash } = factsOf(listed);
   const at = listed.createdAt === null ? 0 : Date.parse(listed.createdAt);
@@ -104,15 +107,18 @@ function claimFrom(listed: ListedMachine): MachineClaim {
   return { ...claim, ...factsToNote(claim, listed) };
 }
 
-/** What the list tells of a machine, and has to be known while a later list lacks it. */
+/** The listed fields that are persisted, in case a later listing lacks the machine. */
 export const factsToNote = (claim: MachineClaim, { id, zone }: ListedMachine) =>
   ({ id, zone: zone ?? claim.zone, isListed: true }) as const;
 
-/** Whether the list is of another account than the last one that had machines of the cluster. */
+/** Whether the listing is from a different account than the last one that had the cluster's machines. */
 export const isElsewhere = (stored: StoredClaims | null, { account }: Listing): boolean =>
   stored !== null && stored.account !== null && account !== null && stored.account !== account;
 
-/** Only a machine that a list had, or that has answered, can be missed: a cloud may accept one and then fail to make it. */
+/**
+ * Only a machine that was once listed or reachable counts as missing, because a cloud may accept a create request and
+ * then fail.
+ */
 function isEmpty({ now, listedBefore }: TrackingFacts, claimed: readonly TrackedMachine[]): boolean {
   const wereThere = claimed.filter(
     ({ claim: { id, isListed, hostKey, isGoing, isMissing, at } }) =>
@@ -124,8 +130,8 @@ function isEmpty({ now, listedBefore }: TrackingFacts, claimed: readonly Tracked
 }
 
 /**
- * Other credentials give another list, and so may a fault of the cloud. Neither means that all machines are gone. An
- * account whose list has a machine by its id is the same one under another name.
+ * Why the listing cannot be trusted, or null. Different credentials or a cloud fault may change the listing without any
+ * machine being gone. If it includes a claimed machine ID, it is the same account under a new name.
  */
 function doubtOf(facts: TrackingFacts, claimed: readonly TrackedMachine[]): string | null {
   const { stored, listing, retriedAt } = facts;
@@ -141,13 +147,13 @@ interface Look {
   readonly tracked: TrackedMachines;
   readonly account: string | null;
   readonly isGone: (machine: TrackedMachine) => boolean;
-  /** Whether a machine that was to be deleted stays after all. */
+  /** Whether a machine that was marked for deletion has survived. */
   readonly isStaying: (machine: TrackedMachine) => boolean;
 }
 
 /**
- * The claims after a look: with what the list tells of their machines, and without those that are gone. Claims that came
- * after the look stay as they are.
+ * Updates the claims from an observation: adds the listed fields, and drops the machines that are gone. Claims added
+ * since the observation are unchanged.
  */
 export function claimsAfter(
   stored: StoredClaims | null,
@@ -171,7 +177,7 @@ export function claimsAfter(
   return {
     account: account ?? last,
     claims: [...kept, ...found.map(({ claim }) => claim)],
-    // An operator said that this is right, and need not say it again for the machines that still answer.
+    // An operator confirmed the empty listing, and need not confirm it again for the machines that still respond.
     ...(tracked.isEmpty && emptySince !== undefined && { emptySince }),
   };
 }

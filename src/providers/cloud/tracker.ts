@@ -12,12 +12,12 @@ import { LATE_MS, type StoredClaims } from './machine-claim.ts';
 import type { ListedMachine, Listing } from './program/protocol.ts';
 import { type TrackedMachines, trackMachines } from './track-machines.ts';
 
-/** The machines of a cluster, by its claims and by the list of the cloud. */
+/** A cluster's machines, according to its claims and the cloud's listing. */
 export interface ClusterMachines {
   readonly tracked: TrackedMachines;
   readonly stored: StoredClaims | null;
   readonly listing: Listing;
-  /** Differs when the cloud lists the machines of the cluster otherwise. */
+  /** Changes whenever the listing of the cluster's machines changes. */
   readonly fingerprint: string;
 }
 
@@ -30,40 +30,40 @@ export interface TrackerOptions {
   readonly clock: Clock;
 }
 
-/** What skep may have done with a machine. */
+/** An operation on a machine. */
 export type Operation = 'create' | 'install' | 'start' | 'delete';
 
-/** What this process knows of machines besides claims and lists. Losing it costs only time. */
+/** In-memory state about machines, in addition to claims and listings. Losing it costs only time. */
 export interface Tracker {
-  /** @param isNew a list from before does not do */
+  /** @param isNew require a fresh listing */
   look(ref: ClusterRef, signal: AbortSignal, isNew?: boolean): Promise<Result<ClusterMachines, Problem>>;
-  /** What is under way for the machine. Null: nothing. */
+  /** The operation in progress on the machine, or null. */
   operationOn(cluster: ClusterName, machine: MachineId): Operation | null;
-  /** Takes over what a machine says of itself, when the cloud has another one of its name. */
+  /** Records a machine's own response, if the cloud has another machine with its name. */
   noteAnswer(id: string, answer: NodeAnswer): void;
-  /** Whether the cloud made the machine a moment ago, so that its list may lack it. */
+  /** Whether the machine was just created, so that the listing may lack it. */
   isNew(cluster: ClusterName, machine: MachineId): boolean;
-  /** Why the last request for the machine failed, and whether the cloud refused it. Null: it did not fail. */
+  /** Why the machine's last request failed (null if it did not), and whether the cloud refused it. */
   troubleOf(cluster: ClusterName, machine: MachineId): { readonly trouble: string | null; readonly isRefused: boolean };
   /**
-   * Runs an operation on a machine, and has the cluster looked at when it is over. The same operation joins the one that
-   * is under way, and another one waits for its end.
+   * Runs an operation on a machine, then triggers a reconciliation. Joins the same operation if it is in progress, and
+   * waits for a different one to finish.
    */
   during(cluster: ClusterName, machine: MachineId, what: Operation, work: () => Answer): Answer;
-  /** Deletes a machine with everything that belongs to it. */
+  /** Deletes a machine and all its resources. */
   discard(ref: ClusterRef, machine: Pick<ListedMachine, 'id' | 'name'>): Answer;
 }
 
 export function createTracker(options: TrackerOptions): Tracker {
   const { owner, cloud, claimStore, retriedAt, onHint, clock } = options;
-  /** By the keys of machines: operations under way, and what became of the last ones. */
+  /** The operations in progress and the results of the last ones, by machine key. */
   const running = new Map<string, { readonly what: Operation; readonly done: Answer }>();
   const ended = new Map<string, { readonly at: number; readonly trouble: Problem | null }>();
-  /** Ids of deleted machines, and when that was. */
+  /** Deletion times by machine ID. */
   const deleted = new Map<string, number>();
-  /** Ids of machines that lists had. */
+  /** IDs of machines that have been listed. */
   const listedBefore = new Map<ClusterName, ReadonlySet<string>>();
-  /** What machines answered, by their ids, and when. */
+  /** The machines' responses and their times, by ID. */
   const answers = new Map<string, { readonly what: NodeAnswer; readonly at: number }>();
   const keyOf = (cluster: ClusterName, machine: string): string => `${cluster}/${machine}`;
   const isLate = (at: number): boolean => clock.monotonic() - at < LATE_MS;
@@ -76,7 +76,7 @@ export function createTracker(options: TrackerOptions): Tracker {
       const stored = await answer(`the notes about machines of ${cluster}`, signal, () => claimStore.read(cluster));
       if (!stored.ok) return stored;
       for (const [id, at] of deleted) if (!isLate(at)) deleted.delete(id);
-      // A machine that was silent is asked again.
+      // Expire old responses, so that an unreachable machine is queried again.
       for (const [id, { at }] of answers) if (!isLate(at)) answers.delete(id);
       const tracked = trackMachines({
         owner,

@@ -13,7 +13,7 @@ import type { Observe } from './observe.ts';
 import { claimsAfter, deletable, type TrackedMachine } from './track-machines.ts';
 import type { Tracker } from './tracker.ts';
 
-/** How long a pass waits for what is being deleted, before skep looks again. Our choice. */
+/** How long a reconciliation waits for pending deletions before the next observation. */
 const PATIENCE_MS = 5_000;
 
 export interface UpkeepOptions {

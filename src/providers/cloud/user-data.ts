@@ -1,6 +1,6 @@
 import { BRIDGES } from '../remote/engine/install-script.ts';
 
-/** The user as which skep logs in to the machines that it makes. */
+/** The SSH user on the machines that skep creates. */
 export const LOGIN = 'skep';
 
 interface UserData {
@@ -9,20 +9,23 @@ interface UserData {
   readonly authorizedKeys: readonly string[];
   /** A secret: see `HostKey`. */
   readonly hostKey: string;
-  /** Content of daemon.json. Empty: the image decides. */
+  /** The content of daemon.json. If empty, the image's configuration is used. */
   readonly engineConfig: object;
 }
 
 /**
- * Runs at each boot, before Docker starts. Its packages want a group of the system, and cloud-init would make one of users.
- * An engine in the image gets the settings that one has which skep installs.
+ * Runs at each boot, before Docker starts. Docker's packages need `docker` to be a system group, but cloud-init would
+ * create a regular one. A preinstalled engine gets the same settings as one that skep installs.
  */
 const BEFORE_DOCKER = `getent group docker >/dev/null || groupadd --system docker
 version=$(dockerd --version 2>/dev/null | sed 's/^[^0-9]*//')
 version=\${version:-0}
 ${BRIDGES}`;
 
-/** What cloud-init does on a new machine, before its first ssh login. JSON is YAML too. */
+/**
+ * The cloud-init configuration of a new machine, applied before the first SSH login. Written as JSON, which is valid
+ * YAML.
+ */
 export function userDataOf({ name, authorizedKeys, hostKey, engineConfig }: UserData): string {
   const hasConfig = Object.keys(engineConfig).length > 0;
   const config = {
@@ -41,9 +44,9 @@ export function userDataOf({ name, authorizedKeys, hostKey, engineConfig }: User
         ssh_authorized_keys: authorizedKeys,
       },
     ],
-    // Some clouds give root a password that has run out, and then cron does none of root's work.
+    // Some clouds give root an expired password, which stops cron from running root's jobs.
     chpasswd: { expire: false },
-    // cloud-init then removes the keys of the image, and makes no others.
+    // cloud-init removes the image's host keys, and generates no others.
     ssh_deletekeys: true,
     ssh_keys: { ecdsa_private: hostKey },
     ...(hasConfig && {

@@ -4,22 +4,25 @@ import type { ClusterRef } from '../provider.ts';
 import type { Tracker } from './tracker.ts';
 
 /**
- * How often skep asks a cloud on its own whether something changed, unless its program wants to be asked less often. Our
- * choice: a swarm notices a dead node sooner.
+ * How often the cloud is polled for changes, unless its plugin specifies a longer interval. The swarm detects a dead
+ * node sooner.
  */
 const EVERY_MS = 30_000;
-/** When skep asks after a machine fell silent. Clouds take a moment to notice that one is off. Our choice. */
+/** Delays between polls after a machine becomes unreachable. Clouds take a moment to report it as stopped. */
 const AFTER_SILENCE_MS = [0, 1_000, 2_000, 4_000, 8_000];
-/** How long no silence of a machine counts after one for which the cloud had no reason: busy machines answer late, and lists cost time. Our choice. */
+/**
+ * Cooldown for a machine after a failed probe that the cloud could not explain. Busy machines miss probes, and listings
+ * are slow.
+ */
 const REST_MS = 5_000;
 
-/** Has a cluster looked at when the cloud lists its machines otherwise than at the last look. */
+/** Triggers a reconciliation when the cloud's listing differs from the last observation. */
 export interface Watch {
-  /** False: this process looks only once. */
+  /** False if this process observes only once. */
   areHeard(): boolean;
-  /** Call it at each look. The signal aborts when a machine fell silent since, and the cloud knows why. */
+  /** Call this at every observation. The signal aborts if a machine becomes unreachable and the listing has changed. */
   follow(ref: ClusterRef, seen: string): AbortSignal;
-  /** A machine is silent: the cloud may know why. Call it as long as it is. */
+  /** Polls the cloud because a machine is unreachable. Call this for as long as it is. */
   askSoon(cluster: ClusterName, machine: MachineId, isStill: () => boolean): void;
 }
 
@@ -29,9 +32,9 @@ export function createWatch(
   clock: Clock,
   closed: AbortSignal,
 ): Watch {
-  /** The clusters, as they were when they were last looked at. */
+  /** Each cluster's last observed state. */
   const known = new Map<ClusterName, { ref: ClusterRef; seen: string; news: AbortController }>();
-  /** Until when no silence of a machine counts, by the monotonic clock. */
+  /** When each machine's cooldown ends (monotonic clock). */
   const restsUntil = new Map<string, number>();
 
   async function look(cluster: ClusterName): Promise<void> {
@@ -41,7 +44,7 @@ export function createWatch(
       if (!before) return;
       const now = await tracker.look(before.ref, closed);
       if (now.ok) everyMs = Math.max(EVERY_MS, (now.value.listing.about?.every ?? 0) * 1_000);
-      // A cluster that is gone is looked at no more.
+      // Stop polling a deleted cluster.
       if (now.ok && now.value.stored === null) return void known.delete(cluster);
       if (now.ok && before === known.get(cluster) && now.value.fingerprint !== before.seen) hints.give(cluster);
     }
@@ -57,7 +60,7 @@ export function createWatch(
       const now = await tracker.look(before.ref, closed, true);
       const { seen: last, news } = known.get(cluster) ?? before;
       if (!now.ok || now.value.fingerprint === seen) continue;
-      // Another look may have seen it already.
+      // Another observation may have seen the change already.
       if (now.value.fingerprint === last) return;
       news.abort(new Error('the cloud lists the machines otherwise'));
       return hints.give(cluster);
@@ -71,7 +74,7 @@ export function createWatch(
       const isNew = !known.has(ref.cluster);
       const news = new AbortController();
       known.set(ref.cluster, { ref, seen, news });
-      if (isNew) look(ref.cluster).catch(() => known.delete(ref.cluster)); // skep ends
+      if (isNew) look(ref.cluster).catch(() => known.delete(ref.cluster)); // skep is shutting down
       return news.signal;
     },
     askSoon(cluster, machine, isStill) {
@@ -79,7 +82,7 @@ export function createWatch(
       if (clock.monotonic() < (restsUntil.get(key) ?? 0)) return;
       restsUntil.set(key, Number.POSITIVE_INFINITY);
       lookSoon(cluster, key, isStill)
-        .catch(() => {}) // skep ends
+        .catch(() => {}) // skep is shutting down
         .finally(() => {
           if (restsUntil.get(key) === Number.POSITIVE_INFINITY) restsUntil.delete(key);
         });

@@ -1,6 +1,6 @@
 import type { InventoryWords } from '../../model/hosts/inventory.ts';
 
-/** For machines that a cloud lists. */
+/** Message fragments for cloud machines. */
 export const IN_CLOUD: InventoryWords = {
   field: 'spec.cloud',
   entryOf: (machine) => `the machine ${machine}`,

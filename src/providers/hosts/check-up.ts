@@ -22,11 +22,11 @@ import { readNetworks } from '../swarm/networks-view.ts';
 import { recordedVolumes, thingsOnServer } from './check-volumes.ts';
 import { surveySwarm } from './survey.ts';
 
-/** Each question is a process of ssh here. */
+/** Each probe is a local ssh process. */
 const AT_ONCE = 8;
 const SIGNS_LIMIT_MS = 30_000;
 
-/** Examines a swarm from one of its managers, and each server of it. Changes nothing. */
+/** Checks a swarm through one of its managers, and then each of its servers. Read-only. */
 export async function checkUp(
   options: SurveyOptions,
   remote: Tunnels,
@@ -44,7 +44,7 @@ export async function checkUp(
       host.trouble === null ? [[host.node, { ssh: host.ssh, hostKey: host.newKey, options: ssh }] as const] : [],
     ),
   );
-  /** Servers whose network probes failed. They are not asked again. */
+  /** Servers whose network probes failed. They are not probed again. */
   const failed = new Map<NodeId, NetworkFindings>();
 
   const manager = ways.get(survey.value.self) ?? { ssh: here, hostKey: null, options: options.ssh };

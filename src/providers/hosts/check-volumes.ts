@@ -13,14 +13,14 @@ import { readLocalThings } from '../swarm/local-things.ts';
 
 const LIMIT_MS = 30_000;
 
-/** Where the controller of this swarm last saw the volumes of each service. Empty: skep does not manage the swarm. */
+/** Where the swarm's controller last saw each service's volumes. Empty if skep does not manage the swarm. */
 export async function recordedVolumes(manager: Engine, signal: AbortSignal): Promise<VolumeLocations> {
   const { [LABEL.cluster]: cluster = '', [LABEL.record]: text = '' } = labelsOf(await configIn(manager, signal));
   const record = readRecord(cluster as ClusterName, text);
   return (record.ok && record.value.volumes) || {};
 }
 
-/** Null: the server's engine did not respond. */
+/** Lists a server's local data. Returns null if its engine did not respond. */
 export async function thingsOnServer(
   server: SshTarget,
   tunnels: Tunnels,

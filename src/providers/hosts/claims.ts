@@ -11,9 +11,9 @@ import type { Connections } from '../remote/connections.ts';
 import type { Inventory } from '../remote/inventory.ts';
 
 /**
- * The mark that a host serves a cluster before it is in the cluster's swarm: the labels of an empty volume on the
- * host's own engine. Docker gives each name only once, so if two clusters want a host, only one gets it. Members of the
- * swarm need no mark, since the record in the swarm says whose they are.
+ * A claim reserves a host for a cluster until the host joins the swarm. It is stored in the labels of an empty volume
+ * on the host's engine. Volume names are unique, so only one of two competing clusters gets the host. Swarm members
+ * need no claim, because the record in the swarm identifies their owner.
  */
 const NAME = 'skep-host';
 
@@ -26,7 +26,7 @@ const claimOf = ({ Labels }: LabelledVolume): Claim => ({
   since: Number(Labels?.[LABEL.since] ?? 0),
 });
 
-/** Null: no cluster claims the host. */
+/** Returns null if the host is unclaimed. */
 export async function readClaim(engine: Engine, signal: AbortSignal): Promise<Claim | null> {
   try {
     const volume = await engine.call<LabelledVolume>({ method: 'GET', path: `/volumes/${NAME}` }, signal);
@@ -37,7 +37,7 @@ export async function readClaim(engine: Engine, signal: AbortSignal): Promise<Cl
   }
 }
 
-/** Returns the claim that holds afterwards, which may be that of another cluster. */
+/** Tries to claim the host. Returns the resulting claim, which may be another cluster's. */
 export async function claim(
   engine: Engine,
   { owner, cluster, clock }: { readonly owner: string; readonly cluster: ClusterName; readonly clock: Clock },
@@ -51,21 +51,21 @@ export async function claim(
     [LABEL.zone]: zone,
     [LABEL.hash]: hash,
     [LABEL.since]: String(clock.now()),
-    // It holds no data that an operator needs, so it does not hold the machine back.
+    // The volume holds no user data, so it must not block removal of the machine.
     [LABEL.data]: 'discard',
   };
   const make = (): Promise<LabelledVolume> =>
     engine.call({ method: 'POST', path: '/volumes/create', body: { Name: NAME, Labels } }, signal);
   const made = await make();
   if (saysSomething(made)) return claimOf(made);
-  // An engine that was killed while a cluster claimed the host has the volume without its labels.
+  // If the engine was killed during a claim, the volume exists without labels.
   await unclaim(engine, signal);
   return claimOf(await make());
 }
 
 export const unclaim = (engine: Engine, signal: AbortSignal): Promise<void> => removeVolume(engine, NAME, signal);
 
-/** The claims of hosts for the code that all machines have in common. */
+/** Implements the claim methods of `Inventory` for the shared SSH provider code. */
 export const createClaims = (connections: Connections, owner: string, clock: Clock): Omit<Inventory, 'declare'> => ({
   async claims(cluster, { hosts, ...swarm }, signal) {
     const unclear = hosts.filter((host) => needsClaim(host, swarm));

@@ -6,7 +6,7 @@ import type { ClusterName } from '../../model/ids.ts';
 import type { ClusterDocument } from '../provider.ts';
 import { sshFile } from '../remote/ssh/ssh-file.ts';
 
-/** Takes over what a document says of its hosts. */
+/** Registers the hosts that a cluster spec declares. */
 export type Declare = (document: ClusterDocument) => void;
 
 /** @param specs the specs directory, absolute */
@@ -17,7 +17,7 @@ export const createDeclare =
     if (spec.hosts) places.declare(metadata.name as ClusterName, { ...spec.hosts, ssh: sshOf(document, specs) });
   };
 
-/** The block `hosts.ssh` of a document, with absolute paths: skep and the document may be anywhere. */
+/** Returns the spec's `hosts.ssh` block with absolute paths, so that they do not depend on the working directory. */
 export function sshOf({ spec, path }: ClusterDocument, specs: string): SshSettings {
   const { ssh } = spec.spec.hosts as HostsBlock;
   const document = resolve(specs, path);

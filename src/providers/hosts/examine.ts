@@ -16,7 +16,7 @@ import type { Declare } from './declare.ts';
 
 const LIMIT_MS = 5_000;
 
-/** The fields that skep reads of `GET /info` here, beside those that every look reads. */
+/** Additional fields that this file reads from `GET /info`. */
 interface More extends Info {
   readonly LiveRestoreEnabled?: boolean;
 }
@@ -29,7 +29,7 @@ export interface ExamineOptions {
   readonly blockers: UpgradeBlockers;
 }
 
-/** Whether each host of a document can serve, and what the operator can do if it cannot. */
+/** Checks whether each host in a cluster spec is usable, and suggests a remediation if not. */
 export function createExamine({ declare, places, connections, tunnels, blockers }: ExamineOptions) {
   async function examine(
     { metadata, spec }: ClusterSpec,

@@ -9,17 +9,17 @@ import type { Tunnels } from '../remote/ssh/tunnels.ts';
 import type { Info } from '../swarm/engine-view.ts';
 import { TCP_PROBE } from '../swarm/network/tcp-probe.ts';
 
-/** By which the servers of a swarm connect to each other. Nobody listens there yet, so a refusal is an answer. */
+/** The TCP ports between swarm nodes. Nothing listens on them yet, so a refused connection counts as reachable. */
 const PORTS = [2377, 7946];
 const LIMIT_MS = 20_000;
 
-/** The fields that skep reads of `GET /info` here, beside those that every look reads. */
+/** Additional fields that this file reads from `GET /info`. */
 interface More extends Info {
   readonly LiveRestoreEnabled?: boolean;
   readonly SystemTime?: string;
 }
 
-/** Asks servers that are in no swarm whether they could be in one together. Changes nothing. */
+/** Checks whether servers that are not in a swarm could form one. Read-only. */
 export async function lookAtServers(
   servers: readonly string[],
   options: SshSettings,

@@ -16,7 +16,7 @@ import { readEngineView } from '../swarm/engine-view.ts';
 import { send } from '../swarm/send.ts';
 import { claim, readClaim, unclaim } from './claims.ts';
 
-/** A manager that leaves first asks the other managers. Our choice. */
+/** A manager contacts the other managers before it leaves. */
 const LEAVE_LIMIT_MS = 15_000;
 const LIMIT_MS = 5_000;
 
@@ -33,9 +33,7 @@ export interface MachinesOptions {
 
 type Machines = Pick<Infrastructure, 'resize' | 'removeMachine' | 'destroy'>;
 
-/**
- * skep neither makes nor ends hosts. It takes them into service, and gives them back with everything that is on them.
- */
+/** skep never creates or deletes hosts. It claims them, and later releases them with their data intact. */
 export function createMachines(options: MachinesOptions): Machines {
   const { owner, places, connections, ensureEngine, refusals, exclude, clock, failpoint } = options;
 
@@ -74,9 +72,7 @@ export function createMachines(options: MachinesOptions): Machines {
       const results = await Promise.all(machines.map((request) => take(ref, request, signal)));
       return results.find((result) => !result.ok) ?? ok(undefined);
     },
-    /**
-     * A host that does not answer may come back later. skep then makes its engine forget the swarm that has removed it.
-     */
+    /** An unreachable host is excluded. If it comes back, skep makes its engine leave the swarm that removed it. */
     async removeMachine({ cluster }, machine, signal) {
       const engine = connections.to(cluster, machine);
       const leave = async (): Promise<void> => {
@@ -91,8 +87,7 @@ export function createMachines(options: MachinesOptions): Machines {
       return !left.ok && left.problem.kind === 'unreachable' ? exclude(cluster, machine, signal) : left;
     },
     /**
-     * A host that does not answer keeps its claim. The claim says whose the host was, and `docker volume rm skep-host`
-     * ends it.
+     * An unreachable host keeps its claim, which identifies its former owner. `docker volume rm skep-host` removes it.
      */
     async destroy({ cluster }, signal) {
       const free = async ({ line }: SshMachine): Promise<void> => {

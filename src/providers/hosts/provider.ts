@@ -27,7 +27,7 @@ export interface HostsProviderOptions {
   /** The specs directory, absolute. */
   readonly specs: string;
   readonly owner: string;
-  /** skep's notes on how hosts are reached. The provider closes them. */
+  /** Persisted connection details of the hosts. The provider closes this store. */
   readonly notes: TextStore;
   readonly clock: Clock;
   readonly random: Random;
@@ -36,7 +36,7 @@ export interface HostsProviderOptions {
   readonly spawn?: Spawn;
 }
 
-/** Clusters on servers that were there before skep. skep reaches them with the ssh of the system. */
+/** The provider for existing servers, which skep reaches with the system's ssh client. */
 export function createHostsProvider({ specs, spawn, ...options }: HostsProviderOptions): Provider {
   const { owner, clock, failpoint } = options;
   const places = createPlaces(IN_DOCUMENT);

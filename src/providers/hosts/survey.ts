@@ -17,14 +17,17 @@ import type { Info } from '../swarm/engine-view.ts';
 import { lookThrough } from '../swarm/swarm.ts';
 import { findWays } from './ways-in.ts';
 
-/** A person waits for this one look, also where the manager is busy, or its sshd first asks the DNS who comes. Our choice. */
+/**
+ * Generous because this is a one-off interactive request, and the manager may be busy or its sshd may do a reverse DNS
+ * lookup.
+ */
 const LIMIT_MS = 20_000;
 
 /**
- * Looks at the swarm of a manager, and checks whether its other members can be reached in the same way. Reads only.
- * `self` is the member through which it looked.
+ * Observes a swarm through a manager, and checks whether the other members are reachable with the same SSH settings.
+ * Read-only. `self` is the member that was queried.
  *
- * @param isQuick goes to ready members only, and from a worker on to a manager
+ * @param isQuick contact only ready members, and redirect from a worker to a manager
  */
 export async function surveySwarm(
   options: SurveyOptions,
@@ -34,11 +37,11 @@ export async function surveySwarm(
   isQuick = false,
 ): Promise<Result<Survey & { readonly self: NodeId }, Problem>> {
   const { at, ssh } = options;
-  // Several members can have one address, e.g. behind a router.
+  // Several members can share an address, e.g. behind NAT.
   const wayTo = (to: string, by: SshSettings): Promise<SshTarget> =>
     tunnels.meet({ ssh: to, hostKey: null, options: by }, signal);
 
-  /** Runs `ask` with the engine behind an address, and then closes the connection. */
+  /** Runs `ask` against the engine at an address, then closes the connection. */
   async function through<T>(to: string, by: SshSettings, ask: (engine: Engine) => Promise<T>): Promise<T> {
     const way = await wayTo(to, by);
     const engine = createEngine({ clock, keep: 4, limitMs: LIMIT_MS, connect: (inner) => tunnels.connect(way, inner) });
@@ -72,7 +75,7 @@ export async function surveySwarm(
   if (!begun.value.ok) return begun.value;
   const { swarm, self, keptBy } = begun.value.value;
 
-  /** Null: the address leads to that member. */
+  /** Returns null if the address reaches the expected member. */
   async function troubleAt(member: Member, to: string, by: SshSettings): Promise<string | null> {
     const seen = await answer(to, signal, () => through(to, by, infoOf));
     if (!seen.ok) return detailOf(seen.problem);
@@ -89,7 +92,7 @@ export async function surveySwarm(
   return ok({ swarm, self, keptBy, ...(await findWays({ ...options, members, self }, lookAt)) });
 }
 
-/** With these ssh did not get as far as to a login: the address may be mistyped, or the way there closed. */
+/** Failures that occur before SSH authentication: the address may be mistyped or blocked. */
 const NOBODY_THERE: readonly Silence['kind'][] = ['ssh-not-started', 'connection-refused', 'no-answer'];
 
 const whatToTry = (problem: Problem, { at, ssh }: SurveyOptions): string =>

@@ -5,25 +5,28 @@ import type { Member } from '../../model/swarm/swarm-view.ts';
 
 export interface SwarmMembers extends SurveyOptions {
   readonly members: readonly Member[];
-  /** The id of the member at `at`, to which skep came first. */
+  /** The ID of the member at `at`, which skep contacted first. */
   readonly self: string;
 }
 
 export interface Ways {
-  /** There is one entry for each member. */
+  /** One entry per member. */
   readonly hosts: readonly SurveyedHost[];
   readonly ssh: SshSettings;
 }
 
-/** Goes to a member by ssh, and says whether it is there. */
+/** Connects to a member over SSH and reports whether it was reached. */
 export type LookAt = (member: Member, to: string, by: SshSettings) => Promise<SurveyedHost>;
 
 /**
- * Finds out how each member of a swarm is reached. Members may have private addresses: then skep goes through managers,
- * and through all that lead there, so that the loss of one does not keep skep out.
+ * Finds an SSH route to each swarm member. For members with private addresses, every manager that can reach them
+ * becomes a jump host, so that losing one does not lock skep out.
  */
 export async function findWays({ members, self, at, ssh, socket }: SwarmMembers, lookAt: LookAt): Promise<Ways> {
-  /** At its address, as the first manager was reached; or else by its name, about which `~/.ssh/config` may know more. */
+  /**
+   * Tries the member's address with the first manager's settings, then its hostname, which may have an entry in
+   * `~/.ssh/config`.
+   */
   async function find(member: Member, by: SshSettings): Promise<SurveyedHost> {
     const { address, hostname: name } = member;
     const found = await lookAt(member, destinationText({ ...parseDestination(at), host: address ?? name }), by);
@@ -36,7 +39,7 @@ export async function findWays({ members, self, at, ssh, socket }: SwarmMembers,
 
   const direct = { hosts: await findAll(members, ssh), ssh };
   const silent = members.filter((_, i) => !isReached(direct.hosts[i]));
-  // From one of the servers itself there is no other way than the direct one.
+  // When skep runs on one of the servers, only direct connections apply.
   if (ssh.jump !== null || socket !== undefined || silent.length === 0) return direct;
   const through = await findAll(silent, { ...ssh, jump: at });
   const [proof] = silent.filter((_, i) => isReached(through[i]));

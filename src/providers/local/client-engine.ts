@@ -11,10 +11,9 @@ interface Context {
 }
 
 /**
- * Finds the engine that `docker ps` would use here, as the docker client does (docker/cli, cli/command/cli.go,
- * resolveContextName). If that engine is on another machine, or the context does not exist, this is Docker's own
- * socket.
- * @param ownHost Docker's own socket, in the form of DOCKER_HOST
+ * Finds the engine that `docker ps` would use, as the Docker CLI does (docker/cli, cli/command/cli.go,
+ * resolveContextName). Falls back to Docker's default socket if the context is remote or does not exist.
+ * @param ownHost Docker's default socket, in DOCKER_HOST format
  */
 export function clientEngine(variable: (name: string) => string | undefined, ownHost: string): EnginePlace {
   const host = variable('DOCKER_HOST');
@@ -33,7 +32,7 @@ export function clientEngine(variable: (name: string) => string | undefined, own
   return { host: led, because: `docker context ${name}` };
 }
 
-/** Null: the file cannot be read, or is not JSON. The docker client reports this itself at its next use. */
+/** Returns null if the file is unreadable or not JSON. The Docker CLI reports that itself on its next use. */
 function readJson<T>(path: string): T | null {
   try {
     return JSON.parse(readFileSync(path, 'utf8')) as T | null;

@@ -3,14 +3,14 @@ import { createEngine, type Engine } from '../../docker/engine.ts';
 import type { ClusterName, MachineId } from '../../model/ids.ts';
 import type { Dial } from './dial.ts';
 
-/** Connections to the engines inside machines, made when first needed and kept. Only a cache: losing it costs 0.1 s each. */
+/** Connections to the engines inside the machines, opened on first use and cached. Reopening one costs 0.1 s. */
 export interface Connections {
   to(cluster: ClusterName, machine: MachineId): Engine;
-  /** Whether the engine answered the last call. */
+  /** Whether the engine responded to the last call. */
   answered(machine: MachineId): boolean;
   note(machine: MachineId, answered: boolean): void;
   forget(machine: MachineId): void;
-  /** Forgets the connections of a cluster to machines that are not in `machines`. */
+  /** Closes the cluster's connections to machines that are not in `machines`. */
   keepOnly(cluster: ClusterName, machines: readonly MachineId[]): void;
   close(): void;
 }
@@ -31,7 +31,7 @@ export function createConnections(dial: Dial, clock: Clock): Connections {
     to(cluster, machine) {
       const known = open.get(machine);
       if (known) return known.engine;
-      // One stream for each machine, since a stream costs 3 MiB in the machine and 0.1 s of a core to open.
+      // One stream per machine, because each costs 3 MiB in the machine and 0.1 s of CPU to open.
       const engine = createEngine({ clock, keep: 1, connect: (signal) => dial(machine, signal) });
       open.set(machine, { cluster, engine, answered: false });
       return engine;

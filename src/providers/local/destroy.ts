@@ -9,16 +9,13 @@ import type { ClusterRef } from '../provider.ts';
 import { isOurs, labelsOf } from './names.ts';
 import { listContainers, listNetworks, listVolumes } from './world.ts';
 
-/**
- * For a moment, a network may keep endpoints of containers that were removed by force, though it lists none of them.
- * Our choice.
- */
+/** A network may briefly retain the endpoints of force-removed containers, although it lists none. */
 const NETWORK_TRIES = 20;
 const NETWORK_RETRY_MS = 100;
 
 /**
- * Removes the forwarders, the network and the disks that are left of a cluster. Its machines are gone by then; its
- * record stays.
+ * Removes a cluster's remaining forwarders, network and disks. Its machines are already gone, and its record is
+ * retained.
  */
 export function createDestroy(host: Engine, owner: string, clock: Clock, failpoint: Failpoint) {
   const remove = (path: string, query: Record<string, unknown>, signal: AbortSignal): Promise<void> =>

@@ -8,11 +8,10 @@ import { createExecStream } from '../../docker/exec-stream.ts';
 import type { MachineId } from '../../model/ids.ts';
 
 /**
- * How many streams are opened at once. Forty at a time once hung for 100 s on two cores, for an unknown reason; eight
- * never did.
+ * Maximum streams being opened at once. Forty once hung for 100 s on two cores, for an unknown reason; eight never did.
  */
 const AT_ONCE = 8;
-/** Opening one stream takes 77–114 ms alone, and 3–4 s when forty open at once on two cores. */
+/** Opening one stream takes 77–114 ms, or 3–4 s when forty are opened at once on two cores. */
 const LIMIT_MS = 5_000;
 
 /** Opens a stream to the engine inside a machine, through the host's engine. No port is opened. */
@@ -29,7 +28,7 @@ async function open(host: Engine, machine: MachineId, signal: AbortSignal): Prom
   return createExecStream(await execIn(host, machine, command, signal));
 }
 
-/** Opens a connection from a machine to an address that it reaches, by the `nc` that forwarders need too. */
+/** Opens a TCP connection from a machine to an address, using `nc`, which forwarders also require. */
 export async function dialPort(
   host: Engine,
   machine: MachineId,
@@ -40,8 +39,8 @@ export async function dialPort(
 }
 
 /**
- * When a container is paused or stopped, the host's engine answers with an error. This says nothing about the request
- * to the engine inside, so the machine counts as unreachable.
+ * The host's engine returns an error for a paused or stopped container. That error is not a response of the inner
+ * engine, so the machine is reported as unreachable.
  */
 function asUnreachable(error: unknown): never {
   if (error instanceof EngineError && error.status !== 404) throw new Error(error.message);

@@ -10,10 +10,10 @@ import { networkScript } from '../swarm/network/network-script.ts';
 import { parseFindings } from '../swarm/network/parse-findings.ts';
 import type { Connections } from './connections.ts';
 
-/** As long as a server has for it that is reached by ssh. */
+/** The same timeout as for a server reached over SSH. */
 const LIMIT_MS = 30_000;
 
-/** Has nodes look at their networks, by a shell in their containers. */
+/** Runs the network probes in a shell in each node's container. */
 export const createExamineNetworks =
   (host: Engine, connections: Connections, clock: Clock): NonNullable<Provider['examineNetworks']> =>
   (cluster, machines, signal) =>

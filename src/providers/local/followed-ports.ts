@@ -13,9 +13,9 @@ import { forwarderLabel } from './forwarder-rules.ts';
 import { forwarderName, labelsOf } from './names.ts';
 import { type ContainerRow, listContainers, nameOf } from './world.ts';
 
-/** How many forwarders are made at once, beside the tasks that they lead to. Our choice. */
+/** Maximum forwarders created at once, while their target tasks are also starting. */
 const AT_ONCE = 4;
-/** A forwarder says within a second where it forwards to. After this time without a word it counts as broken. */
+/** A forwarder logs its targets within a second. If it has not after this time, it counts as broken. */
 const SILENT_MS = 10_000;
 
 const HOST = '127.0.0.1';
@@ -25,9 +25,9 @@ const publishOf = (port: string): readonly string[] => [`${HOST}:${port}:${port}
 const portOf = ({ Labels }: ContainerRow): string => Labels?.[LABEL.port] ?? '';
 
 export interface FollowedPorts {
-  /** @param rows the containers of the kind `port` */
+  /** @param rows the containers of kind `port` */
   view(rows: readonly ContainerRow[], signal: AbortSignal): Promise<PortsView>;
-  /** Makes, corrects and removes forwarders so that exactly `ports` lead to `forwardTo`. */
+  /** Creates, updates and removes forwarders so that exactly `ports` are forwarded to `forwardTo`. */
   follow(
     ref: ClusterRef,
     subnet: string,
@@ -37,11 +37,15 @@ export interface FollowedPorts {
 }
 
 /**
- * Ports of the host that follow services. Each has a forwarder of its own, since the ports of a container cannot change:
- * connections to one port outlive changes of the others, and a port that is taken keeps no other one closed.
+ * Host ports that mirror the published ports of services. Each has its own forwarder, because a container's ports are
+ * immutable. Connections to one port thus survive changes to the others, and a port that is in use does not block the
+ * rest.
  */
 export function createFollowedPorts(host: Engine, owner: string, now: () => number): FollowedPorts {
-  /** The nodes that a forwarder leads to, or why it leads nowhere. Null: it is to be made anew or started. */
+  /**
+   * Returns a forwarder's targets, or a string with the reason why it has none. Null if it must be recreated or
+   * started.
+   */
   async function read(row: ContainerRow, signal: AbortSignal): Promise<readonly string[] | string | null> {
     if (row.Labels?.[LABEL.forwards] !== forwarderLabel(publishOf(portOf(row)))) return null;
     if (row.State === 'created') {
@@ -94,7 +98,7 @@ export function createFollowedPorts(host: Engine, owner: string, now: () => numb
       const run = async (): Promise<void> => {
         const forwarder = { name, labels, publish: publishOf(port), address };
         await bringUp(host, ref, forwarder, { found, targets: request.forwardTo }, signal).catch((error: unknown) => {
-          // Docker keeps the reason with the container, where the next look finds it.
+          // Docker stores the error on the container, where the next observation finds it.
           if (!isPortTaken(error)) throw error;
         });
       };

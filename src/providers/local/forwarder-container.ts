@@ -9,11 +9,11 @@ import { FORWARDER_SCRIPT, forwarderLabel, parseTargets, published } from './for
 import { type Labels, networkName } from './names.ts';
 import type { ContainerRow } from './world.ts';
 
-/** A container that takes connections on ports of the host and sends them to nodes. */
+/** A container that forwards connections from host ports to nodes. */
 interface ForwarderOptions {
   readonly name: string;
   readonly labels: Labels;
-  /** As in `local.publish`. Empty: there is to be none. */
+  /** As in `local.publish`. If empty, there must be no forwarder. */
   readonly publish: readonly string[];
   readonly address: string;
 }
@@ -45,8 +45,8 @@ function options(
 }
 
 /**
- * Makes, corrects or removes the container, and sends new connections to `targets`. Rejects with the engine's error.
- * @param found the container that is there now
+ * Creates, updates or removes the container, and routes new connections to `targets`. Rejects with the engine's error.
+ * @param found the existing container, if any
  */
 export async function bringUp(
   host: Engine,
@@ -65,7 +65,7 @@ export async function bringUp(
   await host.call({ method: 'POST', path: `/containers/${name}/kill`, query: { signal: 'HUP' } }, signal);
 }
 
-/** The targets to which a forwarder sends connections now, from its log; null: it does not work. */
+/** Reads a forwarder's current targets from its log. Null if it is not working. */
 export async function targetsOf(
   host: Engine,
   row: ContainerRow,

@@ -1,8 +1,8 @@
 import { parsePublish } from '../../model/cluster-spec/publish.ts';
 
 /**
- * First port inside the forwarder; each entry of `publish` gets the next one. Any number would do, since the forwarder
- * has its own network space.
+ * The first port inside the forwarder. Each entry of `publish` gets the next one. The number is arbitrary, because the
+ * forwarder has its own network namespace.
  */
 const FIRST_PORT = 20_000;
 
@@ -21,26 +21,24 @@ export function published(publish: readonly string[]): readonly Published[] {
   });
 }
 
-/** What a forwarder is made with and cannot change later: its ports, and the behaviour of its process. */
+/** Identifies a forwarder's immutable configuration: its ports and the behavior of its process. */
 export const forwarderLabel = (publish: readonly string[]): string => ['where it answers:', ...publish].join(' ');
 
-/** Printed with each change of the rules; the last such line shows the present rules. */
+/** Logged at each rule change. The last such line shows the current rules. */
 const MARK = 'forwards to:';
 
 /**
- * The forwarder's process. Its arguments are the ports, as `OWN:NODE`. /skep/targets names the ready nodes; HUP tells
- * the process that this file was replaced. It needs `sh`, `cat`, `sleep` and iptables, and `nc` to find out which nodes
- * answer.
+ * The forwarder's process. Its arguments are the ports, as `OWN:NODE`. /skep/targets lists the ready nodes, and SIGHUP
+ * reloads it. Requires `sh`, `cat`, `sleep` and iptables, and `nc` for health checks.
  *
- * - `ask` finds out which nodes take connections on which port, twice in three seconds, as other balancers do. A node
- *   that has not answered after 0.4 s counts as silent, so it is left out after a second or two, and taken back as
- *   soon. The kernel of a frozen node still takes connections, so the node's engine must answer too: every member of a
- *   swarm listens on 7946, and closes a connection that sends nothing (hashicorp/memberlist, net.go).
- * - `rules` sends new connections to the nodes that answer, by turns, and to all nodes when none answers. Taking turns
- *   needs the kernel's `statistic` match; without it the first node gets all connections.
- * - `apply` uses iptables-restore, which replaces the table at once. Existing connections stay where they are, since
- *   only the first packet of a connection is matched. There are two kinds of iptables, and this kernel may accept
- *   either.
+ * - `ask` health-checks each node and port twice in three seconds, like other load balancers. The timeout is 0.4 s, so
+ *   a node is removed or restored within a second or two. A frozen node's kernel still accepts connections, so its
+ *   engine is checked too: every swarm member listens on 7946 and closes a connection that sends nothing
+ *   (hashicorp/memberlist, net.go).
+ * - `rules` distributes new connections round-robin across the healthy nodes, or across all nodes if none is healthy.
+ *   This needs the kernel's `statistic` match; without it, the first node gets all connections.
+ * - `apply` replaces the table atomically with iptables-restore. Existing connections are unaffected, because only a
+ *   connection's first packet is matched. Both iptables variants are tried, because the kernel may support either.
  */
 export const FORWARDER_SCRIPT = `
 ports=$*
@@ -98,7 +96,7 @@ while :; do
 done
 `;
 
-/** Targets from the forwarder's last line; null: the line does not name any. */
+/** Parses the targets from the forwarder's last log line. Null if it is not a targets line. */
 export function parseTargets(line: string): readonly string[] | null {
   const at = line.lastIndexOf(MARK);
   if (at < 0) return null;

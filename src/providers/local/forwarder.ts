@@ -9,14 +9,17 @@ import { forwarderName, isOurs, labelsOf } from './names.ts';
 import { type ContainerRow, listContainers } from './world.ts';
 
 export interface Forwarder {
-  /** Makes, corrects or removes the forwarder, and sends new connections to `targets`. Existing connections stay. */
+  /**
+   * Creates, updates or removes the forwarder, and routes new connections to `targets`. Existing connections are
+   * unaffected.
+   */
   ensure(
     ref: ClusterRef,
     subnet: string,
     targets: readonly string[],
     signal: AbortSignal,
   ): Promise<Result<void, Problem>>;
-  /** The targets to which the forwarder sends connections now, from its log; null: no forwarder is working. */
+  /** Reads the forwarder's current targets from its log. Null if no forwarder is working. */
   targets(ref: ClusterRef, rows: readonly ContainerRow[], signal: AbortSignal): Promise<readonly string[] | null>;
 }
 

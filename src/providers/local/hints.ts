@@ -5,25 +5,19 @@ import type { ClusterName, MachineId } from '../../model/ids.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
 import { clusterOfNetwork, type Labels } from './names.ts';
 
-/**
- * Events that change what skep sees of a cluster. `exec_…` is left out, since each of skep's own connections causes
- * one.
- */
+/** Events that change a cluster's observed state. Excludes `exec_…`, which each of skep's own connections causes. */
 const EVENTS = ['create', 'start', 'die', 'pause', 'unpause', 'destroy', 'oom'];
 /** For networks, Docker reports the name but no labels (moby, daemon/events.go). */
 const NETWORK_EVENTS = { type: ['network'], event: ['disconnect', 'destroy'] };
-/**
- * Pause between tries to follow the events of an engine that does not answer. It doubles from the first value to the
- * last. Our choice.
- */
+/** The bounds of the exponential backoff for reconnecting to the engine's event stream. */
 const RETRY_MS = { first: 250, last: 15_000 };
 
 type OnHint = (cluster: ClusterName) => void;
 type Filters = Readonly<Record<string, readonly string[]>>;
 
 /**
- * Hints from the host engine's events about this owner's things, and from skep itself.
- * @param onPause called first when a machine is paused, since the requests that it got will never be answered
+ * Emits hints for the host engine's events about this owner's resources, and for skep's own.
+ * @param onPause called first when a machine is paused, because its pending requests will never complete
  */
 export function createEngineHints(
   host: Engine,
@@ -38,7 +32,7 @@ export function createEngineHints(
     while (!signal.aborted) {
       await readEvents(filters, onHint, signal, () => {
         retryMs = RETRY_MS.first;
-      }).catch(() => {}); // the stream ended or could not begin; both are tried again
+      }).catch(() => {}); // retried whether the stream ended or failed to open
       await clock.sleep(retryMs, signal);
       retryMs = Math.min(retryMs * 2, RETRY_MS.last);
     }
@@ -76,7 +70,7 @@ function pausedBy(line: string): MachineId | null {
   return (Actor?.Attributes?.name as MachineId | undefined) ?? null;
 }
 
-/** The cluster that an event concerns, by its label or by the name of its network; null: none. */
+/** The cluster that an event concerns, from its label or its network's name. Null if there is none. */
 export function parseEvent(line: string): ClusterName | null {
   if (line.trim() === '') return null;
   const { Type, Actor } = JSON.parse(line) as { Type?: string; Actor?: { Attributes?: Labels } };

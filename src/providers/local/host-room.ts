@@ -5,10 +5,10 @@ import type { Engine } from '../../docker/engine.ts';
 import type { HostRoom } from '../../model/hosts/host-facts.ts';
 import { dataRootsOf, readHostFacts, type StorageInfo } from './doctor/host-facts.ts';
 
-/** A disk fills up in minutes, not in seconds. Our choice. */
+/** A disk takes minutes to fill up, not seconds. */
 const KEPT_MS = 60_000;
 
-/** The free room of this host. skep reads it at most once a minute for all clusters together. Never rejects. */
+/** The host's free disk space and inotify limits, read at most once a minute for all clusters. Never rejects. */
 export function createHostRoom(host: Engine, clock: Clock): (signal: AbortSignal) => Promise<HostRoom | null> {
   let seen: { readonly at: number; readonly room: Promise<HostRoom | null> } | null = null;
 

@@ -2,34 +2,34 @@ import net from 'node:net';
 import type { Clock } from '../../base/clock.ts';
 import { createEngine, type Engine } from '../../docker/engine.ts';
 
-/** Docker's own default. */
+/** Docker's default socket. */
 const DEFAULT_SOCKET = '/var/run/docker.sock';
 export const DEFAULT_HOST = `unix://${DEFAULT_SOCKET}`;
 /**
- * How many connections to the host's engine are kept, and so how many calls run side by side: one for each machine that
- * is made at once.
+ * The connection pool size for the host's engine, which limits concurrent calls: one for each machine that is created
+ * concurrently.
  */
 const CONNECTIONS = 16;
 
-/** An engine of this machine. */
+/** The location of a local engine. */
 export interface EnginePlace {
-  /** In the form of DOCKER_HOST. */
+  /** In DOCKER_HOST format. */
   readonly host: string;
-  /** How the engine was found, for people. */
+  /** How the engine was found, for messages. */
   readonly because: string;
 }
 
 /**
- * In the form of DOCKER_HOST; undefined: Docker's default socket. Or a function that finds the engine; it is called
- * until an engine has answered there.
+ * A value in DOCKER_HOST format, undefined for Docker's default socket, or a function that finds the engine. The
+ * function is called until a connection succeeds.
  */
 export type WantedHost = string | undefined | ((signal: AbortSignal) => Promise<EnginePlace>);
 
 export const describePlace = ({ host, because }: EnginePlace): string => `${host} (${because})`;
 
 /**
- * The engine of the machine that skep runs on. Only a unix socket is accepted, since skep neither opens nor uses a TCP
- * port here. With any other host every call fails and says why; clusters of other providers are not affected.
+ * The engine of the machine that skep runs on. Only a Unix socket is accepted, because skep neither opens nor uses TCP
+ * ports here. With any other host, every call fails with an explanation. Clusters of other providers are unaffected.
  */
 export function createHostEngine(wanted: WantedHost, clock: Clock): Engine {
   let answered: EnginePlace | null = null;
@@ -38,7 +38,7 @@ export function createHostEngine(wanted: WantedHost, clock: Clock): Engine {
     const place = answered ?? (await wanted(signal));
     try {
       const socket = await connectUnix(socketPath(place.host), signal);
-      // skep stays with this engine: after a switch of the context, the new one would have none of the clusters
+      // Stay with this engine: after a context switch, the new one would have none of the clusters.
       answered ??= place;
       return socket;
     } catch (error) {

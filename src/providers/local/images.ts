@@ -12,20 +12,20 @@ import type { ClusterName, MachineId } from '../../model/ids.ts';
 import { type Problem, refused } from '../../model/problem.ts';
 import type { ClusterRef } from '../provider.ts';
 
-/** A node image has 100–350 MB, which takes minutes on a slow line. Our choice. */
+/** A node image is 100–350 MB, which takes minutes on a slow link. */
 const PULL_LIMIT_MS = 30 * 60_000;
-/** A pull that fails within this time returns its error at once; a longer one is reported as under way. Our choice. */
+/** A pull that fails within this time returns its error directly. A longer one is reported as in progress. */
 const PULL_PATIENCE_MS = 1_500;
-/** Copying 300 MB through an exec stream takes about 10 s here. */
+/** Copying 300 MB through an exec stream takes about 10 s (measured). */
 const LOAD_LIMIT_MS = 10 * 60_000;
 const TAG_LIMIT_MS = 30_000;
-/** How many copies run at once. Each is read from the host's disk and unpacked onto the same disk. */
+/** Maximum concurrent image loads. Each reads from and unpacks to the host's disk. */
 const LOADS_AT_ONCE = 3;
 
 export interface Images {
-  /** Makes sure that the host's engine has the node image; begins to pull it if not. */
+  /** Ensures that the host's engine has the node image, and starts a pull if not. */
   ensure(ref: ClusterRef, signal: AbortSignal): Promise<Result<void, Problem>>;
-  /** Ids of the host's images, by reference; one that is missing is left out. */
+  /** The IDs of the host's images, by reference. Missing images are omitted. */
   resolve(references: readonly string[], signal: AbortSignal): Promise<Readonly<Record<string, string>>>;
   load(machine: MachineId, engine: Engine, image: string, signal: AbortSignal): Promise<Result<void, Problem>>;
 }
@@ -33,7 +33,7 @@ export interface Images {
 export interface ImagesOptions {
   readonly host: Engine;
   readonly clock: Clock;
-  /** Ends the pulls that are under way. */
+  /** Aborts the pulls in progress. */
   readonly closed: AbortSignal;
   readonly onPulled: (cluster: ClusterName) => void;
   readonly failpoint: Failpoint;
@@ -64,7 +64,10 @@ export function createImages({ host, clock, closed, onPulled, failpoint }: Image
     }
   }
 
-  /** Waits a moment for the pull. Its result is kept until a caller gets it; the next call begins a new pull. */
+  /**
+   * Waits briefly for the pull. Its result is cached until a caller receives it, after which the next call starts a new
+   * pull.
+   */
   async function pulled(ref: ClusterRef, image: string, signal: AbortSignal): Promise<Result<void, Problem>> {
     const going = pulls.get(image) ?? pull(image);
     if (!pulls.has(image)) {

@@ -26,32 +26,30 @@ export interface MachineFacts {
   readonly createdAt: number;
 }
 
-/** Always this command, so that no TCP port is ever opened. */
+/** A fixed command, so that no TCP port is ever opened. */
 const COMMAND = ['dockerd', '--host=unix:///var/run/docker.sock'];
 /**
- * Engines from 28 on refuse TLS peers that name no protocol. Engines before 28 name none after their certificate was
- * renewed, as it is at every promotion (moby/swarmkit#3189). Without this switch, new nodes could not join through old
- * managers, and new managers could not reach them. grpc keeps the switch for such migrations (grpc/grpc-go#434). It
- * does not change the check of who may join.
+ * Docker 28 and newer reject TLS peers without ALPN. Older engines stop offering ALPN after a certificate renewal,
+ * which happens at every promotion (moby/swarmkit#3189). Without this variable, new nodes could not join through old
+ * managers, and new managers could not reach them. gRPC provides it for such migrations (grpc/grpc-go#434). It does not
+ * affect who is authorized to join.
  */
 const ENVIRONMENT = ['GRPC_ENFORCE_ALPN_ENABLED=false'];
-/**
- * An engine's log on the host has a size limit and can be read through the API: skep reads there that the engine
- * listens. Our choice.
- */
+/** A size-limited log that is readable through the API, where skep detects that the engine is listening. */
 const LOGS = { Type: 'json-file', Config: { 'max-size': '10m', 'max-file': '2' } };
 
 /**
- * The part of a container's `HostConfig` that lets an engine run in it. Throws when a seccomp profile cannot be read.
+ * The part of a container's `HostConfig` that lets an engine run in it. Throws if a seccomp profile cannot be read.
  *
- * Without a setting, Docker gives a privileged container the host's cgroup namespace on cgroup v1, and one of its own
- * on v2 (moby, daemon/daemon_unix.go). With the host's namespace on v2, the entry point of `docker:dind` would move the
- * host's processes.
+ * By default, Docker gives a privileged container the host's cgroup namespace on cgroup v1, and a private one on v2
+ * (moby, daemon/daemon_unix.go). With the host's namespace on v2, the entrypoint of `docker:dind` would move the host's
+ * processes.
  */
 export async function engineNeeds(local: EngineNeeds): Promise<Body> {
   return {
     Privileged: local.privileged,
-    // An engine with `userns-remap` refuses `Privileged` without it (moby, daemon/daemon_unix.go); the others ignore it.
+    // An engine with `userns-remap` rejects `Privileged` without this (moby, daemon/daemon_unix.go). Other engines
+    // ignore it.
     ...(local.privileged ? { UsernsMode: 'host' } : {}),
     CapAdd: local.capAdd,
     ...(await securityOptions(local.securityOpt)),
@@ -61,10 +59,10 @@ export async function engineNeeds(local: EngineNeeds): Promise<Body> {
 }
 
 /**
- * The body of `POST /containers/create` for a machine. `/run` is a tmpfs: without it, an engine that was killed finds
- * its old pid file and does not start. The disk is an anonymous volume with skep's labels. Docker removes such a volume
- * together with its container in one request, and keeps it when an operator removes the container by hand.
- * @param config daemon.json; a label keeps it, so that it is known whenever the machine is started
+ * The body of `POST /containers/create` for a machine. `/run` is a tmpfs, because a killed engine would otherwise find
+ * its stale PID file and not start. The disk is an anonymous volume with skep's labels: Docker removes it with the
+ * container in one request, but retains it if an operator removes the container manually.
+ * @param config daemon.json, stored in a label so that it is available at every start
  */
 export async function machineOptions(facts: MachineFacts, local: LocalSpec, config: Body = {}): Promise<Body> {
   const { owner, cluster, request, address, createdAt } = facts;

@@ -18,16 +18,16 @@ import { isOurs, type Labels, labelsOf, networkName } from './names.ts';
 import { type ContainerRow, listContainers, listVolumes, type NetworkRow, nameOf } from './world.ts';
 
 /**
- * How many machines are made at once. Docker makes them side by side, and four keep two cores busy; a higher number
- * would only wait in Docker.
+ * Maximum machines created at once. Docker creates them in parallel, and four saturate two cores, so more would only
+ * queue in Docker.
  */
 const AT_ONCE = 16;
-/** Removing a disk takes 0.1 s alone, and some seconds when forty are removed together. Our choice. */
+/** Removing a disk takes 0.1 s, or several seconds when forty are removed at once. */
 const LIMIT_MS = 60_000;
 
 /**
- * How often skep looks for a container whose name is taken. Making a container took under 0.5 s when two callers asked
- * for the same one.
+ * How many times skep polls for a container whose name is already reserved. Creation took under 0.5 s when two callers
+ * requested the same container.
  */
 const SHOWN_TRIES = 20;
 const SHOWN_RETRY_MS = 100;
@@ -100,7 +100,7 @@ export function createMachines({ host, owner, clock, images, failpoint, forget }
   }
 
   /**
-   * Writes daemon.json (`config`) before each start, since skep may have crashed between making and starting the
+   * Writes daemon.json (`config`) before each start, because skep may have crashed between creating and starting the
    * machine.
    */
   async function start(machine: MachineId, config: string | undefined, signal: AbortSignal): Promise<void> {
@@ -108,7 +108,7 @@ export function createMachines({ host, owner, clock, images, failpoint, forget }
     await startContainer(host, machine, signal);
   }
 
-  /** After a 404 at creation: either the image or the network is missing. */
+  /** Diagnoses a 404 on create: either the image or the network is missing. */
   async function missing(ref: ClusterRef, signal: AbortSignal): Answer {
     const image = await images.ensure(ref, signal);
     return image.ok ? fail({ kind: 'gone', what: `network ${networkName(ref.cluster)}` }) : image;
@@ -122,10 +122,7 @@ export function createMachines({ host, owner, clock, images, failpoint, forget }
     return found.ok ? ok(found.value.Config.Labels ?? {}) : found;
   }
 
-  /**
-   * Docker reserves a name before it shows the container. In between, the name is taken but the container cannot be
-   * found.
-   */
+  /** Waits for a container that is being created. Docker reserves the name before the container can be inspected. */
   async function beingMade(cluster: ClusterName, machine: MachineId, signal: AbortSignal): Answer {
     for (let tries = 1; ; tries += 1) {
       const shown = await namesake(cluster, machine, signal);
@@ -137,8 +134,7 @@ export function createMachines({ host, owner, clock, images, failpoint, forget }
   }
 
   /**
-   * Reads the labels of the container that has the machine's name. This skep may have made it a moment ago, or it is a
-   * stranger.
+   * Reads the labels of the container with the machine's name. Fails if the container does not belong to this cluster.
    */
   async function namesake(cluster: ClusterName, machine: MachineId, signal: AbortSignal) {
     const labels = await labelsOfContainer(machine, signal);
@@ -146,7 +142,7 @@ export function createMachines({ host, owner, clock, images, failpoint, forget }
     return refused(`another container, which does not belong to this cluster, has the name ${machine}`);
   }
 
-  /** Removes the disk of a machine that an operator removed by hand. */
+  /** Removes the disk of a machine that an operator removed manually. */
   async function removeLeftDisk(cluster: ClusterName, machine: MachineId, signal: AbortSignal): Answer {
     const labels = labelsOf(owner, cluster, 'disk', { [LABEL.machine]: machine });
     const removed = await answer(`the disk of ${machine}`, signal, async () => {
@@ -191,8 +187,8 @@ export function createMachines({ host, owner, clock, images, failpoint, forget }
 }
 
 /**
- * Null: no address is free, or another machine has the address that this machine must have.
- * @param idle addresses in `taken` whose machines are stopped; another machine may take their place
+ * Returns null if no address is free, or another machine has the required address.
+ * @param idle addresses in `taken` whose machines are stopped, and which another machine may reuse
  */
 function addressFor(
   { address }: MachineRequest,
@@ -204,7 +200,7 @@ function addressFor(
   return taken.has(address) && !idle.has(address) ? null : address;
 }
 
-/** 400 and 500 at a start carry the runtime's own message, e.g. about a capability that this host refuses. */
+/** A 400, 403 or 500 on start carries the runtime's message, e.g. about a capability that the host denies. */
 function cannotRun(error: unknown): Problem | null {
   if (!isStatus(error, 400, 403, 500)) return null;
   const detail = `${oneLine((error as Error).message)} (to see what nodes need here, type: ${SKEP.doctor('FILE')})`;

@@ -10,7 +10,7 @@ import type { Dial } from './dial.ts';
 import { asMachineId, labelsOf } from './names.ts';
 import { listContainers, nameOf } from './world.ts';
 
-/** Time for a machine to say whether it is a manager. Our choice. */
+/** Timeout for a machine to report whether it is a manager. */
 const LIMIT_MS = 3_000;
 
 interface Means {
@@ -20,9 +20,7 @@ interface Means {
   readonly dial: Dial;
 }
 
-/**
- * Opens a new stream to the engine of the first manager that reports no error; if all report one, of the first manager.
- */
+/** Opens a new stream to the engine of the first manager that reports no error, or else of the first manager. */
 export async function dialManager(
   { host, owner, connections, dial }: Means,
   cluster: ClusterName,

@@ -4,7 +4,7 @@ import { LABEL } from '../../model/swarm/labels.ts';
 export type Kind = 'machine' | 'disk' | 'network' | 'forwarder' | 'port' | 'record';
 
 export const networkName = (cluster: ClusterName): string => `skep-${cluster}`;
-/** Undefined: `networkName` does not make such a name. */
+/** The inverse of `networkName`. Undefined for any other name. */
 export const clusterOfNetwork = (name: string): ClusterName | undefined =>
   /^skep-(.+)$/.exec(name)?.[1] as ClusterName | undefined;
 export const forwarderName = (cluster: ClusterName): string => `skep-${cluster}-forwarder`;
@@ -16,7 +16,7 @@ export function labelsOf(owner: string, cluster: ClusterName, kind: Kind, more: 
   return { [LABEL.owner]: owner, [LABEL.cluster]: cluster, [LABEL.kind]: kind, ...more };
 }
 
-/** `kind` narrows further when given. */
+/** Also matches `kind`, if given. */
 export function isOurs(labels: Labels | null, owner: string, cluster: ClusterName, kind?: Kind): boolean {
   return (
     labels?.[LABEL.owner] === owner &&
@@ -25,7 +25,7 @@ export function isOurs(labels: Labels | null, owner: string, cluster: ClusterNam
   );
 }
 
-/** Filter for the Engine API's lists: things that have all these labels. */
+/** An Engine API list filter for resources that have all these labels. */
 export function labelFilter(labels: Labels): { readonly label: readonly string[] } {
   return { label: Object.entries(labels).map(([key, value]) => `${key}=${value}`) };
 }
@@ -38,7 +38,7 @@ export function isMachineName(name: string, cluster: ClusterName, pools: readonl
   });
 }
 
-/** The pool in a machine's name; empty: skep did not make the name. */
+/** The pool in a machine's name. Empty if skep did not generate the name. */
 export const poolInName = (machine: string, cluster: ClusterName): string =>
   machine.startsWith(`${cluster}-`) ? machine.slice(cluster.length + 1).replace(/-[a-z0-9]{4}$/, '') : '';
 

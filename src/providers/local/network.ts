@@ -11,13 +11,13 @@ import { routedNetworks } from './routes.ts';
 import { listContainers, type NetworkRow } from './world.ts';
 
 /**
- * Where skep looks for free subnets. These are the last ranges of 172.16.0.0/12 that Docker's own default pools use
- * (moby, libnetwork/ipamutils); taken subnets are left out. A /24 holds 240 nodes.
+ * The ranges that are searched for a free subnet: the last of Docker's default pools in 172.16.0.0/12 (moby,
+ * libnetwork/ipamutils). A /24 holds 240 nodes.
  */
 const SEARCH: readonly string[] = ['172.30.0.0/16', '172.31.0.0/16'];
 const PREFIX = 24;
 
-/** Makes sure that the cluster has its network, and returns the subnet. Never touches a network that is not skep's. */
+/** Ensures that the cluster's network exists, and returns its subnet. Never modifies a network that is not skep's. */
 export async function ensureNetwork(
   host: Engine,
   owner: string,
@@ -52,7 +52,7 @@ export async function ensureNetwork(
 }
 
 /**
- * The subnet that the cluster's network had before an operator removed it: its machines keep their addresses. Null: the
+ * The subnet of a network that an operator removed, derived from the machines, which keep their addresses. Null if the
  * cluster has no machines.
  */
 async function subnetOfMachines(host: Engine, owner: string, { cluster }: ClusterRef, signal: AbortSignal) {
@@ -76,7 +76,7 @@ async function create(
 ): Promise<void> {
   const body = {
     Name: networkName(ref.cluster),
-    CheckDuplicate: true, // before API 1.44 two networks of one name were possible; ignored since
+    CheckDuplicate: true, // before API 1.44, duplicate network names were possible; ignored since
     Driver: 'bridge',
     IPAM: { Config: [{ Subnet: subnet }] },
     Labels: labelsOf(owner, ref.cluster, 'network', { [LABEL.subnet]: subnet }),
@@ -85,7 +85,7 @@ async function create(
 }
 
 /**
- * Networks of this engine, of the host itself (another engine's may be among them), and those that the swarm will make.
+ * The networks of this engine, those of the host (which may include another engine's), and the swarm's address pools.
  */
 function takenNetworks(rows: readonly NetworkRow[], ref: ClusterRef): readonly Network[] {
   const engine = rows.flatMap((row) => row.IPAM?.Config?.map(({ Subnet }) => Subnet ?? '') ?? []);
@@ -93,7 +93,7 @@ function takenNetworks(rows: readonly NetworkRow[], ref: ClusterRef): readonly N
   return [...engine, ...host, ...ref.spec.spec.swarm.addressPools].flatMap((text) => parseNetwork(text) ?? []);
 }
 
-/** Those come first to which the host knows no way yet: another engine or a VPN may have the others. */
+/** Prefers subnets that the host has no route to, because another engine or a VPN may be using the others. */
 function candidatesBeside(taken: readonly Network[]): readonly string[] {
   const routed = routedNetworks().flatMap((text) => parseNetwork(text) ?? []);
   return [...new Set([...freeSubnets([...taken, ...routed]), ...freeSubnets(taken)])];

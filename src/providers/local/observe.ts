@@ -33,9 +33,9 @@ import {
   nameOf,
 } from './world.ts';
 
-/** How long a machine that has not answered is called booting. An engine starts in 0.5–2 s. Our choice. */
+/** How long an unresponsive new machine is reported as booting. An engine starts in 0.5–2 s. */
 const BOOTING_MS = 120_000;
-/** Time for one machine's answer. Up to forty other connections may open before its own (3–4 s on two cores). */
+/** Timeout per machine. Up to forty other connections may be opened before its own (3–4 s on two cores). */
 const ENGINE_LIMIT_MS = 8_000;
 
 export interface ObserveOptions {
@@ -56,8 +56,7 @@ export interface ObserveOptions {
 type Observe = (ref: ClusterRef, signal: AbortSignal) => Promise<Result<InfrastructureView, Problem>>;
 
 /**
- * Looks in two rounds: first at what the host's engine lists, then at what each machine's own engine reports, side by
- * side.
+ * Observes in two rounds: lists the resources on the host's engine, then queries all the machines' engines in parallel.
  */
 export function createObserve(options: ObserveOptions): Observe {
   const { host, owner, clock, images, forwarder, followedPorts, connections, readiness, hints } = options;
@@ -108,8 +107,7 @@ export function createObserve(options: ObserveOptions): Observe {
   }
 
   /**
-   * Finds disks that `docker rm` left behind. The second list is read only when a disk has no machine, since it would
-   * cost time at every look.
+   * Finds disks that `docker rm` left behind. To save time, unused volumes are listed only if a disk has no machine.
    */
   async function leftDisksOf(
     cluster: ClusterName,
@@ -155,7 +153,7 @@ export function createObserve(options: ObserveOptions): Observe {
     const engine = await engineOf(ref, row, signal);
     const state = engine.ok || clock.now() - createdAt > BOOTING_MS ? 'running' : 'booting';
     if (engine.ok) {
-      // For a manager, GET /volumes also asks the swarm (moby, volume_routes.go, getVolumesList), and would wait while
+      // On a manager, GET /volumes also queries the swarm (moby, volume_routes.go, getVolumesList), and blocks while
       // there is no leader.
       const [things, holdsSwarm] = await Promise.all([
         engine.value.seemsLeaderless ? null : thingsOn(ref, id, signal),
@@ -169,8 +167,8 @@ export function createObserve(options: ObserveOptions): Observe {
   }
 
   /**
-   * Reads the view of a machine's engine. An engine that was just started is not asked before it says that it listens,
-   * since each try costs 0.1 s of a core.
+   * Reads the view of a machine's engine. A newly started engine is not queried until it logs that it is listening,
+   * because each attempt costs 0.1 s of CPU.
    */
   async function engineOf(
     ref: ClusterRef,
@@ -179,8 +177,7 @@ export function createObserve(options: ObserveOptions): Observe {
   ): Promise<Result<EngineView, Problem>> {
     const id = asMachineId(nameOf(row));
     const what = `${id}'s engine`;
-    // A command looks only once, so it always asks: otherwise it would take every young cluster for one that is still
-    // starting.
+    // A one-shot command always queries the engine. Otherwise it would report every new cluster as still starting.
     const isLookedAtAgain = hints.areHeard();
     if (isLookedAtAgain && !connections.answered(id) && !readiness.isWorthAsking(ref.cluster, row)) {
       return { ok: false, problem: { kind: 'unreachable', what, detail: 'it is starting' } };

@@ -40,7 +40,10 @@ export interface LocalProviderOptions {
   readonly failpoint: Failpoint;
 }
 
-/** Clusters on the Docker engine of this host. Each node is a container with an engine of its own. */
+/**
+ * The provider for clusters on the local Docker engine. Each node is a container with its own engine (Docker in
+ * Docker).
+ */
 export function createLocalProvider({ owner, dockerHost, clock, random, failpoint }: LocalProviderOptions): Provider {
   const closing = new AbortController();
   const closed = closing.signal;

@@ -6,30 +6,27 @@ import type { Connections } from './connections.ts';
 import { asMachineId } from './names.ts';
 import { type ContainerRow, nameOf } from './world.ts';
 
-/**
- * dockerd writes these words into its log when its socket is open (moby, cmd/dockerd/daemon.go), in every version since
- * 1.x.
- */
+/** dockerd logs this when its socket is open, in every version since 1.x (moby, cmd/dockerd/daemon.go). */
 const LISTENS = 'API listen on';
 /**
- * The words have the level `info`. An engine with a higher `log-level` never writes them, so skep also tries the engine
- * this often. It starts in 0.5–2 s.
+ * That message has level `info`, so an engine with a higher `log-level` never logs it. skep therefore also probes at
+ * this interval. An engine starts in 0.5–2 s.
  */
 const SILENT_MS = 3_000;
 /**
- * How long skep waits for one engine; after that only the periodic look finds it. Our choice: as long as a machine is
- * called booting.
+ * How long skep waits for one engine, the same as a machine is reported as booting. After that, only the periodic
+ * observation finds it.
  */
 const PATIENCE_MS = 120_000;
-/** Pause between tries when the log cannot be read, or when the engine says that it listens but does not answer yet. */
+/** Delay between probes if the log cannot be read, or the engine is listening but does not respond yet. */
 const RETRY_MS = 150;
-/** How many tries run at once. Each costs 0.1 s of a core, and the starting engines need the rest. */
+/** Maximum concurrent probes. Each costs 0.1 s of CPU, which the starting engines need. */
 const TRIES_AT_ONCE = 3;
 
 export interface Readiness {
-  /** False while a machine that was just started has not said that it listens. The machine is then watched. */
+  /** False until a newly started machine's engine has responded. The machine is watched meanwhile. */
   isWorthAsking(cluster: ClusterName, row: ContainerRow): boolean;
-  /** Calls `onReady` as soon as this machine's engine answers. A second call for the same machine changes nothing. */
+  /** Calls `onReady` as soon as the machine's engine responds. Idempotent. */
   watch(cluster: ClusterName, row: Pick<ContainerRow, 'Id' | 'Names'>): void;
 }
 
@@ -41,7 +38,7 @@ export interface ReadinessOptions {
   readonly onReady: (cluster: ClusterName) => void;
 }
 
-/** Reads in an engine's log when it begins to listen, then opens the connection to it and gives a hint. */
+/** Follows an engine's log until it is listening, then connects to it and emits a hint. */
 export function createReadiness({ host, clock, connections, closed, onReady }: ReadinessOptions): Readiness {
   const watched = new Set<string>();
   const tries = createGate(TRIES_AT_ONCE);
@@ -123,12 +120,11 @@ export function createReadiness({ host, clock, connections, closed, onReady }: R
   };
 }
 
-/** Docker's text for an uptime of under a minute (go-units, HumanDuration). */
+/** Matches Docker's status text for an uptime of under a minute (go-units, HumanDuration). */
 export const isYoung = (status: string): boolean => /^Up (Less than a|\d+) seconds?\b/.test(status);
 
 /**
- * Converts RFC 3339 with nanoseconds to Docker's `since`: seconds with a fraction. It is one ms earlier, because of
- * rounding.
+ * Converts RFC 3339 with nanoseconds to Docker's `since`, in fractional seconds. Subtracts 1 ms to allow for rounding.
  */
 function since(startedAt: string): string {
   return ((Date.parse(startedAt) - 1) / 1_000).toFixed(3);

@@ -7,13 +7,13 @@ import type { ClusterRef } from '../provider.ts';
 import { isOurs, labelsOf, networkName } from './names.ts';
 import { type ContainerRow, listContainers, type NetworkRow } from './world.ts';
 
-/** Connecting a container takes 0.1 s; the rest is for a busy machine. Our choice. */
+/** Connecting a container takes 0.1 s. The timeout allows for a busy machine. */
 const LIMIT_MS = 15_000;
 
 /**
- * Containers that are older than their cluster's network and not connected to it, because an operator removed the
- * network that they were made on. A container that was disconnected from a network that still exists is not one of
- * them: it counts as sick, and other code handles it.
+ * Returns the containers that predate their cluster's network and are not attached to it, because an operator removed
+ * the original network. Excludes containers that were disconnected from the current network, which are handled
+ * elsewhere as unhealthy.
  */
 export function cutOff(network: NetworkRow, containers: readonly ContainerRow[]): readonly ContainerRow[] {
   return containers.filter(({ Created, NetworkSettings }) => {
@@ -23,8 +23,8 @@ export function cutOff(network: NetworkRow, containers: readonly ContainerRow[])
 }
 
 /**
- * Connects machines to the new network again, running or stopped, at their own addresses, by which their swarm knows
- * them. A forwarder is removed instead: it holds nothing, and skep makes it again.
+ * Attaches running and stopped machines to the recreated network, at the addresses that their swarm knows. Forwarders
+ * are stateless, so they are removed and later recreated.
  */
 export function reconnect(
   host: Engine,

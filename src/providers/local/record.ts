@@ -15,25 +15,20 @@ import type { FoundRecord, Records } from '../records.ts';
 import { isOurs, labelsOf, recordName } from './names.ts';
 import { listVolumes } from './world.ts';
 
-/**
- * The text of a removed record. It stays for a moment, so that another process cannot write after the removal without
- * noticing it.
- */
+/** The text of a removed record. It is stored briefly, so that a concurrent writer detects the removal. */
 const REMOVED = '';
 
-/**
- * Revisions of one record that the engine holds, newest first. There is more than one only after a crash during a swap.
- */
+/** The stored revisions of one record, newest first. There are several only after a crash during a swap. */
 interface Stored {
   readonly volumes: readonly LabelledVolume[];
-  /** Null: there is no record, or only the mark of its removal. */
+  /** Null if there is no record, or only its removal marker. */
   readonly newest: LabelledVolume | null;
 }
 
 /**
- * Keeps the record as the label of an empty volume, one volume for each revision. Labels cannot change, so a new
- * revision needs a new volume. Creating a volume that exists returns the existing one, so a nonce tells which process
- * made it. The highest revision counts. The next swap removes lower ones that a crash left behind.
+ * Stores the record as a label of an empty volume. Labels are immutable, so each revision is a new volume. Creating an
+ * existing volume returns it unchanged, so a nonce identifies the process that created it. The highest revision wins,
+ * and the next swap removes lower ones that a crash left behind.
  */
 export function createRecords(host: Engine, owner: string, random: Random, failpoint: Failpoint): Records {
   const what = (cluster: ClusterName): string => `the record of ${cluster}`;
@@ -54,7 +49,7 @@ export function createRecords(host: Engine, owner: string, random: Random, failp
     for (const { Name } of [...volumes].reverse()) await removeVolume(host, Name, signal);
   }
 
-  /** True when this call made the volume of that revision. */
+  /** Returns true if this call created the revision's volume. */
   function claim(cluster: ClusterName, revision: number, text: string, signal: AbortSignal): Promise<boolean> {
     const labels = labelsOf(owner, cluster, 'record', { [LABEL.record]: text });
     return claimVolume(host, recordName(cluster, revision), labels, random.id(16), signal);
@@ -75,14 +70,14 @@ export function createRecords(host: Engine, owner: string, random: Random, failp
     if (other) return { owner: other.Labels?.[LABEL.owner] ?? '', cluster };
     if ((before.newest ? revisionOf(before.newest) : null) !== seen) return 'conflict';
     if (seen === null && next === null) return 'done';
-    if (seen === null) await removeVolumes(before.volumes, signal); // left by a removal that was interrupted
+    if (seen === null) await removeVolumes(before.volumes, signal); // left by an interrupted removal
     if (!(await claim(cluster, revision, next ? JSON.stringify(next) : REMOVED, signal))) return 'conflict';
     failpoint(next ? 'write-record:during' : 'forget-record:during');
     const after = await stored(cluster, signal);
     const mine = after.volumes.filter((row) => revisionOf(row) === revision);
     const older = after.volumes.filter((row) => revisionOf(row) < revision);
     if (after.volumes.length > mine.length + older.length) {
-      // too late: another process wrote a newer revision and removed what this one had seen
+      // Lost the race: another process wrote a newer revision and removed the one that this process had read.
       await removeVolumes(mine, signal);
       return 'conflict';
     }
@@ -116,7 +111,7 @@ const textOf = ({ Labels }: LabelledVolume): string => Labels?.[LABEL.record] ??
 const unlessRemoved = (row: LabelledVolume): LabelledVolume | null => (textOf(row) === REMOVED ? null : row);
 const recordOf = (cluster: ClusterName, row: LabelledVolume) => readRecord(cluster, textOf(row));
 
-/** The newest revision of every cluster's record; removed ones are left out. */
+/** The newest revision of each cluster's record, excluding removed records. */
 function newestOfEach(volumes: readonly LabelledVolume[]): readonly FoundRecord[] {
   const newest = new Map<ClusterName, LabelledVolume>();
   for (const row of volumes) {

@@ -1,18 +1,21 @@
 import { readFileSync } from 'node:fs';
 
 /**
- * The networks to which this host knows a way, e.g. `10.8.0.0/24`: those of other engines and of a VPN among them, also while nothing runs
- * there. Only Linux tells them in a file.
+ * The networks that this host has a route to, e.g. `10.8.0.0/24`. Includes those of other engines and VPNs, even while
+ * idle. Empty except on Linux.
  */
 export function routedNetworks(): readonly string[] {
   try {
     return networksIn(readFileSync('/proc/net/route', 'utf8'));
   } catch {
-    return []; // another system
+    return []; // not Linux
   }
 }
 
-/** @param table as Linux writes it: hexadecimal numbers, the last byte first. The default route leads everywhere, and is left out */
+/**
+ * Parses a routing table, omitting the default route.
+ * @param table the content of /proc/net/route: little-endian hex numbers
+ */
 export const networksIn = (table: string): readonly string[] =>
   table
     .trim()

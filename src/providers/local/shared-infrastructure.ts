@@ -16,8 +16,8 @@ interface Listing {
 }
 
 /**
- * Compares what was listed with what the spec needs to carry its machines: a network, and a forwarder when ports are
- * published.
+ * Compares the listed resources with the shared infrastructure that the spec needs: a network, and a forwarder if ports
+ * are published.
  */
 export function sharedInfrastructure(
   { cluster, spec }: ClusterRef,

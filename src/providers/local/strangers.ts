@@ -13,8 +13,8 @@ export interface Listing {
 }
 
 /**
- * Strangers: things that have the cluster's label or a name that skep would use, or that are on its network, but do not
- * belong to this owner. Pure.
+ * Finds unmanaged resources: those that have the cluster's label or a name that skep would use, or are on its network,
+ * but do not belong to this owner. Pure.
  */
 export function strangersOf({ cluster, spec }: ClusterRef, owner: string, seen: Listing): readonly Stranger[] {
   const network = networkName(cluster);

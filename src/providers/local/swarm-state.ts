@@ -11,21 +11,21 @@ import { isLocked, isOfManager, unlocked } from '../swarm/manager-key.ts';
 import type { MachinesOptions } from './machines.ts';
 import { isOurs, type Labels } from './names.ts';
 
-/** Where an engine keeps the state of its swarm (Docker's documentation, "Back up the swarm"). */
+/** Where an engine stores its swarm state (Docker documentation, "Back up the swarm"). */
 const PARENT = '/var/lib/docker';
 const STATE = `${PARENT}/swarm`;
 /**
- * This file exists as long as an engine is in a swarm. Without it, the engine starts outside any swarm (moby,
+ * Exists while an engine is in a swarm. Without it, the engine starts outside any swarm (moby,
  * daemon/cluster/utils.go).
  */
 const PROOF = `${STATE}/docker-state.json`;
 const KEYS = `${STATE}/certificates`;
 const KEY = 'swarm-node.key';
 const CERTIFICATE = `${KEYS}/swarm-node.crt`;
-/** How many seconds an engine gets to stop by itself. Its tasks have 10 s each, side by side. Our choice. */
+/** Grace period for an engine to stop. Its tasks get 10 s each, in parallel. */
 const GRACE_S = 30;
 const STOP_LIMIT_MS = 60_000;
-/** The raft state alone has 64 MB and more, which takes 2 s here. Our choice for a slow disk. */
+/** The Raft state alone is at least 64 MB, which takes 2 s (measured). The timeout allows for a slow disk. */
 const COPY_LIMIT_MS = 10 * 60_000;
 
 interface Container {
@@ -35,7 +35,7 @@ interface Container {
 
 interface SwarmStates
   extends Pick<Infrastructure, 'stopMachine' | 'readSwarmState' | 'writeSwarmState' | 'unlockManager'> {
-  /** Whether the disk of a machine holds what a manager left there, while its engine is in no swarm. */
+  /** Whether a machine whose engine is not in a swarm still has a manager's swarm state on disk. */
   managed(machine: MachineId, signal: AbortSignal): Promise<boolean>;
   /** Whether autolock encrypted the node's keys on its disk. */
   hasLockedKeys(machine: MachineId, signal: AbortSignal): Promise<boolean>;
@@ -43,7 +43,7 @@ interface SwarmStates
 
 /** Stops machines, and reads or writes the swarm state on the disks of stopped machines, as Docker documents it. */
 export function createSwarmStates({ host, owner, forget, failpoint }: MachinesOptions): SwarmStates {
-  /** Whether the machine runs. Refuses a machine that is not the cluster's. */
+  /** Whether the machine is running. Fails if it does not belong to the cluster. */
   async function runs(
     cluster: ClusterName,
     machine: MachineId,
@@ -105,7 +105,7 @@ export function createSwarmStates({ host, owner, forget, failpoint }: MachinesOp
       const call = { method: 'POST', path, query: { t: GRACE_S }, limitMs: STOP_LIMIT_MS } as const;
       return answer(machine, signal, async () => {
         if (setsAside) {
-          // Run by a shell, since small images have `mv` only as a part of it.
+          // Use a shell, because minimal images provide `mv` only as a part of it.
           const move = await execIn(host, machine, ['sh', '-c', 'mv -f "$0" "$0.aside"', PROOF], signal);
           await finished(move.resume(), { writable: false });
           if (await has(machine, PROOF, signal)) throw new Error(`${PROOF} could not be renamed`);
@@ -141,7 +141,7 @@ export function createSwarmStates({ host, owner, forget, failpoint }: MachinesOp
       const plain = unlocked(found.value, unlockKey);
       if (plain === null) return refused('the unlock key does not fit');
       if (plain === found.value) return ok(false);
-      // The locked key stays beside the new one, so that nothing is lost if the engine's host dies right now.
+      // Retain the encrypted key as a backup, in case the host crashes during the write.
       const body = tarOf({ [`${KEY}.locked`]: found.value, [KEY]: plain }, 0o600);
       const path = `/containers/${machine}/archive`;
       const write = { method: 'PUT', path, query: { path: KEYS }, body } as const;

@@ -8,15 +8,14 @@ import type { Records } from '../records.ts';
 import type { Labels } from './names.ts';
 import { listOwned, nameOf } from './world.ts';
 
-/** Things of this owner whose cluster has no record, e.g. because an operator did half of a deletion by hand. */
+/** Finds this owner's resources whose cluster has no record, e.g. after an incomplete manual deletion. */
 export async function observeUnrecorded(
   host: Engine,
   owner: string,
   records: Records,
   signal: AbortSignal,
 ): Promise<Result<readonly Stranger[], Problem>> {
-  // Records are read last. A record that is written meanwhile is then seen, so a cluster that is just being made does
-  // not count as a stranger.
+  // Read the records last, so that a cluster that is being created meanwhile is not reported as unmanaged.
   const owned = await answer("the host's Docker engine", signal, () => listOwned(host, owner, signal));
   if (!owned.ok) return owned;
   const known = await records.list(signal);

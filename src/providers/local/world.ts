@@ -4,7 +4,7 @@ import type { ClusterName } from '../../model/ids.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
 import { type Labels, labelFilter } from './names.ts';
 
-/** The fields that skep reads of the Engine API's lists. */
+/** The fields that skep reads from the Engine API's list responses. */
 
 export interface ContainerRow {
   readonly Id: string;
@@ -14,9 +14,9 @@ export interface ContainerRow {
   /** Seconds since the epoch, by the engine's clock. */
   readonly Created: number;
   readonly State: 'created' | 'running' | 'paused' | 'restarting' | 'removing' | 'exited' | 'dead';
-  /** For people: `Up 4 seconds`, `Exited (137) 2 minutes ago`. */
+  /** Human-readable: `Up 4 seconds`, `Exited (137) 2 minutes ago`. */
   readonly Status: string;
-  /** By the network's name. The id is the network that the container was last connected to, which may be gone. */
+  /** Keyed by network name. The ID is that of the last connected network, which may no longer exist. */
   readonly NetworkSettings: { readonly Networks: Readonly<Record<string, { readonly NetworkID: string }>> | null };
 }
 
@@ -38,7 +38,7 @@ export function listContainers(host: Engine, labels: Labels, signal: AbortSignal
   );
 }
 
-/** Containers whose names begin like this cluster's, of any owner. */
+/** Lists containers of any owner whose names have this cluster's prefix. */
 export function listNamesakes(
   host: Engine,
   cluster: ClusterName,
@@ -58,7 +58,7 @@ export function listNetworks(host: Engine, labels: Labels, signal: AbortSignal):
   return host.call({ method: 'GET', path: '/networks', query: { filters: labelFilter(labels) } }, signal);
 }
 
-/** @param isUnused lists only volumes that no container uses, not even one that is just being made */
+/** @param isUnused list only volumes that no container uses, including one that is still being created */
 export const listVolumes = (host: Engine, labels: Labels, signal: AbortSignal, isUnused = false) =>
   volumesBy(host, { ...labelFilter(labels), ...(isUnused && { dangling: ['true'] }) }, signal);
 

@@ -8,16 +8,16 @@ import { isSameJson } from '../../model/same-json.ts';
 import { wayTo } from './ssh/ssh-args.ts';
 import type { Tunnels } from './ssh/tunnels.ts';
 
-/** How many streams to one engine stay open between calls. A look asks four things at once. */
+/** Keep-alive connections per engine. An observation sends four requests concurrently. */
 const KEEP = 4;
 
-/** The engines of hosts. When the way to a host changes, skep takes it for another engine. */
+/** Engine clients for hosts. A client is replaced when its host's SSH settings change. */
 export interface Connections {
   to(cluster: ClusterName, machine: MachineId): Engine;
   /**
-   * Resolves when the first attempt to reach an engine is over, whether it succeeded or not. An answer has its own time
-   * limit, and ssh to a hundred hosts takes longer than that. skep does not wait for later attempts, since one that
-   * hangs would delay each look.
+   * Resolves when the first connection attempt to an engine has succeeded or failed. Connecting to a hundred hosts
+   * takes longer than a request timeout allows. Later attempts are not awaited, because one that hangs would delay
+   * every observation.
    */
   tried(cluster: ClusterName, machine: MachineId, signal: AbortSignal): Promise<void>;
   close(): void;
@@ -48,7 +48,7 @@ export function createConnections(places: SshMachines, tunnels: Tunnels, clock: 
           return tunnels.connect(wayTo(place), signal).catch((error: Error) => {
             if (!(error instanceof NotReached)) throw error;
             const message = withName(error.message, cluster);
-            // Its class tells more, such as that there is no Docker yet.
+            // Prefer the original error: its subclass carries more information, e.g. that Docker is not installed.
             throw message === error.message ? error : new NotReached(message, error.silence);
           });
         },

@@ -7,9 +7,9 @@ import { LABEL } from '../../model/swarm/labels.ts';
 import type { Info } from '../swarm/engine-view.ts';
 
 /**
- * Copies of the record on the managers' own engines, as labels of empty volumes. They can be read when the swarm does
- * not answer because it is not founded yet, has no leader, or is lost. Labels cannot change, so each revision is a new
- * volume. Docker gives each name only once.
+ * Copies of the record on each manager's engine, stored as labels of empty volumes. They remain readable while the
+ * swarm is not yet initialized, has no leader, or is lost. Labels are immutable, so each revision is a new volume.
+ * Volume names are unique, so only one writer can create a revision.
  */
 
 export interface Copy {
@@ -24,7 +24,7 @@ export interface Whose {
 
 const revisionOf = ({ Labels }: LabelledVolume): number => Number(Labels?.[LABEL.revision] ?? 0);
 
-/** The copies of all clusters, the newest first. */
+/** The copies of all clusters, newest first. */
 async function allCopies(engine: Engine, signal: AbortSignal): Promise<readonly LabelledVolume[]> {
   const volumes = await listVolumes(engine, { label: [LABEL.record] }, signal);
   return [...volumes].sort((a, b) => revisionOf(b) - revisionOf(a));
@@ -36,23 +36,23 @@ const isOf = ({ Labels }: LabelledVolume, { owner, cluster }: Whose): boolean =>
 const listed = async (engine: Engine, whose: Whose, signal: AbortSignal): Promise<readonly LabelledVolume[]> =>
   (await allCopies(engine, signal)).filter((volume) => isOf(volume, whose));
 
-/** The newest copy. Null: there is none. */
+/** Returns the newest copy, or null if there is none. */
 export async function readCopy(engine: Engine, whose: Whose, signal: AbortSignal): Promise<Copy | null> {
   const [newest] = await listed(engine, whose, signal);
   return newest ? { revision: revisionOf(newest), text: newest.Labels?.[LABEL.record] ?? '' } : null;
 }
 
 /**
- * A host keeps the record of only one cluster. It still has the record of another one, which was released or lost while
- * the host was silent.
+ * A host stores the record of only one cluster. Thrown if it still has that of another, which was released or lost
+ * while the host was unreachable.
  */
 export class KeepsAnother extends Error {}
 
-/** What people do about the record of another cluster that is in the way. */
+/** Describes the conflicting record and how to remove it. */
 async function whatKeeps(engine: Engine, machine: MachineId, other: LabelledVolume, signal: AbortSignal) {
   const { [LABEL.owner]: owner = 'nobody', [LABEL.cluster]: cluster = '' } = other.Labels ?? {};
   const whose = `${machine} keeps the record of ${cluster}: ${whoseItIs({ owner, cluster })}`;
-  // A swarm that has lost its leader is recovered with this copy. Such a manager may not even say that it is in a swarm.
+  // Recovering a leaderless swarm needs this copy, and such a manager may not even report that it is in a swarm.
   const info = await engine.call<Info>({ method: 'GET', path: '/info' }, signal).catch(() => null);
   const isLeftover = info?.Swarm.LocalNodeState === 'inactive';
   return isLeftover
@@ -60,7 +60,7 @@ async function whatKeeps(engine: Engine, machine: MachineId, other: LabelledVolu
     : whose;
 }
 
-/** Writes a copy and removes the older ones. False: another writer wrote that revision first. */
+/** Writes a copy and removes the older ones. Returns false if another writer created that revision first. */
 export async function writeCopy(
   engine: Engine,
   whose: Whose & { readonly machine: MachineId },
@@ -75,7 +75,7 @@ export async function writeCopy(
     [LABEL.cluster]: whose.cluster,
     [LABEL.revision]: String(revision),
     [LABEL.record]: text,
-    // It holds no data that an operator needs, so it does not hold the machine back.
+    // The volume holds no user data, so it must not block removal of the machine.
     [LABEL.data]: 'discard',
   };
   if (!(await claimVolume(engine, `skep-record-${revision}`, labels, nonce, signal))) return false;

@@ -5,19 +5,19 @@ import { placesSchema, type SshMachine, type SshMachines } from '../../model/hos
 import type { ClusterName } from '../../model/ids.ts';
 import type { Copy } from './copies.ts';
 
-/** Texts by the names of clusters, in the state directory or in a table that several controllers share. */
+/** A text store keyed by cluster name, in the state directory or in a table that several controllers share. */
 export interface TextStore {
   clusters(): Promise<readonly string[]>;
-  /** Null: there is none. */
+  /** Returns null if there is no entry. */
   read(cluster: string): Promise<string | null>;
   write(cluster: string, text: string): Promise<void>;
   remove(cluster: string): Promise<void>;
-  /** Where a person finds the text. */
+  /** The entry's location, for messages. */
   where(cluster: string): string;
   close(): Promise<void>;
 }
 
-/** Notes in a directory, which is made with the first one. */
+/** A store backed by a directory, which is created on the first write. */
 export function textsIn(directory: string): TextStore {
   const pathOf = (cluster: string): string => join(directory, `${cluster}.json`);
   return {
@@ -43,17 +43,17 @@ export function textsIn(directory: string): TextStore {
 }
 
 /**
- * What skep notes about each cluster. First, how its hosts are reached: commands know only the cluster's name, and a
- * document may go before its hosts do. Second, a further copy of its record, for the case that all managers are lost.
- * While the managers are there, skep does not need that copy. All of this rejects when a shared table does not answer.
+ * skep's persisted state for each cluster. It holds the hosts' connection details, because commands know only the
+ * cluster's name and a spec may be removed before its hosts. It also holds a copy of the record, which is needed only
+ * if all managers are lost. Every method rejects if a shared table is unreachable.
  */
 export interface HostStore {
-  /** Gives `places` what is noted about a cluster, once, and again if they do not know it any more. */
+  /** Loads a cluster's hosts into `places` on first use, and again if `places` no longer has them. */
   recall(cluster: ClusterName): Promise<void>;
   recallAll(): Promise<void>;
-  /** The record as it is noted now. Null: there is none, e.g. because an operator released the cluster. */
+  /** The stored record. Null if there is none, e.g. because an operator released the cluster. */
   copyOf(cluster: ClusterName): Promise<Copy | null>;
-  /** Notes what `places` know now, and the record. Null removes the whole note. */
+  /** Stores the current `places` and the record. Null deletes the entry. */
   note(cluster: ClusterName, copy: Copy | null): Promise<void>;
 }
 
@@ -89,7 +89,7 @@ export function createHostStore(notes: TextStore, places: SshMachines): HostStor
   };
 }
 
-/** Null: there is no note, or a newer skep wrote it. */
+/** Returns null if there is no entry or a newer skep wrote it. */
 function parseNote(text: string): Note | null {
   try {
     return noteSchema.safeParse(JSON.parse(text)).data ?? null;

@@ -3,16 +3,16 @@ import type { ClusterName } from '../../model/ids.ts';
 import type { MachineRequest } from '../../model/step.ts';
 import type { ClusterDocument } from '../provider.ts';
 
-/** Lists the machines of clusters, and knows whose each one is: a document of people, or a cloud. */
+/** The source of a cluster's machines and their ownership: either the cluster spec or a cloud. */
 export interface Inventory {
-  /** Takes over what a document says of its machines. */
+  /** Registers the machines that a cluster spec declares. */
   declare(document: ClusterDocument): void;
-  /** Which clusters the machines serve, where the swarm does not tell: see `needsClaim`. */
+  /** Reads the claims of machines whose cluster cannot be determined from the swarm: see `needsClaim`. */
   claims(
     cluster: ClusterName,
     seen: Pick<HostsSeen, 'hosts' | 'members' | 'swarm'>,
     signal: AbortSignal,
   ): Promise<HostsSeen['claims']>;
-  /** Marks a machine as one of this cluster, before it is in the cluster's swarm. */
+  /** Claims a machine for this cluster before it joins the swarm. */
   claim(cluster: ClusterName, request: MachineRequest, signal: AbortSignal): Promise<void>;
 }

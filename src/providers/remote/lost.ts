@@ -18,9 +18,9 @@ import { mayLeave } from './may-leave.ts';
 import { wayTo } from './ssh/ssh-args.ts';
 import type { Tunnels } from './ssh/tunnels.ts';
 
-/** A manager whose swarm has no leader takes up to 20 s to say anything about itself. */
+/** On a manager whose swarm has no leader, `GET /info` takes up to 20 s. */
 const INFO_LIMIT_MS = 30_000;
-/** A look does not wait that long: a later one gets the answer. Our choice. */
+/** How long an observation waits. A slower response is used by a later observation. */
 const PATIENCE_MS = 1_000;
 
 interface LostOptions {
@@ -30,19 +30,19 @@ interface LostOptions {
   readonly tunnels: Pick<Tunnels, 'isOff'>;
   readonly startAnew: SwarmStates['startAnew'];
   readonly claim: Inventory['claim'];
-  /** Called when a manager has said what it is after the look that asked. */
+  /** Called when a manager responds after the observation has stopped waiting. */
   readonly onAnswer: (cluster: ClusterName) => void;
   readonly clock: Clock;
   readonly closed: AbortSignal;
 }
 
-/** Managers that were given up as lost (`model/hosts/lost.ts`): what they are now, and how skep cleans them. */
+/** Observes and cleans up managers that were declared lost (`model/hosts/lost.ts`). */
 export interface LostHosts {
-  /** The managers that answer again. Strangers are in another swarm now. */
+  /** Finds the lost managers that are reachable again. `strangers` are those now in another swarm. */
   back(ref: SwarmRef, goneOn: GoneOn, signal: AbortSignal): Promise<Back>;
   /**
-   * The same swarm port, with two differences: a host leaves only the swarm in which skep saw it, and a lost manager can
-   * also leave while its engine is stopped. skep then claims that manager for its cluster.
+   * Wraps `leave`: a host leaves only the swarm in which skep observed it, and a lost manager can leave even while its
+   * engine is stopped. skep then claims that manager for its cluster.
    */
   left(swarm: Swarm): Swarm;
 }
@@ -51,14 +51,14 @@ export function createLostHosts(options: LostOptions): LostHosts {
   const { owner, places, connections, tunnels, startAnew, claim, onAnswer, clock, closed } = options;
   const asked = new WeakMap<Engine, Promise<Info | null>>();
 
-  /** Asks only one question at a time, and uses each answer once. Null: no answer yet. */
+  /** Keeps one request in flight per engine and uses each response once. Returns null if there is no response yet. */
   async function infoOf(cluster: ClusterName, engine: Engine, signal: AbortSignal): Promise<Info | null> {
     const call = { method: 'GET', path: '/info', limitMs: INFO_LIMIT_MS } as const;
     const going = asked.get(engine) ?? engine.call<Info>(call, closed).catch(() => null);
     asked.set(engine, going);
     const over = new AbortController();
     const waited = clock.sleep(PATIENCE_MS, AbortSignal.any([signal, over.signal])).then(() => undefined);
-    waited.catch(() => {}); // it answered
+    waited.catch(() => {}); // aborted when the engine responds
     try {
       const info = await Promise.race([going, waited]);
       if (info !== undefined) asked.delete(engine);
@@ -69,7 +69,7 @@ export function createLostHosts(options: LostOptions): LostHosts {
     }
   }
 
-  /** True: skep stopped its engine. A text: why the host does not answer. */
+  /** Returns whether skep stopped the engine, or a string with the reason why the host is unreachable. */
   async function isStopped(cluster: ClusterName, { machine }: Lost, signal: AbortSignal): Promise<boolean | string> {
     const place = places.find(cluster, machine);
     if (place === null) return places.words.lacks('it');
@@ -91,7 +91,7 @@ export function createLostHosts(options: LostOptions): LostHosts {
       if (off === true) return { id, as: 'stopped' };
       return { away: [id, off === false ? 'its Docker does not answer' : off] };
     }
-    // The engine cannot say which swarm it was in, but it has skep's record.
+    // If the engine cannot report which swarm it was in, a copy of skep's record identifies it.
     const { NodeID, LocalNodeState, Cluster } = info.Swarm;
     const isMute = LocalNodeState !== 'inactive' && (NodeID === '' || (goneOn.isNone === true && !Cluster?.ID));
     const copy = isMute ? await answer(id, signal, () => readCopy(engine, { owner, cluster }, signal)) : null;
@@ -124,7 +124,7 @@ export function createLostHosts(options: LostOptions): LostHosts {
         const { pool, zone } = place.line;
         const at = pool ?? MANAGERS;
         const request = { id: machine, pool: at, zone, hash: machineHashOf(spec, at) };
-        // The host was in the cluster before, so containers of other people must not keep it out now.
+        // The host was already in the cluster, so unrelated containers must not prevent the claim.
         return answer(machine, signal, () => claim(cluster, request, signal));
       },
     }),

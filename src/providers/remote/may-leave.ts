@@ -6,12 +6,12 @@ import type { MachineId } from '../../model/ids.ts';
 import type { Problem } from '../../model/problem.ts';
 import type { Info } from '../swarm/engine-view.ts';
 
-/** A manager whose swarm has no leader takes up to 20 s to say anything about itself. */
+/** On a manager whose swarm has no leader, `GET /info` takes up to 20 s. */
 const INFO_LIMIT_MS = 30_000;
 
 /**
- * Asked right before skep makes a host leave its swarm. Its people may have moved the host to another swarm since the
- * last look: then the answer is a conflict, and the next look judges the host anew.
+ * Checked just before skep makes a host leave its swarm. An operator may have moved the host to another swarm since the
+ * last observation. The result is then a conflict, and the next observation reevaluates the host.
  */
 export async function mayLeave(
   engine: Engine,

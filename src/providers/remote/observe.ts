@@ -33,9 +33,9 @@ import type { Returns } from './returns.ts';
 import { wayTo } from './ssh/ssh-args.ts';
 import type { Tunnels } from './ssh/tunnels.ts';
 
-/** How long skep waits for one engine. A frozen host delays everything that goes through its ssh until ssh gives up. */
+/** Timeout per engine. A frozen host blocks all requests on its SSH connection until ssh times out. */
 const ENGINE_LIMIT_MS = 5_000;
-/** How long skep waits before it also asks the next manager. Our choice: ten times a usual answer. */
+/** Delay before a hedged request goes to the next manager: ten times the usual response time. */
 const PATIENCE_MS = 500;
 
 export interface ObserveOptions {
@@ -45,15 +45,15 @@ export interface ObserveOptions {
   readonly connections: Connections;
   readonly swarmEvents: SwarmEvents;
   readonly returns: Returns;
-  /** Null: engines stay as they are, and another machine takes the place of an outdated one. */
+  /** Null if outdated machines are replaced instead of upgraded in place. */
   readonly staleness: Staleness | null;
   readonly signs: Signs;
   readonly networks: Pick<Networks, 'of'>;
   readonly images: Images;
-  /** Null: skep does not restart these machines. */
+  /** Null if skep does not reboot these machines. */
   readonly restarts: Restarts | null;
   readonly lostHosts: LostHosts;
-  /** Whether skep stopped the engine there. */
+  /** Whether skep stopped the host's engine. */
   readonly isOff: Tunnels['isOff'];
   readonly lack: Tunnels['lack'];
   /** See `SwarmOptions`. */
@@ -63,14 +63,14 @@ export interface ObserveOptions {
 }
 
 /**
- * By name: how many ms skep waits for hosts of which something else says that they are off. 0: they are not asked. Others get
- * the time that a host needs.
+ * Timeouts in ms, by host name, for hosts that another source reports as powered off. 0 skips the host. Unlisted hosts
+ * get the normal timeout.
  */
 export type Patience = ReadonlyMap<string, number>;
 
 type Things = readonly LocalThing[] | null;
 
-/** Asks every host by itself, and then asks one manager of the record's swarm which members it lists. */
+/** Queries each host directly, then reads the member list from one manager of the record's swarm. */
 export function createObserve(options: ObserveOptions) {
   const {
     owner,
@@ -115,9 +115,9 @@ export function createObserve(options: ObserveOptions) {
       if (missing?.engine === 'bare') return { ...none, detail: missing.message, isBare: true };
       const off = await answer(id, signal, () => isOff(wayTo(place), signal));
       if (off.ok && off.value) return { ...none, detail: 'skep stopped its engine', isOff: true };
-      // The greeting came over a living ssh.
+      // The greeting arrived, so the SSH connection works.
       if (off.ok) return { ...none, detail: detailOf(view.problem), silence: { kind: 'docker-silent' } };
-      // The engine's own limit may end before ssh says why.
+      // The engine request may time out before ssh reports the cause.
       const said = [view.problem, off.problem].find((each) => each.kind === 'unreachable' && each.silence);
       const silence = said?.kind === 'unreachable' ? said.silence : undefined;
       return { ...none, detail: detailOf(said ?? view.problem), ...(silence && { silence }) };
@@ -135,7 +135,7 @@ export function createObserve(options: ObserveOptions) {
     };
   }
 
-  /** Null: no manager of this swarm answers. */
+  /** Returns null if no manager of this swarm responds. */
   async function membersOf(
     cluster: ClusterName,
     swarm: SwarmId | null,
@@ -152,8 +152,8 @@ export function createObserve(options: ObserveOptions) {
   }
 
   /**
-   * Looks at the disk of a manager that is in no swarm while no manager answers. That disk may hold the last copy of
-   * the swarm.
+   * Checks the disk of a manager that is not in a swarm. While no manager responds, that disk may hold the last copy of
+   * the swarm state.
    */
   async function withDisk(cluster: ClusterName, host: SeenHost, signal: AbortSignal): Promise<SeenHost> {
     const { engine, place, id } = host;
@@ -162,7 +162,7 @@ export function createObserve(options: ObserveOptions) {
     return holdsSwarm ? { ...host, engine: { ...engine, holdsSwarm } } : host;
   }
 
-  /** Whose records other swarms have, by the ids of the managers that say it. */
+  /** Reads the record owners of other swarms, keyed by the node ID of the reporting manager. */
   async function keepersOf(
     cluster: ClusterName,
     swarm: SwarmId | null,

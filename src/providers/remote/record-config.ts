@@ -2,14 +2,10 @@ import type { Engine, EngineCall } from '../../docker/engine.ts';
 import type { Survey } from '../../model/hosts/survey.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
 
-/**
- * The name of the config in the swarm. A swarm can have only one config of this name, so the skep that makes it first
- * keeps the swarm.
- */
+/** The name of the swarm config. Config names are unique, so the skep that creates it first manages the swarm. */
 const NAME = 'skep-record';
 /**
- * The content of the config. It cannot change, but its labels can. `docker config inspect` shows it to an operator who
- * wonders what it is.
+ * The config's data, which `docker config inspect` shows to operators. The data is immutable, but the labels are not.
  */
 const CONTENT = 'The labels of this config hold what skep knows about this swarm. skep release removes it.\n';
 
@@ -24,7 +20,7 @@ export interface Config {
   readonly Spec: ConfigSpec;
 }
 
-/** The owner and cluster of the record in this manager's swarm. Null: there is no record. */
+/** The owner and cluster of the record in this manager's swarm. Null if there is no record. */
 export async function keeperIn(engine: Engine, signal: AbortSignal): Promise<Survey['keptBy']> {
   const config = await configIn(engine, signal);
   const { [LABEL.owner]: owner = '', [LABEL.cluster]: cluster = '' } = config?.Spec.Labels ?? {};
@@ -39,7 +35,7 @@ export async function configIn(engine: Engine, signal: AbortSignal): Promise<Con
 
 export const labelsOf = (config: Config | null): Readonly<Record<string, string>> => config?.Spec.Labels ?? {};
 
-/** The request that writes these labels. The swarm refuses it when somebody wrote others since `config` was read. */
+/** Builds the request that writes these labels. The swarm rejects it if the config has changed since it was read. */
 export function labelling(config: Config | null, Labels: Readonly<Record<string, string>>): EngineCall {
   if (config === null) {
     const body = { Name: NAME, Labels, Data: Buffer.from(CONTENT).toString('base64') };

@@ -19,23 +19,23 @@ interface RecordCopiesOptions {
   readonly keepersOf: (cluster: ClusterName) => readonly MachineId[];
 }
 
-/** The copies of records outside the swarm: on the engines of its managers, and in skep's own notes. */
+/** Manages the copies of records outside the swarm: on the managers' engines and in skep's host store. */
 export function createRecordCopies(options: RecordCopiesOptions) {
   const { owner, places, store, connections, random, keepersOf } = options;
 
-  /** The other owner whose copy this is. Null: it is skep's own, or there is none. */
+  /** The owner of a foreign copy. Null if the copy is this skep's or does not exist. */
   function otherOwnerOf(cluster: ClusterName, copy: Copy | null): Keeper | null {
     const record = copy && readRecord(cluster, copy.text);
     return record?.ok && record.value.owner !== owner ? record.value : null;
   }
 
-  /** The copy in skep's own notes. A folder that was copied has those of another owner, which do not count. */
+  /** The copy in the host store. Ignores one of another owner, as found in a copied state directory. */
   async function notedCopy(cluster: ClusterName): Promise<Copy | null> {
     const copy = await store.copyOf(cluster);
     return otherOwnerOf(cluster, copy) ? null : copy;
   }
 
-  /** Whose notes these are, when they are not skep's own. Null: they are, or there are none. */
+  /** The owner of the copy in the host store. Null if it is this skep's or does not exist. */
   const otherOwner = async (cluster: ClusterName): Promise<Keeper | null> =>
     otherOwnerOf(cluster, await store.copyOf(cluster));
 
@@ -52,8 +52,8 @@ export function createRecordCopies(options: RecordCopiesOptions) {
   }
 
   /**
-   * When a swarm was begun again from one manager or from a backup, its record is an old one. The copies have what was
-   * agreed since. The state directory and the manager that answers have such copies.
+   * A swarm that was recovered from one manager or from a backup has an old record. Returns a newer copy from the state
+   * directory or the responding manager, if there is one.
    */
   async function newerThan(own: Copy, machine: MachineId, cluster: ClusterName, signal: AbortSignal): Promise<Copy> {
     const there = await answer(machine, signal, () =>
@@ -66,7 +66,7 @@ export function createRecordCopies(options: RecordCopiesOptions) {
     return newest !== own && isLaterOf(cluster, own, newest) ? newest : own;
   }
 
-  /** Removes the copies from all hosts that answer. Rejects when none does. */
+  /** Removes the copies from all reachable hosts. Rejects if every removal fails. */
   async function dropAll(cluster: ClusterName, signal: AbortSignal): Promise<void> {
     const drops = places.of(cluster).map(({ line }) => {
       const engine = connections.to(cluster, line.name as MachineId);
@@ -86,13 +86,14 @@ export function createRecordCopies(options: RecordCopiesOptions) {
     });
   };
 
-  /** Puts a copy on each manager that answers. Another one's failure keeps none from its copy. */
+  /** Writes a copy to each reachable manager. One failure does not affect the others. */
   const copyToAll = (cluster: ClusterName, next: ClusterRecord, signal: AbortSignal): Promise<unknown> =>
     Promise.all(copying(cluster, next, signal).map((write) => answer('a copy of the record', signal, write)));
 
   /**
-   * The same when no swarm decides which writer was first: the first of these managers in the document does. False:
-   * another writer was first. Null: all managers are silent, as the only manager is while skep reads it for a backup.
+   * Like `copyToAll`, for when there is no swarm to arbitrate between writers: the first reachable manager in the spec
+   * does instead. Returns false if another writer was first. Returns null if all managers are unreachable, as a sole
+   * manager is during its backup.
    */
   async function copyFirst(cluster: ClusterName, next: ClusterRecord, signal: AbortSignal): Promise<boolean | null> {
     const tries = copying(cluster, next, signal);
@@ -113,10 +114,7 @@ export function createRecordCopies(options: RecordCopiesOptions) {
   return { otherOwner, notedCopy, newestCopy, newerThan, copyToAll, copyFirst, dropAll };
 }
 
-/**
- * Whether a copy continues this record. A cluster that was released and adopted again counts its revisions from the
- * beginning.
- */
+/** Whether a copy continues this record. Revisions start over when a cluster is released and adopted again. */
 function isLaterOf(cluster: ClusterName, before: Copy, after: Copy): boolean {
   const [then, now] = [before, after].map(({ text }) => readRecord(cluster, text));
   if (!then?.ok || !now?.ok) return false;

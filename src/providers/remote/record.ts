@@ -28,15 +28,12 @@ import { type Config, configIn, labelling, labelsOf } from './record-config.ts';
 import { createRecordCopies } from './record-copies.ts';
 import { NoEngine } from './ssh/open-tunnel.ts';
 
-/** How long skep waits before it also asks the next manager. Our choice: ten times a usual answer. */
+/** Delay before a hedged request goes to the next manager: ten times the usual response time. */
 const PATIENCE_MS = 500;
-/**
- * How long a listing waits for one cluster. The controller reads no documents meanwhile, and the next listing asks
- * again. Our choice.
- */
+/** Timeout per cluster in a listing. The controller reads no specs meanwhile, and the next listing retries. */
 const LIST_LIMIT_MS = 3_000;
 
-/** What a manager says about the record in its swarm. */
+/** The record config as read through one manager. */
 interface RecordConfig {
   readonly through: Engine;
   readonly machine: MachineId;
@@ -44,7 +41,7 @@ interface RecordConfig {
 }
 
 export interface HostRecords extends Records {
-  /** Excludes a host for every skep that keeps this cluster. */
+  /** Excludes a host, for every skep that manages this cluster. */
   exclude(cluster: ClusterName, machine: MachineId, signal: AbortSignal): Promise<Result<void, Problem>>;
 }
 
@@ -61,23 +58,23 @@ export interface RecordsOptions {
 }
 
 /**
- * The record is kept as labels of a config in the swarm that it is about. Every manager can give it out, and the swarm
- * itself compares the version at each write. The record goes where the swarm goes, also into a new swarm that is forced
- * out of an old one. When no swarm answers, the copies on the managers' engines take its place.
+ * Stores the record as labels of a config in the cluster's own swarm. Any manager can serve it, and the swarm checks
+ * the version on each write. The record follows the swarm, including through `--force-new-cluster`. If the swarm is
+ * unavailable, the copies on the managers' engines are used instead.
  */
 export function createRecords(options: RecordsOptions): HostRecords {
   const { declare, owner, places, store, connections, ensureEngine, clock, random, failpoint } = options;
   const what = (cluster: ClusterName): string => `the record of ${cluster}`;
 
   /**
-   * Managers that the swarm went on without, according to the newest record that skep read. These managers have an old
-   * record, which may not look old.
+   * The lost managers, according to the newest record that skep has read. They hold a stale record that may appear
+   * current.
    */
   const lost = new Map<ClusterName, ReadonlySet<string>>();
   const noteLost = (cluster: ClusterName, record: ClusterRecord): void =>
     void lost.set(cluster, new Set(lostIn(record).map(({ machine }) => machine)));
 
-  /** The machines that may have a record: the managers, or all machines when the document names no managers. */
+  /** The machines that may have a record: the managers, or all machines if the spec names no managers. */
   function keepersOf(cluster: ClusterName): readonly MachineId[] {
     const all = places.of(cluster).filter(({ line }) => !lost.get(cluster)?.has(line.name));
     const managers = all.filter(({ line }) => line.pool === MANAGERS);
@@ -86,7 +83,7 @@ export function createRecords(options: RecordsOptions): HostRecords {
 
   const copies = createRecordCopies({ owner, places, store, connections, random, keepersOf });
 
-  /** Reads what the state directory knows, before skep asks any host. */
+  /** Loads the persisted state, before any host is contacted. */
   async function recall(cluster: ClusterName): Promise<void> {
     await store.recall(cluster);
     if (lost.has(cluster)) return;
@@ -96,8 +93,8 @@ export function createRecords(options: RecordsOptions): HostRecords {
   }
 
   /**
-   * Returns the first manager whose swarm has the record. If there is none, returns a manager of any swarm after all
-   * have answered. Null: no host is in a swarm. While a host is silent, skep cannot tell that there is no record.
+   * Returns the first manager whose swarm has the record. Otherwise, once all have responded, returns a manager of any
+   * swarm, or null if no host is in a swarm. While a host is unreachable, skep cannot conclude that there is no record.
    */
   async function ask(cluster: ClusterName, signal: AbortSignal): Promise<Result<RecordConfig | null, Problem>> {
     const asked = keepersOf(cluster);
@@ -107,12 +104,12 @@ export function createRecords(options: RecordsOptions): HostRecords {
     const trouble = troubles.find(({ kind }) => kind === 'no-leader') ?? troubles[0];
     const others = found.problem.filter((miss): miss is RecordConfig => miss !== 'no swarm' && 'config' in miss);
     if (!trouble) return ok(others[0] ?? null);
-    // Whose the swarm is helps more than that another manager is silent, or cut off from it.
+    // Reporting the swarm's owner is more useful than reporting an unreachable or partitioned manager.
     const theirs = others.find(({ config }) => config !== null);
     if (theirs) return refused(whoseSwarm(theirs), places.words.field);
     const [led] = others;
     if (led === undefined || trouble.kind !== 'no-leader') return fail(trouble);
-    // What a manager says that is cut off is not true of the swarm.
+    // A partitioned manager reports no leader although the swarm has one.
     const detail = `it reaches no leader, and ${led.machine} does: look at the network between the managers`;
     return fail({ kind: 'unreachable', what: 'a manager', detail, isAnswer: true });
   }
@@ -129,7 +126,7 @@ export function createRecords(options: RecordsOptions): HostRecords {
       signal,
       () => configIn(through, signal),
       (error) => {
-        // A host on which no engine ever ran keeps no record.
+        // A host that never ran an engine has no record.
         isOutside = isInNoSwarm(error) || (error instanceof NoEngine && error.engine === 'bare');
         return null;
       },
@@ -148,7 +145,7 @@ export function createRecords(options: RecordsOptions): HostRecords {
     return `${machine} is in a swarm: ${whoseItIs({ owner: whose, cluster: name })}`;
   }
 
-  /** The record that holds now, wherever it is kept. `kept`: the swarm that keeps it, or null. */
+  /** The current record, from any source. `kept` is the swarm that stores it, or null. */
   interface Standing extends Copy {
     readonly kept: RecordConfig | null;
   }
@@ -172,8 +169,8 @@ export function createRecords(options: RecordsOptions): HostRecords {
       return other ? refused(whoseItIs(other), places.words.field) : kept;
     }
     if (!kept.ok || kept.value === null) return ok({ ...copy, kept: null });
-    // This is a swarm without the record. It is the cluster's own swarm if skep founded it a moment ago where the copy
-    // says. Otherwise it belongs to other people.
+    // This swarm has no record. It is the cluster's own if skep has just initialized it on the founder that the copy
+    // names. Otherwise it is foreign.
     const record = readRecord(cluster, copy.text);
     const isFounded = record.ok && record.value.swarmId === null && record.value.founder === kept.value.machine;
     return ok(isFounded ? { ...copy, kept: kept.value } : kept.value);
@@ -185,8 +182,8 @@ export function createRecords(options: RecordsOptions): HostRecords {
     const found = await standing(cluster, signal);
     if (!found.ok) return found;
     if (found.value === null || !('text' in found.value)) {
-      // An operator gave the cluster back. A host that was silent meanwhile still has a copy, which must not count when the
-      // swarm has no leader one day.
+      // An operator released the cluster. A host that was unreachable then still has a copy, which must not be used if
+      // the swarm later loses its leader.
       if (lost.delete(cluster)) places.forget(cluster);
       return ok(null);
     }
@@ -201,11 +198,14 @@ export function createRecords(options: RecordsOptions): HostRecords {
 
   const noted = new Set<ClusterName>();
 
-  /** Who takes over from another computer has no note, and the commands beside it find the hosts only by one. */
+  /**
+   * A controller that takes over from another computer has no host store entry, which local commands need to find the
+   * hosts.
+   */
   async function noteFirst(cluster: ClusterName, { revision, text }: Copy): Promise<void> {
     if (noted.has(cluster)) return;
     noted.add(cluster);
-    // If this fails, the next write notes it.
+    // If this fails, the next write stores it.
     if ((await store.copyOf(cluster)) === null) await store.note(cluster, { revision, text }).catch(() => {});
   }
 
@@ -214,7 +214,7 @@ export function createRecords(options: RecordsOptions): HostRecords {
     if (retries.length > 0) places.pardon(cluster, Math.max(...retries.map(({ at }) => at)));
   }
 
-  /** Why this swarm can never take the record, even if skep tries again. Null: it can. */
+  /** Returns why this swarm can never store the record, even on retry, or null if it can. */
   async function objection(
     { machine, through, config }: RecordConfig,
     cluster: ClusterName,
@@ -246,7 +246,7 @@ export function createRecords(options: RecordsOptions): HostRecords {
     const kind = next === null ? 'forget-record' : 'write-record';
     await send(failpoint, kind, through, labelling(config, Labels), signal);
     if (next !== null || config === null) return;
-    // The update above decided which writer is first, since a removal compares no version.
+    // A delete has no version check, so the update above arbitrated between writers.
     await through.call({ method: 'DELETE', path: `/configs/${config.ID}` }, signal).catch(unless(404));
   }
 
@@ -262,18 +262,18 @@ export function createRecords(options: RecordsOptions): HostRecords {
     if (next) declare({ spec: next.spec, path: next.source.path });
     const found = await standing(cluster, signal);
     if (!found.ok) return found;
-    // What stands there has the excluded hosts as before.
+    // The stored record that was just read still lists the excluded hosts.
     pardon(cluster, next);
     const stands = found.value && 'text' in found.value ? found.value : null;
     const kept = stands ? stands.kept : (found.value as RecordConfig | null);
-    // skep may always write to a swarm that it founded itself.
+    // skep may always write to a swarm that it initialized itself.
     const detail = kept && !stands && (await objection(kept, cluster, next, signal));
     if (detail) return refused(detail, places.words.field);
     const conflict = fail({ kind: 'conflict', what: what(cluster) } as const);
     if ((stands?.revision ?? null) !== seen) return conflict;
     if (seen === null && next === null) return ok(undefined);
     if (kept === null && next !== null) {
-      // The managers' engines keep the record until there is a swarm, so the managers need engines first.
+      // Until there is a swarm, the managers' engines store the record, so they must be installed first.
       const ensured = await Promise.all(keepersOf(cluster).map((id) => ensureEngine(cluster, next.spec, id, signal)));
       const trouble = ensured.find((each) => !each.ok && each.problem.kind === 'refused');
       if (trouble) return trouble;
@@ -281,7 +281,7 @@ export function createRecords(options: RecordsOptions): HostRecords {
     let isAlone = false;
     if (kept) {
       await write(kept, cluster, next, revision, signal);
-      // The swarm has the record.
+      // The swarm has the record, so failures of the copies are ignored.
       await (next ? copies.copyToAll(cluster, next, signal) : copies.dropAll(cluster, signal)).catch(() => {});
     } else if (next === null) await copies.dropAll(cluster, signal);
     else {
@@ -293,7 +293,7 @@ export function createRecords(options: RecordsOptions): HostRecords {
     if (next === null) lost.delete(cluster);
     else noteLost(cluster, next);
     const noted = store.note(cluster, next && { revision, text: JSON.stringify(next) });
-    // If this fails and other copies exist, the record holds anyway, and the next write notes it.
+    // If other copies exist, a failure here is harmless, and the next write stores the record.
     await (isAlone ? noted : noted.catch(() => {}));
     return ok(undefined);
   }

@@ -2,10 +2,10 @@ import type { Clock } from '../../base/clock.ts';
 import type { ClusterName, MachineId } from '../../model/ids.ts';
 import type { RefusedMachine } from '../../model/observed.ts';
 
-/** A host that could not be taken into service is not tried again before: people need time to mend it. Our choice. */
+/** Delay before a host that could not be claimed is retried, which gives operators time to fix it. */
 const LASTS_MS = 30_000;
 
-/** Hosts that could not be taken into service a moment ago. Only a cache: losing it costs another try. */
+/** Hosts that recently could not be claimed. This is only a cache: losing it causes one extra attempt. */
 export interface Refusals {
   of(cluster: ClusterName): readonly RefusedMachine[];
   note(cluster: ClusterName, machine: MachineId, why: string): void;

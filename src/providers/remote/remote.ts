@@ -34,7 +34,7 @@ import { createReturns } from './returns.ts';
 import { wayTo } from './ssh/ssh-args.ts';
 import type { Tunnels } from './ssh/tunnels.ts';
 
-/** How long one machine may take to say whether it is a manager. Our choice. */
+/** Timeout for a machine to report whether it is a manager. */
 const DIAL_LIMIT_MS = 5_000;
 const PATIENCE_MS = 500;
 
@@ -44,9 +44,9 @@ export interface RemoteOptions {
   readonly places: SshMachines;
   readonly tunnels: Tunnels;
   readonly connections: Connections;
-  /** skep's notes on how machines are reached. `close` closes them. */
+  /** Persisted connection details of the machines. `close` closes this store. */
   readonly notes: TextStore;
-  /** True: engines are upgraded where they stand. False: another machine takes the place of an outdated one. */
+  /** True if engines are upgraded in place, false if outdated machines are replaced. */
   readonly upgradesEngines: boolean;
   readonly clock: Clock;
   readonly random: Random;
@@ -54,8 +54,8 @@ export interface RemoteOptions {
 }
 
 /**
- * The ports of a provider whose machines are reached by ssh. Making and ending machines is the
- * provider's own.
+ * The shared implementation of providers whose machines are reached over SSH. Each provider adds machine creation and
+ * removal.
  */
 export function createRemote(options: RemoteOptions) {
   const { owner, inventory, places, tunnels, connections, notes, upgradesEngines, clock, random, failpoint } = options;
@@ -75,7 +75,7 @@ export function createRemote(options: RemoteOptions) {
     clock,
     random,
     failpoint,
-    // The record of machines that skep makes is older than they are, and waits for none of them.
+    // If skep creates the machines, the record predates them and must not wait for them.
     ensureEngine: upgradesEngines ? ensureEngine : async () => ok(undefined),
   });
   const hints = createHints<ClusterName>();
@@ -95,7 +95,7 @@ export function createRemote(options: RemoteOptions) {
     if (place) signs.askAgain(cluster, wayTo(place));
   };
   const images = createImages(connections, { onFull: hints.give, onRoom }, clock, closing.signal);
-  // Another machine takes the place of one that skep makes.
+  // Machines that skep creates are replaced instead of rebooted.
   const restarts = upgradesEngines ? createRestarts(places, tunnels, signs) : null;
   const { managed, hasLockedKeys, startAnew, ...states } = createSwarmStates(places, tunnels, failpoint);
   const lostHosts = createLostHosts({
@@ -181,7 +181,7 @@ export function createRemote(options: RemoteOptions) {
     dial,
     reach,
     examineNetworks: networks.examine,
-    /** For the code that makes machines, or takes them into service. */
+    /** For the code that creates or claims machines. */
     refusals,
     ensureEngine,
     installEngine,

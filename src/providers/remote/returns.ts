@@ -6,22 +6,22 @@ import type { ClusterName } from '../../model/ids.ts';
 import type { Connections } from './connections.ts';
 
 /**
- * How often skep tries a silent host. A server takes a minute or two to start. One attempt costs 10 ms of CPU, and 150
- * ms if ssh gets as far as the handshake. Our choice.
+ * How often an unreachable host is polled. A server takes a minute or two to boot. One attempt costs 10 ms of CPU, or
+ * 150 ms if ssh reaches the handshake.
  */
 const EVERY_MS = 15_000;
-/** The same for managers that were given up: two that are back at once are a second swarm until skep takes them out of it. */
+/** Shorter for lost managers: two that return together form a second swarm until skep removes them from it. */
 const LOST_EVERY_MS = 5_000;
 const LIMIT_MS = 5_000;
 
 interface Awaited extends Pick<SeenHost, 'id' | 'engine'> {
-  /** Its swarm went on without it. */
+  /** The manager was declared lost, and its swarm continued without it. */
   readonly isLost?: true;
 }
 
-/** Waits for hosts that do not answer, since nothing else reports that a host is back. */
+/** Polls unreachable hosts, because nothing else reports that a host is back. */
 export interface Returns {
-  /** Call it at each look. */
+  /** Call this at every observation. */
   await(cluster: ClusterName, hosts: readonly Awaited[]): void;
 }
 
@@ -31,7 +31,7 @@ export function createReturns(
   clock: Clock,
   closed: AbortSignal,
 ): Returns {
-  /** Keys of cluster and name. skep stops waiting for a host when the host answers a look. */
+  /** The polled hosts, as `cluster/name`. Polling stops when an observation reaches the host. */
   const silent = new Set<string>();
 
   async function follow(cluster: ClusterName, { id, isLost }: Awaited, key: string): Promise<void> {
@@ -51,7 +51,7 @@ export function createReturns(
         else if (!silent.has(key) && hints.areHeard()) {
           silent.add(key);
           follow(cluster, host, key)
-            .catch(() => {}) // skep ends
+            .catch(() => {}) // skep is shutting down
             .finally(() => silent.delete(key));
         }
       }

@@ -9,7 +9,7 @@ import type { WorldStore } from './world-store.ts';
 type Done = Promise<Result<void, Problem>>;
 export type ActOn = ReturnType<typeof createActOn>;
 
-/** Applies acts to a world, a machine or a swarm. Each answers `gone` when its target does not exist. */
+/** Helpers that apply an action to a world, machine or swarm. Each returns `gone` if its target does not exist. */
 export function createActOn(worlds: WorldStore, signal: AbortSignal) {
   function onWorld(cluster: ClusterName, act: (world: World) => Result<void, Problem>): Done {
     return worlds.change(cluster, null, signal, ({ world }) => (world ? act(world) : gone(`world ${cluster}`)));
@@ -22,7 +22,7 @@ export function createActOn(worlds: WorldStore, signal: AbortSignal) {
       return ok(undefined);
     });
   }
-  /** Acts on the swarm that has most members, if it has a leader. */
+  /** Applies the action to the largest swarm, if that swarm has a leader. */
   function onSwarm(cluster: ClusterName, act: (swarm: WorldSwarm, world: World) => Result<void, Problem>): Done {
     return onWorld(cluster, (world) => {
       const [swarm] = [...world.swarms].sort((a, b) => b.members.length - a.members.length);

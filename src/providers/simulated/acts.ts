@@ -15,7 +15,7 @@ import type { WorldStore } from './world-store.ts';
 
 type Done = Promise<Result<void, Problem>>;
 
-/** What is missing is as `docker service create` would set it. */
+/** Omitted fields get the defaults of `docker service create`. */
 export interface NewService
   extends Partial<
     Omit<WorldService, 'id' | 'version' | 'name' | 'mode' | 'replicas' | 'forceUpdate' | 'update' | 'paused'>
@@ -23,7 +23,7 @@ export interface NewService
   readonly name: string;
   /** The number of tasks, or one task on every node. */
   readonly replicas: number | 'global';
-  /** The service is a job: its tasks end by themselves after `jobMs`. */
+  /** The service is a job, whose tasks complete after `jobMs`. */
   readonly job?: boolean;
 }
 
@@ -34,8 +34,8 @@ export interface MemberEdit {
 }
 
 /**
- * What nature and people do to a world, without the controller's knowledge. Each answers `gone` when its target does
- * not exist.
+ * Failures and manual operations that change a world without the controller's knowledge. Each returns `gone` if its
+ * target does not exist.
  */
 export function createActs(worlds: WorldStore, signal: AbortSignal = new AbortController().signal) {
   const on = createActOn(worlds, signal);

@@ -6,9 +6,9 @@ import { settleTasks } from './tasks.ts';
 import type { World } from './world.ts';
 
 /**
- * Lets everything happen that is due until `now`, each event at its own time, so that the result does not depend on how
- * often the world is read. Changes the given world. The same world and time give the same result. When `now` lies
- * before `world.at` (the wall clock was set back), nothing happens until the clock has caught up.
+ * Processes all events that are due by `now`, each at its own time, so that the result is deterministic and independent
+ * of how often the world is read. Mutates the world. If `now` is before `world.at` (the wall clock was set back),
+ * nothing happens until the clock catches up.
  */
 export function advance(world: World, now: number): void {
   for (let due = nextDue(world); due !== null && due <= now; due = nextDue(world)) {
@@ -18,7 +18,7 @@ export function advance(world: World, now: number): void {
   world.at = Math.max(world.at, now);
 }
 
-/** Works out all consequences of a change that was made at `world.at`. Call it after each change. */
+/** Applies all consequences of a change made at `world.at`. Call after every change. */
 export function settle(world: World): void {
   for (let changed = true; changed; ) {
     takeBack(world);
@@ -39,7 +39,7 @@ export function settle(world: World): void {
   settleWork(world);
 }
 
-/** When the next event happens by itself, wall time in ms; null: none will. */
+/** Wall time of the next scheduled event in ms, or null if there is none. */
 export function nextDue(world: World): number | null {
   let first: number | null = null;
   const due = (time: number | null | undefined): void => {

@@ -4,11 +4,10 @@ import { addThing, removeThing } from './things.ts';
 import type { World, WorldHelper, WorldMachine } from './world.ts';
 
 /**
- * Backups and copies in a simulated world. Of the data of a volume it knows only when it was last written, and until when a copy
- * of it has everything.
+ * Simulates backups and copies. A volume's content is modelled only by timestamps: its last write, and the point in
+ * time that a copy is complete up to.
  */
 
-/** Our choice. */
 const WORK_MS = 3_000;
 const BYTES = 1_000_000;
 
@@ -27,7 +26,7 @@ function mustBeFree(act: DataAct): readonly string[] {
 export const snapshotsIn = ({ copies = [] }: World): readonly Snapshot[] =>
   copies.flatMap(({ id, service, at, bytes, way, marks = [] }) => (way ? { id, service, at, bytes, way, marks } : []));
 
-/** The tasks on a machine that have a volume, also while they stop. */
+/** The tasks on a machine that mount a volume, including tasks that are stopping. */
 function usersOf({ swarms }: World, { membership }: WorldMachine, volume: string): readonly string[] {
   return swarms.flatMap(({ services, tasks }) =>
     tasks.flatMap(({ id, node, state, service }) => {
@@ -37,7 +36,7 @@ function usersOf({ swarms }: World, { membership }: WorldMachine, volume: string
   );
 }
 
-/** Ends what is due. What was under way on a machine that stopped has failed. */
+/** Completes the jobs that are due. A job fails if its machine stopped. */
 export function settleWork(world: World): void {
   for (const machine of world.machines) {
     const { helper } = machine;

@@ -8,7 +8,7 @@ import { gone, silent } from './problems.ts';
 import { isReached, machineOf } from './reach.ts';
 import type { World, WorldMachine } from './world.ts';
 
-/** The containers that copy the data of services. `data-work.ts` has what they do. */
+/** Simulates the helper containers that copy service data. Their effects are in `data-work.ts`. */
 export function createServiceData({ owner, worlds }: SimulatedOptions): ServiceData {
   function reach(world: World | null, id: MachineId): Result<WorldMachine, Problem> {
     const machine = world?.owner === owner ? machineOf(world, id) : undefined;

@@ -4,31 +4,31 @@ import type { ClusterName } from '../../model/ids.ts';
 import type { Problem } from '../../model/problem.ts';
 import { problemOf } from './problems.ts';
 
-/** One call of a port, before it takes effect. */
+/** A call to a provider interface, before it takes effect. */
 export interface Call {
   readonly port: 'infrastructure' | 'swarm' | 'records' | 'stacks' | 'data' | 'provider';
   readonly method: string;
-  /** Null for calls about no cluster in particular. */
+  /** Null for calls that are not about one cluster. */
   readonly cluster: ClusterName | null;
-  /** All arguments but the signal. */
+  /** All arguments except the signal. */
   readonly args: readonly unknown[];
 }
 
 export type Fault =
-  /** The call has no effect and answers this problem. */
+  /** The call has no effect and returns this problem. */
   | { readonly kind: 'refuse'; readonly problem: Problem }
-  /** The call takes effect later. If its signal aborts meanwhile, the call is rejected and never takes effect. */
+  /** The call is delayed. If its signal aborts first, it rejects and has no effect. */
   | { readonly kind: 'delay'; readonly ms: number }
-  /** The call takes effect, but its answer is lost: `unreachable`. */
+  /** The call takes effect, but the response is lost and it returns `unreachable`. */
   | { readonly kind: 'lose' }
-  /** The call is sent twice, and takes effect twice if it can. The answer is that of the first. */
+  /** The call is duplicated, and may take effect twice. Returns the first result. */
   | { readonly kind: 'twice' }
-  /** Answers what the same method last answered for this cluster; the first time it answers as usual. For reads. */
+  /** For reads: returns the method's previous result for this cluster. The first call behaves normally. */
   | { readonly kind: 'stale' }
-  /** The call takes effect, and its answer is changed, e.g. one machine of a view becomes `unknown`. */
+  /** The call takes effect and its result is modified, e.g. to make one machine `unknown`. */
   | { readonly kind: 'edit'; readonly edit: (answer: Result<unknown, Problem>) => Result<unknown, Problem> };
 
-/** Decides for each call what goes wrong. Called once for each call; null: nothing. */
+/** Chooses the fault to inject, or null for none. Called once per call. */
 export interface Faults {
   before(call: Call): Fault | null;
 }
@@ -38,8 +38,8 @@ export const noFaults: Faults = { before: () => null };
 type Method<A extends readonly unknown[], T> = (...args: A) => Promise<Result<T, Problem>>;
 
 /**
- * Wraps methods whose last argument is the signal and whose first may be a cluster. The wrapped method rejects when the
- * signal is aborted, applies the fault that `faults` decides on, and turns errors of files into problems.
+ * Wraps methods whose last argument is the signal and whose first may be a cluster. The wrapper rejects if the signal
+ * is aborted, injects the fault chosen by `faults`, and converts file errors to problems.
  */
 export function createGuard(faults: Faults, clock: Clock) {
   const lastAnswers = new Map<string, Result<unknown, Problem>>();

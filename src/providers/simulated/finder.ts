@@ -1,6 +1,6 @@
 /**
- * Like `all.find((one) => keyOf(one) === key)`, and remembers where it found what: for each event in a large world all of its machines and members
- * are asked for. Lists and their things may change meanwhile.
+ * An indexed `all.find((one) => keyOf(one) === key)`. Each event in a large world looks up every machine and member.
+ * The arrays and their elements may change between calls.
  */
 export function createFinder<T, K>(keyOf: (one: T) => K | undefined): (all: readonly T[], key: K) => T | undefined {
   const known = new WeakMap<readonly T[], { readonly places: Map<K | undefined, number>; readonly length: number }>();

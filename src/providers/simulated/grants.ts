@@ -11,8 +11,8 @@ import { DEMOTE_LEADER_MS, DEMOTE_MS, REJOIN_RAFT_MS, ROTATION_MS } from './time
 import { nextId, type World, type WorldMachine, type WorldMember, type WorldSwarm } from './world.ts';
 
 /**
- * What a swarm's managers allow and refuse, with swarmkit's messages (controlapi). The functions change the given
- * world.
+ * The operations that swarm managers accept or reject, with SwarmKit's error messages (controlapi). These functions
+ * mutate the world.
  */
 
 /** The swarm of this machine, if the machine is a manager and sees a leader. */
@@ -24,7 +24,8 @@ export function leading(world: World, machine: WorldMachine): Result<WorldSwarm,
 }
 
 /**
- * The founder leads at once. It is paused like every node that joins, so that no task starts on a node without labels.
+ * Initializes a swarm, led immediately by this machine. Like every new node, it is paused so that no task starts before
+ * it has labels.
  */
 export function found(world: World, machine: WorldMachine, asked: NewSwarmOptions): void {
   const id = nextId(world) as SwarmId;
@@ -40,9 +41,8 @@ export function found(world: World, machine: WorldMachine, asked: NewSwarmOption
 }
 
 /**
- * Raft forgets all peers but this one. They stay in the node list, wanted as managers. A manager that runs notices this
- * and joins raft again; the others stay in the list until they are removed. When `rootRotations` is not the number that
- * the swarm knows, the swarm begins a rotation.
+ * Removes all other Raft peers. They remain in the node list with the manager role. Those that are running rejoin Raft,
+ * and the rest stay listed until removed. A root CA rotation starts if `rootRotations` differs from the swarm's value.
  */
 export function forceNew(
   world: World,
@@ -58,7 +58,7 @@ export function forceNew(
     return refused('Swarm is encrypted and needs to be unlocked before it can be used.');
   }
   for (const other of world.machines) {
-    // This engine restarts its part of the swarm when raft went on without it, and has then forgotten the unlock key.
+    // The engine restarts its swarm component after Raft continues without it, and loses the unlock key.
     if (other !== machine && isLocked(world, other)) other.trouble ??= 'locked';
     delete other.isUnlocked;
   }

@@ -3,7 +3,7 @@ import type { Records } from '../records.ts';
 import type { Stacks } from '../stacks.ts';
 import type { createGuard } from './faults.ts';
 
-/** The ports with every call through the guard: there its faults take effect. */
+/** Wraps every method of the provider interfaces with fault injection. */
 
 type Guard = ReturnType<typeof createGuard>;
 

@@ -5,9 +5,8 @@ import type { World } from './world.ts';
 import type { Cause, WorldStore } from './world-store.ts';
 
 /**
- * Gives a hint when a world of this owner changed through this store, or by itself. For the second, it sleeps until the
- * next event is due, with one sleep for each world. It misses changes by other processes, and everything about a world
- * file that cannot be read.
+ * Calls `onHint` when one of the owner's worlds changes through this store or through a scheduled event. Keeps one
+ * timer per world for the next event. Misses changes by other processes, and ignores unreadable world files.
  */
 export function followHints(
   { owner, worlds, clock }: { owner: string; worlds: WorldStore; clock: Clock },
@@ -57,6 +56,6 @@ function readQuietly(worlds: WorldStore, cluster: ClusterName): World | null {
   try {
     return worlds.read(cluster);
   } catch {
-    return null; // a look at this cluster reports the error; a hint cannot
+    return null; // observing the cluster reports the error, which a hint cannot
   }
 }

@@ -13,7 +13,7 @@ import { NOTHING_SHARED, viewMachine, viewShared } from './view.ts';
 import { createWorld, nextAddress, UNLOCK_KEY, type World, type WorldMachine } from './world.ts';
 import type { Cause, Draft, WorldStore } from './world-store.ts';
 
-/** Engine version of machines whose spec names none. Our choice: the newest that was measured. */
+/** Default engine version: the newest that was measured. */
 const ENGINE_VERSION = '28.5.2';
 
 const NO_DISK = 'a simulated machine has no disk that swarm state could lie on';
@@ -26,8 +26,7 @@ export interface SimulatedOptions {
 
 export function createInfrastructure({ owner, worlds, random }: SimulatedOptions): Omit<Infrastructure, 'hints'> {
   /**
-   * Changes this owner's world; refuses a world of another owner. If the world does not exist, `act` decides whether to
-   * make it.
+   * Mutates this owner's world, and refuses another owner's. If there is no world, `act` decides whether to create it.
    */
   function change<T = void>(
     ref: ClusterRef,
@@ -41,7 +40,8 @@ export function createInfrastructure({ owner, worlds, random }: SimulatedOptions
   }
 
   /**
-   * Makes a machine in two changes, as real engines do: a crash between them leaves a machine that was never started.
+   * Creates and starts a machine in two steps, like a real engine. A crash between them leaves a machine that was never
+   * started.
    */
   async function make(ref: ClusterRef, request: MachineRequest, signal: AbortSignal): Promise<Result<void, Problem>> {
     let isNew = false;
@@ -132,7 +132,7 @@ function viewFor(owner: string, world: World): InfrastructureView {
   return { machines, shared: viewShared(world), strangers: [] };
 }
 
-/** @param version of its engine; null: the newest */
+/** @param version the engine version, or null for the newest */
 export function newMachine(world: World, version: string | null, request: MachineRequest, now: number): WorldMachine {
   const { id, pool, zone, hash } = request;
   return {

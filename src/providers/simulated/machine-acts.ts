@@ -8,7 +8,7 @@ import { addThing, removeThing } from './things.ts';
 import { BOOT_MS, HEAL_MANAGER_MS, HEAL_MS, RESTART_MS, THAW_MS } from './times.ts';
 import type { World, WorldMachine } from './world.ts';
 
-/** Acts on machines and on what carries them. */
+/** Actions on machines and their shared infrastructure. */
 export function createMachineActs({ onWorld, onMachine }: ActOn) {
   function onZone(cluster: ClusterName, zone: string, act: (machine: WorldMachine, world: World) => void) {
     return onWorld(cluster, (world) => {
@@ -26,7 +26,7 @@ export function createMachineActs({ onWorld, onMachine }: ActOn) {
       onMachine(cluster, id, (_machine, world) => {
         world.machines = world.machines.filter((machine) => machine.id !== id);
       }),
-    /** `docker run` on the machine: a container that the swarm does not know. */
+    /** `docker run` on the machine, creating a standalone container. */
     runContainer: (cluster: ClusterName, id: MachineId, name: string) =>
       onMachine(cluster, id, (machine, world) => addThing(machine, { kind: 'container', name, at: world.at })),
     /** `docker rm` on the machine. */
@@ -35,7 +35,7 @@ export function createMachineActs({ onWorld, onMachine }: ActOn) {
     /** `docker volume rm` on the machine. */
     removeVolume: (cluster: ClusterName, id: MachineId, name: string) =>
       onMachine(cluster, id, (machine) => removeThing(machine, 'volume', name)),
-    /** The machine is told that it will be taken away, as a cloud does. A later notice replaces an earlier one. */
+    /** Sends the machine a termination notice, as a cloud provider does. A later notice replaces an earlier one. */
     announce: (cluster: ClusterName, id: MachineId, leaving: Leaving) =>
       onMachine(cluster, id, (machine) => void Object.assign(machine, { leaving })),
     /** The laptop restarts, so all machines stop. */
@@ -44,7 +44,7 @@ export function createMachineActs({ onWorld, onMachine }: ActOn) {
         for (const machine of world.machines) if (machine.state !== 'made') halt(machine, 'exited (255)');
         return ok(undefined);
       }),
-    /** The machine's processes stand still, and its engine does not answer. */
+    /** Freezes the machine's processes, so its engine stops responding. */
     freeze: (cluster: ClusterName, id: MachineId) =>
       onMachine(cluster, id, (machine) => void Object.assign(machine, { frozen: true })),
     thaw: (cluster: ClusterName, id: MachineId) =>
@@ -52,20 +52,23 @@ export function createMachineActs({ onWorld, onMachine }: ActOn) {
         Object.assign(machine, { frozen: false, rejoinMs: { member: THAW_MS, peer: THAW_MS } });
       }),
     /**
-     * The machine loses its network. Machines of the same `island` still reach each other. The provider can still ask
-     * its engine about itself.
+     * Partitions the machine from the network. Machines in the same `island` still reach each other, and the provider
+     * can still query its engine.
      */
     cutOff: (cluster: ClusterName, id: MachineId, island: string = id) =>
       onMachine(cluster, id, (machine) => void Object.assign(machine, { island })),
     heal: (cluster: ClusterName, id: MachineId) => onMachine(cluster, id, reconnect),
-    /** An operator removed a part of what carries the machines. */
+    /** An operator deletes part of the shared infrastructure. */
     damageInfrastructure: (cluster: ClusterName, damage: string) =>
       onWorld(cluster, (world) => {
         if (!world.carriers) return gone('the infrastructure');
         world.carriers.damage = damage;
         return ok(undefined);
       }),
-    /** A member restarted while autolock is on. Its engine answers, but is in no swarm until an operator unlocks it. */
+    /**
+     * A member restarts with autolock enabled. Its engine responds, but stays out of the swarm until an operator
+     * unlocks it.
+     */
     lock: (cluster: ClusterName, id: MachineId) =>
       onMachine(cluster, id, (machine, world) => {
         if (machine.membership) Object.assign(machine, { trouble: 'locked', bootedAt: world.at });
@@ -75,7 +78,7 @@ export function createMachineActs({ onWorld, onMachine }: ActOn) {
         delete machine.trouble;
         machine.rejoinMs = { member: RESTART_MS, peer: RESTART_MS };
       }),
-    /** A member's certificate expired. The swarm no longer talks to it, but its tasks run on. */
+    /** A member's certificate expires. It loses contact with the swarm, but its tasks keep running. */
     expire: (cluster: ClusterName, id: MachineId) =>
       onMachine(cluster, id, (machine) => {
         if (machine.membership) machine.trouble = 'expired';
@@ -86,7 +89,7 @@ export function createMachineActs({ onWorld, onMachine }: ActOn) {
         world.darkZones = [...new Set([...(world.darkZones ?? []), zone])];
         if (machine.state !== 'made') halt(machine, 'exited (137)');
       }),
-    /** The zone has power again, and its machines start by themselves. */
+    /** The zone's power returns, and its machines boot automatically. */
     restoreZone: (cluster: ClusterName, zone: string) =>
       onZone(cluster, zone, (machine, world) => {
         world.darkZones = (world.darkZones ?? []).filter((dark) => dark !== zone);

@@ -13,7 +13,7 @@ export function halt(machine: WorldMachine, detail: string): void {
   delete machine.host?.upgrade;
 }
 
-/** Removes machines that the provider has taken back, together with their disks. */
+/** Removes reclaimed spot machines, with their disks. */
 export function takeBack(world: World): void {
   const isOver = ({ leaving }: WorldMachine): boolean =>
     leaving?.cause === 'spot' && leaving.at !== null && leaving.at <= world.at;
@@ -36,7 +36,7 @@ export function settleBoots(world: World): boolean {
   return changed;
 }
 
-/** Any boot of the system is a restart, whoever caused it. */
+/** Any boot counts as a restart, regardless of its cause. */
 function finishRestart({ at }: World, host: WorldHost): void {
   if (host.restart?.is === 'asked') host.restart = { ...host.restart, is: 'back' };
   if (host.needsRestart?.again) host.needsRestart.since = at;
@@ -50,7 +50,7 @@ function finishUpgrade(world: World, machine: WorldMachine, host: WorldHost): vo
   if (member) member.engineVersion = machine.engineVersion;
 }
 
-/** Whether autolock holds the keys on a manager's disk. */
+/** Whether autolock has encrypted the keys on a manager's disk. */
 export function isLocked(world: World, machine: WorldMachine): boolean {
   const swarm = swarmOf(world, machine);
   const isManager = swarm?.peers.some((peer) => peer.node === machine.membership?.node);
@@ -72,7 +72,7 @@ export function settleJoins(world: World): boolean {
   return changed;
 }
 
-/** Makes the machine a member: a worker, paused, and `unknown` until its first report. */
+/** Adds the machine as a paused worker, whose state is `unknown` until its first heartbeat. */
 export function admit(world: World, swarm: WorldSwarm, machine: WorldMachine): WorldMember {
   const { id, address, engineVersion } = machine;
   const member: WorldMember = { ...newMember(world, id), address, engineVersion };
@@ -100,7 +100,7 @@ export function newMember(world: World, hostname: string): WorldMember {
   };
 }
 
-/** Updates what the leader knows of its members. Without a leader no member's state changes. */
+/** Updates the leader's view of its members. Member states do not change without a leader. */
 export function settleMembers(world: World, swarm: WorldSwarm): boolean {
   if (swarm.leader === null) return false;
   let changed = false;
@@ -122,7 +122,7 @@ export function settleMembers(world: World, swarm: WorldSwarm): boolean {
   return changed;
 }
 
-/** While one member is missing, the old root certificate stays in use. */
+/** A root CA rotation cannot finish until every member is ready. */
 export function settleRotation(world: World, swarm: WorldSwarm): boolean {
   if (!swarm.rotating || swarm.leader === null || (swarm.rotatesUntil ?? 0) > world.at) return false;
   if (swarm.members.some(({ state }) => state !== 'ready')) return false;

@@ -1,6 +1,6 @@
 import type { Lease, LeaseStore } from '../../model/lease.ts';
 
-/** A lease within one process, for tests and for simulated fleets in virtual time. */
+/** An in-memory lease, for tests and for simulated fleets in virtual time. */
 export function createMemoryLeaseStore(): LeaseStore {
   let stored: Lease | null = null;
   return {

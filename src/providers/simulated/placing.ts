@@ -6,18 +6,17 @@ import type { WorldService, WorldTask } from './workload.ts';
 import { ENGINE_RESOURCES, type WorldMember, type WorldSwarm } from './world.ts';
 
 /**
- * The scheduler: it decides which nodes may take a task, and which one gets it (swarmkit, manager/scheduler: filters,
- * then spread).
+ * The scheduler: filters the eligible nodes for a task, then spreads tasks across them (SwarmKit, manager/scheduler).
  */
 
 export const isGlobal = ({ mode }: WorldService): boolean => mode === 'global' || mode === 'global-job';
 export const isJob = ({ mode }: Pick<WorldService, 'mode'>): boolean =>
   mode === 'replicated-job' || mode === 'global-job';
 
-/** The task should run, or run to its end. */
+/** Whether the task's desired state is running or complete. */
 export const isWanted = ({ desired }: WorldTask): boolean => desired !== 'shutdown';
 
-/** The task uses its node's resources and ports. */
+/** Whether the task holds resources and ports on its node. */
 const isThere = ({ state }: WorldTask): boolean => state === 'starting' || state === 'running';
 
 export const tasksOf = (swarm: WorldSwarm, service: WorldService): WorldTask[] =>
@@ -27,12 +26,12 @@ export function meets(swarm: WorldSwarm, constraints: readonly string[], member:
   return constraints.length === 0 || meetsConstraints(constraints, constrainedNode(swarm, member));
 }
 
-/** Whether the node takes new tasks of this service, apart from the room that it has. */
+/** Whether the node is eligible for new tasks of this service, ignoring capacity. */
 export function isOpen(swarm: WorldSwarm, service: WorldService, member: WorldMember): boolean {
   return member.state === 'ready' && member.availability === 'active' && meets(swarm, service.constraints, member);
 }
 
-/** @param tasks those of the node */
+/** @param tasks the node's tasks */
 function hasRoom(swarm: WorldSwarm, service: WorldService, member: WorldMember, tasks: readonly WorldTask[]): boolean {
   const here = tasks.filter(isThere);
   const own = here.filter((task) => task.service === service.id).length;
@@ -47,7 +46,7 @@ function hasRoom(swarm: WorldSwarm, service: WorldService, member: WorldMember, 
 
 interface Candidate {
   readonly member: WorldMember;
-  /** Tasks of the service there, and of all services. */
+  /** The node's task counts for this service and for all services. */
   readonly own: number;
   readonly all: number;
 }
@@ -56,8 +55,8 @@ const byLoad = (a: Candidate, b: Candidate): number =>
   a.own - b.own || a.all - b.all || (a.member.hostname < b.member.hostname ? -1 : 1);
 
 /**
- * Gives out nodes for tasks of a service that have none: each time the one with the fewest tasks of the service, then the one with the fewest of all.
- * The caller starts the task there before it asks for the next.
+ * Returns a function that assigns a node to a pending task: the one with the fewest tasks of this service, then the
+ * fewest tasks overall. The caller must start each task before assigning the next.
  */
 export function nodesFor(swarm: WorldSwarm, service: WorldService): (task: WorldTask) => WorldMember | undefined {
   const here = groupedBy(swarm.tasks, ({ node }) => node);
@@ -75,7 +74,7 @@ export function nodesFor(swarm: WorldSwarm, service: WorldService): (task: World
     })
     .sort(byLoad);
   return (task) => {
-    // A node that has no room for this service gets none while only more tasks come.
+    // A full node stays full, since tasks are only being added.
     while (candidates[0] && !isFree(candidates[0].member)) candidates.shift();
     const best = candidates.shift();
     if (!best) return undefined;
@@ -87,7 +86,7 @@ export function nodesFor(swarm: WorldSwarm, service: WorldService): (task: World
   };
 }
 
-/** Where it belongs among these, which are in order. */
+/** Binary search for the insertion index in the sorted candidates. */
 function placeIn(candidates: readonly Candidate[], one: Candidate): number {
   let [from, to] = [0, candidates.length];
   while (from < to) {

@@ -3,10 +3,7 @@ import type { ClusterName } from '../../model/ids.ts';
 import type { Problem } from '../../model/problem.ts';
 import { BrokenWorld } from './world-store.ts';
 
-/**
- * Turns errors of the worlds' files into a `Problem`; only this function does. Any other error is a bug and is thrown
- * again.
- */
+/** The only place that converts world file errors to a `Problem`. Any other error is a bug and is rethrown. */
 export function problemOf(cluster: ClusterName | null, error: unknown): Problem {
   const what = cluster === null ? 'the simulated worlds' : `the simulated world of ${cluster}`;
   if (error instanceof BrokenWorld) return { kind: 'unreachable', what, detail: error.message };

@@ -18,10 +18,7 @@ import { createWorldStore, type WorldStore } from './world-store.ts';
 export interface SimulatedProviderOptions {
   readonly owner: string;
   readonly clock: Clock;
-  /**
-   * A directory with one world file for each cluster, `memory`, or a store that is shared with acts and other
-   * providers.
-   */
+  /** A directory with one world file per cluster, `memory`, or a store shared with actions and other providers. */
   readonly worlds: string | WorldStore;
   readonly random?: Random;
   readonly failpoint?: Failpoint;
@@ -29,8 +26,8 @@ export interface SimulatedProviderOptions {
 }
 
 /**
- * Clusters in simulated worlds. Machines boot, swarms elect and tasks move in the times of `times.ts`. Each call reads
- * everything anew, so several providers over one directory see the same worlds, in one process or more.
+ * Manages clusters in simulated worlds, with the boot, election and task timings of `times.ts`. Every call rereads the
+ * state, so providers that share a directory see the same worlds, even across processes.
  */
 export function createSimulatedProvider(options: SimulatedProviderOptions): Provider {
   const { owner, clock, random = systemRandom, failpoint = noFailpoint, faults = noFaults } = options;

@@ -12,13 +12,13 @@ import {
 import type { World, WorldMember, WorldSwarm } from './world.ts';
 
 /**
- * Raft as it looks from outside: the leader, the reachable managers and the peers. The functions change `world` only
- * when a change is due. Each returns whether it changed something.
+ * The externally visible behavior of Raft: leader, peers and reachability. These functions mutate `world` only when a
+ * change is due, and return whether they did.
  */
 
 /**
- * Marks a member as changed. From now on, tasks on an active member must meet the present constraints of their services
- * (swarmkit, constraintenforcer).
+ * Increments a member's version. Tasks on an active member must then satisfy their services' current constraints
+ * (SwarmKit, constraintenforcer).
  */
 export function bump(swarm: WorldSwarm, member: WorldMember): void {
   swarm.index += 1;
@@ -30,7 +30,7 @@ export function bump(swarm: WorldSwarm, member: WorldMember): void {
   }
 }
 
-/** A leader stays while it can vote with a majority of all peers, including dead ones. */
+/** A leader remains as long as it reaches a majority of all peers, counting dead ones. */
 export function settleLeader(world: World, swarm: WorldSwarm): boolean {
   const electors = [...votersByIsland(world, swarm).values()].find((v) => v.length >= majorityOf(swarm.peers.length));
   if (swarm.leader !== null && electors?.includes(swarm.leader)) return false;
@@ -60,7 +60,7 @@ export function install(world: World, swarm: WorldSwarm, leader: NodeId): void {
   }
 }
 
-/** Updates what the leader shows of its peers. This lags behind the truth. */
+/** Updates the reachability that the leader reports for its peers, which lags behind the actual state. */
 export function settlePeers(world: World, swarm: WorldSwarm): boolean {
   if (swarm.leader === null) return false;
   let changed = false;
@@ -82,8 +82,7 @@ export function settlePeers(world: World, swarm: WorldSwarm): boolean {
 }
 
 /**
- * Wanted roles take effect: a promoted member becomes a peer once the leader reaches it, and a demoted one stops being
- * a peer.
+ * Applies desired roles. A promoted member becomes a peer once the leader reaches it, and a demoted one leaves Raft.
  */
 export function settleRoles(world: World, swarm: WorldSwarm): boolean {
   let changed = false;
@@ -111,7 +110,7 @@ export function settleRoles(world: World, swarm: WorldSwarm): boolean {
   return changed;
 }
 
-/** Removes a peer that the node list lacks, if the others are a majority without it. */
+/** Removes a peer that is missing from the node list, if the others have a quorum without it. */
 export function evictGhost(world: World, swarm: WorldSwarm): boolean {
   const ghost = swarm.peers.find(({ evictedAt }) => evictedAt !== undefined && evictedAt <= world.at);
   if (!ghost || swarm.leader === null || !canLosePeer(swarm, ghost.node)) return false;
@@ -119,7 +118,7 @@ export function evictGhost(world: World, swarm: WorldSwarm): boolean {
   return true;
 }
 
-/** What swarmkit checks before it removes a peer: would the reachable others still be a majority of the rest? */
+/** SwarmKit's quorum check before removing a peer: the reachable peers must be a majority of those that remain. */
 export function canLosePeer(swarm: WorldSwarm, node: NodeId): boolean {
   const others = swarm.peers.filter((peer) => peer.node !== node);
   return others.filter((peer) => peer.reachable).length >= majorityOf(others.length);

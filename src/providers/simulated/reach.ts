@@ -2,7 +2,7 @@ import type { MachineId, NodeId } from '../../model/ids.ts';
 import { createFinder } from './finder.ts';
 import type { World, WorldMachine, WorldMember, WorldSwarm } from './world.ts';
 
-/** Which machines reach each other. These functions only read. */
+/** Read-only queries for connectivity between machines. */
 
 const machineById = createFinder((machine: WorldMachine) => machine.id);
 const machineByNode = createFinder((machine: WorldMachine) => machine.membership?.node);
@@ -10,7 +10,7 @@ const memberById = createFinder((member: WorldMember) => member.id);
 
 export const machineOf = (world: World, id: MachineId): WorldMachine | undefined => machineById(world.machines, id);
 
-/** The machine whose engine says that it is this node. */
+/** The machine whose engine reports this node ID. */
 export const machineOfNode = (world: World, node: NodeId): WorldMachine | undefined =>
   machineByNode(world.machines, node);
 
@@ -20,15 +20,15 @@ export function swarmOf(world: World, machine: WorldMachine): WorldSwarm | undef
 
 export const memberOf = (swarm: WorldSwarm, node: NodeId): WorldMember | undefined => memberById(swarm.members, node);
 
-/** The machine's engine answers questions about itself, over the provider's own channel. */
+/** Whether the machine's engine responds over the provider's own channel. */
 export function answers(machine: WorldMachine): boolean {
   return machine.state === 'running' && !machine.frozen;
 }
 
-/** skep gets to the machine's engine. For a host that runs, ssh has to let it in. */
+/** Whether skep can reach the machine's engine. For a host, the SSH login must also succeed. */
 export const isReached = (machine: WorldMachine): boolean => answers(machine) && machine.host?.closed === undefined;
 
-/** The machine's swarm agent works. Whether others reach it is another question. */
+/** Whether the machine's swarm agent is working, regardless of connectivity. */
 function takesPart(machine: WorldMachine): boolean {
   return answers(machine) && machine.trouble === undefined;
 }
@@ -45,12 +45,12 @@ export function hearsOf(world: World, swarm: WorldSwarm, node: NodeId): boolean 
   return leader !== undefined && machine !== undefined && takesPart(machine) && machine.island === leader.island;
 }
 
-/** Whether a manager on this machine can change the swarm: it must be in one island with the leader. */
+/** Whether a manager on this machine is in the leader's partition, and so can write to the swarm. */
 export function seesLeader(world: World, swarm: WorldSwarm, machine: WorldMachine): boolean {
   return machine.membership !== null && hearsOf(world, swarm, machine.membership.node);
 }
 
-/** Peers that run, by island. The peers of one island can vote together. */
+/** The running peers, grouped by network partition. Peers in one partition can vote together. */
 export function votersByIsland(world: World, swarm: WorldSwarm): Map<string | null, NodeId[]> {
   const islands = new Map<string | null, NodeId[]>();
   for (const { node } of swarm.peers) {

@@ -9,22 +9,22 @@ import type { SimulatedOptions } from './infrastructure.ts';
 import { conflict } from './problems.ts';
 import { createWorld, type World } from './world.ts';
 
-/** Writes what belongs to a record into the record's world, or returns why the world does not take it. */
+/** A hook that writes related state to the record's world, or returns a reason to reject the record. */
 type Beside = (world: World, next: ClusterRecord | null) => string | null;
 
 interface Listed {
   readonly stamp: string | null;
-  /** Null: the world has none of this owner. */
+  /** Null if the world has no record of this owner. */
   readonly record: Result<ClusterRecord, Problem> | null;
 }
 
-/** Records in the worlds' files. A record stays when everything else of its cluster is gone, until skep removes it. */
+/** Stores records in the world files. A record outlives the rest of its cluster until skep deletes it. */
 export function createRecords({ owner, worlds, random }: SimulatedOptions, beside: Beside = () => null): Records {
   const reader = createRecordReader();
 
   const storedIn = (world: World | null): unknown => (world?.owner === owner ? world.record : null);
 
-  /** Most worlds are as they were at the last listing, and need not be read again. */
+  /** Cache of the last listing. Most worlds are unchanged and need not be reread. */
   let listed: ReadonlyMap<ClusterName, Listed> = new Map();
   function listedAs(cluster: ClusterName, before: Listed | undefined): Listed {
     const stamp = worlds.stamp(cluster);

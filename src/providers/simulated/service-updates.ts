@@ -11,7 +11,7 @@ import { beginUpdate } from './updates.ts';
 import type { WorldService } from './workload.ts';
 import type { WorldSwarm } from './world.ts';
 
-/** Changes a service at the version that the planner saw. The functions change the given swarm. */
+/** Updates a service at the version that the planner observed. These functions mutate the swarm. */
 
 export function constrain(swarm: WorldSwarm, ref: ServiceRef, { node, on }: { node: NodeId; on: boolean }) {
   return update(swarm, ref, (service) => {
@@ -42,7 +42,7 @@ export function runJob(swarm: WorldSwarm, ref: ServiceRef, { due, replicas }: Pa
     service.forceUpdate += 1;
     service.labels = { ...service.labels, [LABEL.run]: due };
     if (!isGlobal(service)) service.replicas = replicas;
-    // Each start of a job makes all its tasks anew.
+    // Each run of a job recreates all its tasks.
     if (isJob(service)) swarm.tasks = swarm.tasks.filter((task) => task.service !== service.id);
   });
 }

@@ -9,7 +9,7 @@ import { MONITOR_MS } from './times.ts';
 import { EXITS, type WorldService, type WorldTask } from './workload.ts';
 import type { WorldSwarm } from './world.ts';
 
-/** What skep must know of a service of a stack, as a real swarm tells it. */
+/** The deployment state of a stack's service, as a real swarm reports it. */
 export function viewStackFacts(swarm: WorldSwarm, service: WorldService, program: string): StackFacts {
   const tasks = swarm.tasks.filter((task) => task.service === service.id);
   const started = tasks.flatMap(({ state, startedAt }) => (state === 'running' && startedAt !== null ? startedAt : []));
@@ -60,7 +60,7 @@ function runFactsOf({ forceUpdate, jobMs, stack }: WorldService, tasks: readonly
   };
 }
 
-/** What skep itself changes on a living service is left out, and so is a number of replicas that others may change. */
+/** Excludes skep's own changes to a running service, and replica counts that others may change. */
 function specHashOf({ constraints, labels, replicas, mode, reservations }: WorldService, program: string): string {
   const before: Parameters<typeof withSurge>[0] = { constraints, labels };
   const own = keptOff(labels).reduce((now, node) => withSurge(now, node, false), withoutHome(before));

@@ -16,9 +16,9 @@ import { type WorldService, worldService } from './workload.ts';
 import { nextId, type World, type WorldSwarm } from './world.ts';
 import type { Cause } from './world-store.ts';
 
-/** Compose stacks of a simulated swarm. Images, networks, configs and secrets are always there. */
+/** Compose stacks in a simulated swarm. Images, networks, configs and secrets always exist. */
 
-/** How long a program runs that ends by itself. Our choice. */
+/** Run time of a task that exits on its own. */
 const ENDS_MS = 5_000;
 
 export function createStacks({ owner, worlds }: SimulatedOptions): Stacks {
@@ -60,13 +60,13 @@ export function createStacks({ owner, worlds }: SimulatedOptions): Stacks {
   };
 }
 
-/** As `docker stack deploy`: a service of another mode is made anew, and `forceUpdate` stays as it is. */
+/** Like `docker stack deploy`: a service whose mode changes is recreated, and `forceUpdate` is preserved. */
 function put(world: World, swarm: WorldSwarm, request: StackService): void {
   const { rollsBack, failure, isAnew, pinsFirst, ...rest } = request;
   const old = swarm.services.find(({ name, mode }) => name === request.name && mode === request.mode);
   const program = sha256(canonicalJson([request.labels[LABEL.deployed] ?? null])).slice(0, 16);
   const service = worldService({
-    ...(rest as unknown as Partial<WorldService>), // copied below, so nobody else changes it
+    ...(rest as unknown as Partial<WorldService>), // cloned by `worldService`, so no state is shared
     name: request.name,
     id: old?.id ?? nextId(world),
     forceUpdate: (old?.forceUpdate ?? 0) + (isAnew ? 1 : 0),

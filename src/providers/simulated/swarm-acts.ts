@@ -8,12 +8,12 @@ import { bump } from './raft.ts';
 import { machineOf } from './reach.ts';
 import { EVICT_MS, HANDOVER_MS, ROTATION_MS } from './times.ts';
 
-/** Acts on a swarm as a whole. */
+/** Actions on a whole swarm. */
 export function createSwarmActs({ onSwarm }: ActOn) {
   return {
     /**
-     * `docker node rm --force` during a demotion: the node is gone from the list, but stays in raft until the leader
-     * removes it.
+     * `docker node rm --force` during a demotion. The node leaves the node list, but stays in Raft until the leader
+     * evicts it.
      */
     makeGhost: (cluster: ClusterName, machine: MachineId) =>
       onSwarm(cluster, (swarm, world) => {
@@ -29,7 +29,7 @@ export function createSwarmActs({ onSwarm }: ActOn) {
         setOptions(swarm, { ...DOCKERS_OPTIONS, ...swarm.options, ...options });
         return ok(undefined);
       }),
-    /** A computer that is not skep's joins the swarm with its join token. */
+    /** An unmanaged machine joins the swarm with the join token. */
     joinByHand: (cluster: ClusterName, hostname: string) =>
       onSwarm(cluster, (swarm, world) => {
         const member = { ...newMember(world, hostname), availability: 'active', outside: true } as const;
@@ -37,7 +37,7 @@ export function createSwarmActs({ onSwarm }: ActOn) {
         bump(swarm, member);
         return ok(undefined);
       }),
-    /** The leader hands over to another manager, as it does when it is too slow for a moment. */
+    /** Leadership moves to another manager, as happens when the leader is briefly slow. */
     changeLeader: (cluster: ClusterName) =>
       onSwarm(cluster, (swarm, world) => {
         const last = swarm.peers.filter(({ node }) => node === swarm.leader);
@@ -51,7 +51,7 @@ export function createSwarmActs({ onSwarm }: ActOn) {
         swarm.autolock = isOn;
         return ok(undefined);
       }),
-    /** `docker swarm ca --rotate`: it takes at least `ms`, and goes on until every member has a new certificate. */
+    /** `docker swarm ca --rotate`. Takes at least `ms`, and lasts until every member has a new certificate. */
     rotateRoot: (cluster: ClusterName, ms: number = ROTATION_MS) =>
       onSwarm(cluster, (swarm, world) => {
         rotateRoot(world, swarm, ms, (swarm.rootRotations ?? 0) + 1);

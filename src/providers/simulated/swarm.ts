@@ -22,7 +22,7 @@ interface Meeting {
 }
 
 export function createSwarm({ owner, worlds }: SimulatedOptions): Swarm {
-  /** Calls `act` with a machine whose engine answers. */
+  /** Calls `act` with a machine whose engine is reachable. */
   function withMachine(
     ref: SwarmRef,
     id: MachineId,

@@ -9,8 +9,9 @@ import { isOfSpec, type WorldService, type WorldTask } from './workload.ts';
 import type { World, WorldMember, WorldSwarm } from './world.ts';
 
 /**
- * The orchestrator. Tasks stay on active and paused nodes, and leave drained ones and those that are Down. They stop
- * first, and start again as their service says. Without a leader nothing moves. Networks and images are not simulated.
+ * The orchestrator. Tasks stay on active and paused nodes, and are evicted from drained and Down ones. They stop first,
+ * then restart according to their service's policy. Nothing moves without a leader. Networks and images are not
+ * simulated.
  */
 export function settleTasks(world: World, swarm: WorldSwarm): void {
   if (swarm.leader === null) return;
@@ -24,7 +25,7 @@ export function settleTasks(world: World, swarm: WorldSwarm): void {
   swarm.tasks = swarm.tasks.flatMap((task) => withoutNode(swarm, task));
 }
 
-/** When a task's node is gone, some tasks stay as history. Without it, their replica would begin again. */
+/** Retains some tasks of a removed node as history. Otherwise their replicas would restart. */
 function withoutNode(swarm: WorldSwarm, task: WorldTask): readonly WorldTask[] {
   const service = swarm.services.find(({ id }) => id === task.service);
   if (isSurplus(service, task) && task.state !== 'running') return [];
@@ -38,8 +39,8 @@ const isSurplus = (service: WorldService | undefined, { slot }: WorldTask): bool
   service !== undefined && !isGlobal(service) && Number(slot) > (service.replicas ?? 0);
 
 /**
- * Whether an existing task may stay. Constraints are enforced on active nodes only, and those count that the task was
- * made with (swarmkit, constraintenforcer). Everything else is left to the update.
+ * Whether an existing task may stay on its node. Constraints are enforced only on active nodes, using those that the
+ * task was created with (SwarmKit, constraintenforcer). The updater handles everything else.
  */
 function keeps(swarm: WorldSwarm, service: WorldService, task: WorldTask, member: WorldMember | undefined): boolean {
   if (member === undefined || member.state === 'down' || member.availability === 'drain') return false;
@@ -52,9 +53,7 @@ function wantedSlots(swarm: WorldSwarm, service: WorldService): string[] {
   return Array.from({ length: service.replicas ?? 0 }, (_, i) => String(i + 1));
 }
 
-/**
- * Changes the state of one task: it begins to run, is told to stop, has stopped, or ended with its engine's restart.
- */
+/** Advances one task's state: it starts, is told to stop, stops, or fails because its engine restarted. */
 function settleTask(world: World, swarm: WorldSwarm, service: WorldService, task: WorldTask): void {
   const member = task.node === null ? undefined : memberOf(swarm, task.node);
   const evicted = task.node !== null && !keeps(swarm, service, task, member);
@@ -81,7 +80,7 @@ function settleTask(world: World, swarm: WorldSwarm, service: WorldService, task
 }
 
 /**
- * Makes a new task for a slot that has none. One ended predecessor is kept as history.
+ * Creates a task for an empty slot. Retains one terminated predecessor as history.
  * @param before the slot's tasks
  */
 function fill(
@@ -94,7 +93,7 @@ function fill(
   if (before.some(isWanted) || before.some(({ state }) => state === 'complete')) return;
   const last = before.at(-1);
   const again = last && isOfSpec(last, service) ? last.restarts + 1 : 0;
-  // An update replaces ended tasks, unless it is paused.
+  // An update replaces terminated tasks, unless it is paused.
   if (last && (again > 0 || service.paused) && !restartsAgain(service, last.restarts + 1)) return;
   const ended = before.filter((task) => task.state !== 'running').slice(0, -1);
   if (ended.length > 0) swarm.tasks = swarm.tasks.filter((task) => !ended.includes(task));
@@ -102,10 +101,7 @@ function fill(
   swarm.tasks.push(newTask(world, service, slot, { notBefore, restarts: again }));
 }
 
-/**
- * Whether a new task replaces the last one. A job that failed or was stopped begins again whatever its restart
- * condition says.
- */
+/** Whether a new task replaces the last one. A failed or stopped job restarts regardless of its restart condition. */
 const restartsAgain = (service: WorldService, again: number): boolean =>
   (service.restart !== 'none' || isJob(service)) &&
   (service.restartMaxAttempts === 0 || again <= service.restartMaxAttempts);

@@ -1,12 +1,12 @@
 import type { WorldService } from './workload.ts';
 import type { WorldMachine, WorldThing } from './world.ts';
 
-/** A task begins on this machine. Each of its volumes is made, unless it exists already. */
+/** Creates any missing volumes for a task that starts on this machine. */
 export function writeData(machine: WorldMachine | undefined, { localData }: WorldService, at: number): void {
   for (const name of localData) if (machine) addThing(machine, { kind: 'volume', name, at });
 }
 
-/** A task on this machine has ended. */
+/** Records the last write to a task's volumes when the task exits. */
 export function noteEnd(machine: WorldMachine | undefined, { localData }: WorldService, at: number): void {
   if (!machine?.things || localData.length === 0) return;
   machine.things = machine.things.map((thing) =>

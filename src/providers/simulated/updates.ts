@@ -5,23 +5,23 @@ import { EXITS, isOfSpec, type WorldService, type WorldTask } from './workload.t
 import { nextId, type World, type WorldSwarm } from './world.ts';
 
 /**
- * The service was changed. An update of its own replaces one that runs or is paused. If a replica has two tasks by
- * then, Docker keeps either of them (swarmkit, orchestrator/update, worker). This keeps the later one, which may not
- * run yet.
+ * Starts an update after a service change, superseding any running or paused update. If a replica then has two tasks,
+ * Docker keeps either one (SwarmKit, orchestrator/update, worker). The simulation keeps the newer, which may not be
+ * running yet.
  */
 export function beginUpdate(swarm: WorldSwarm, service: WorldService): void {
   swarm.index += 1;
   Object.assign(service, { version: swarm.index, update: null });
   delete service.paused;
-  delete service.stack?.rolledBack; // Docker forgets it
+  delete service.stack?.rolledBack; // Docker clears this on update
   const good = tasksOf(swarm, service).filter((task) => isWanted(task) && !isOutdated(swarm, service, task));
   for (const [i, task] of good.entries()) if (good.slice(i + 1).some(({ slot }) => slot === task.slot)) stop(task);
 }
 
 /**
- * Updates a service, replica by replica (swarmkit, orchestrator/update). A task is replaced when it has another spec,
- * or when the constraints changed and its node no longer meets them. The update ends some seconds after the last task.
- * At the first task that does not start it pauses, or goes back to the version before where a compose file says so.
+ * Performs a rolling update (SwarmKit, orchestrator/update). A task is replaced if its spec is outdated or its node no
+ * longer satisfies the changed constraints. The update completes a few seconds after the last task. If a task fails to
+ * start, the update pauses, or rolls back if the compose file specifies that.
  */
 export function settleUpdate(world: World, swarm: WorldSwarm, service: WorldService): void {
   if (isJob(service) || service.paused) return;
@@ -36,7 +36,7 @@ export function settleUpdate(world: World, swarm: WorldSwarm, service: WorldServ
   }
   if (fresh?.state === 'running') {
     for (const old of dirty) if (old.slot === fresh.slot) end(world, old);
-  } else if (fresh && isWanted(fresh)) return; // no next replica before this one runs
+  } else if (fresh && isWanted(fresh)) return; // wait for this replica to run before updating the next
   const next = dirty.find(isWanted);
   if (next) {
     const made = successor(world, service, next);
@@ -49,7 +49,7 @@ export function settleUpdate(world: World, swarm: WorldSwarm, service: WorldServ
   }
 }
 
-/** The next update then brings back the tasks of the version before. A second failure has nothing to go back to. */
+/** The next update then restores the previous version's tasks. A second failure cannot be rolled back. */
 function rollBack(swarm: WorldSwarm, service: WorldService, before: WorldService): void {
   const { id, name, stack: failed } = service;
   delete service.broken;
@@ -58,7 +58,9 @@ function rollBack(swarm: WorldSwarm, service: WorldService, before: WorldService
   if (service.stack) service.stack.rolledBack = failed?.failure ?? EXITS;
 }
 
-/** A new task for the same replica. It begins when its predecessor has stopped; with start-first it begins at once. */
+/**
+ * Creates the replacement task for a replica. It starts after its predecessor stops, or immediately with start-first.
+ */
 function successor(world: World, service: WorldService, { slot, state }: WorldTask): WorldTask {
   const waits = service.updateOrder === 'stop-first' && state === 'running';
   return newTask(world, service, slot, { notBefore: world.at + (waits ? TASK_STOP_MS : 0), restarts: 0 });
@@ -93,13 +95,13 @@ function end(world: World, task: WorldTask): void {
   if (task.state === 'running') task.changesAt = world.at + TASK_STOP_MS;
 }
 
-/** Tells a task to stop. A task that does not run yet never will. */
+/** Tells a task to stop. A task that has not started never will. */
 export function stop(task: WorldTask): void {
   Object.assign(task, { desired: 'shutdown', changesAt: null });
   if (task.state !== 'running') task.state = 'shutdown';
 }
 
-/** A task of a broken spec starts again and again, so it stays `starting`. */
+/** A task with a broken spec crash-loops, so it stays `starting`. */
 const hasFailed = ({ broken, state, changesAt }: WorldTask): boolean =>
   broken === true && state === 'starting' && changesAt === null;
 

@@ -21,7 +21,7 @@ import {
   type WorldSwarm,
 } from './world.ts';
 
-/** Shows a world as observers see it, in the terms of the ports. Pure. */
+/** Pure functions that convert a world to the provider interfaces' views. */
 
 export function viewMachine(world: World, machine: WorldMachine): Machine {
   const { id, pool, zone, address, hash, createdAt, detail } = machine;
@@ -54,7 +54,7 @@ const SAYS = {
   expired: { swarm: 'error', error: 'certificate (1) not valid after its end: x509: certificate has expired' },
 } as const;
 
-/** What an engine knows about itself. A manager that was cut off still says that it is one. */
+/** An engine's view of itself. A partitioned manager still reports that it is a manager. */
 export function viewEngine(world: World, machine: WorldMachine): EngineView {
   if (machine.trouble) return { ...ALOOF, version: machine.engineVersion, ...SAYS[machine.trouble] };
   const swarm = swarmOf(world, machine);
@@ -123,7 +123,7 @@ function viewMember(swarm: WorldSwarm, member: WorldMember): Member {
   };
 }
 
-/** The facts of a node that constraints are compared with. */
+/** The node attributes that constraints are evaluated against. */
 export function constrainedNode(swarm: WorldSwarm, member: WorldMember): ConstrainedNode {
   const { id, hostname, address, labels } = member;
   const manager = viewManager(swarm, id);
@@ -144,7 +144,7 @@ function viewService(swarm: WorldSwarm, service: WorldService): ServiceView {
   return { ...seen, mode, digests: digestsOf(service), updating, ...(deployment && { deployment }) };
 }
 
-/** As for real engines, a service that runs at set times is a job. */
+/** As with real engines, a scheduled service is reported as a job. */
 const JOB_OF = {
   replicated: 'replicated-job',
   'replicated-job': 'replicated-job',
@@ -152,11 +152,11 @@ const JOB_OF = {
   'global-job': 'global-job',
 } as const;
 
-/** Of its image now, and of the one to which a rollback returns. */
+/** Digests of the service's current image and of its rollback image. */
 export const digestsOf = (service: WorldService): readonly string[] =>
   [service, service.stack?.before].flatMap((of) => (of ? `sha256:${of.name}${of.stack?.program ?? ''}` : []));
 
-/** Leaves out ended tasks and tasks on nodes that are gone, as for real engines (swarm/task-views.ts). */
+/** Excludes terminated tasks and tasks on removed nodes, as for real engines (swarm/task-views.ts). */
 const isCurrent = ({ state, node, desired }: WorldTask): boolean =>
   state !== 'complete' && (desired !== 'shutdown' || (node !== null && state !== 'shutdown' && state !== 'failed'));
 

@@ -1,7 +1,7 @@
 import type { NodeId } from '../../model/ids.ts';
 import { PLAIN_SERVICE, type Resources, type ServiceView } from '../../model/swarm/swarm-view.ts';
 
-/** Services and tasks of a simulated swarm, in the form in which its world stores them. */
+/** The stored form of a simulated swarm's services and tasks. */
 
 export interface WorldService {
   id: string;
@@ -19,33 +19,34 @@ export interface WorldService {
   restartMaxAttempts: number;
   updateOrder: ServiceView['updateOrder'];
   forceUpdate: number;
-  /** How long a task of a job runs, ms. */
+  /** Run time of a job's task, in ms. */
   jobMs: number;
-  /** Tasks that are made from the present spec do not start. */
+  /** Tasks created from the current spec fail to start. */
   broken?: true;
   /**
-   * Null: no update runs. `task`: the task that must run before the next one is made; `until`: when the update ends.
+   * Null if no update is in progress. `task` must be running before the next task is created. `until` is when the
+   * update completes.
    */
   update: { task: string | null; until: number | null } | null;
-  /** The last update failed and was stopped halfway. */
+  /** The last update failed and was paused. */
   paused?: true;
   /** Set for services of compose stacks. */
   stack?: WorldStackService;
 }
 
-/** What a task says whose program ends with an error. */
+/** The status message of a task that exits with an error. */
 export const EXITS = 'task: non-zero exit (1)';
 
 interface WorldStackService {
-  /** What its tasks are made from. Another one replaces them. */
+  /** Identifies the task spec. Changing it replaces the tasks. */
   program: string;
-  /** A program that ends well by itself, after this time in ms. Missing: it runs on. */
+  /** Tasks exit successfully after this many ms. If undefined, they keep running. */
   endsAfterMs?: number;
-  /** The service as it was before the last deployment, for a rollback. Missing: a failed update pauses. */
+  /** The service before the last deployment, for rollback. If undefined, a failed update pauses. */
   before?: WorldService;
-  /** Why its tasks do not start. Missing: they do. */
+  /** Why the tasks fail to start. Undefined if they start. */
   failure?: string;
-  /** Why Docker took the service back to the version before. Missing: it did not. */
+  /** Why Docker rolled the service back. Undefined if it did not. */
   rolledBack?: string;
 }
 
@@ -57,19 +58,19 @@ export interface WorldTask {
   node: NodeId | null;
   desired: 'running' | 'shutdown' | 'complete';
   state: 'pending' | 'starting' | 'running' | 'shutdown' | 'failed' | 'complete';
-  /** When the task runs (starting), has ended (running, told to stop), or is done (running, of a job). */
+  /** Time of the next transition: a starting task runs, a stopping task exits, or a job's task completes. */
   changesAt: number | null;
   /** The task does not start before this time, since its predecessor stops first. */
   notBefore: number;
   startedAt: number | null;
   detail: string | null;
-  /** The constraints of its service when the task was made. */
+  /** The service's constraints when the task was created. */
   constraints: string[];
   forceUpdate: number;
   broken?: true;
-  /** Of a service of a compose stack: what the task was made from. */
+  /** For a compose service, identifies the spec that the task was created from. */
   program?: string;
-  /** How often the replica was restarted before this task. */
+  /** Number of restarts of this replica before this task. */
   restarts: number;
 }
 
@@ -79,17 +80,20 @@ export const isOfSpec = (task: WorldTask, service: WorldService): boolean =>
 
 const { updating: _, ...PLAIN } = PLAIN_SERVICE;
 
-/** Makes a service with copies of its own, since a world is changed in place. */
+/** Creates a service as a deep copy, because worlds are mutated in place. */
 export function worldService(of: Partial<WorldService> & Pick<WorldService, 'id' | 'name'>): WorldService {
   return structuredClone<WorldService>({ ...PLAIN, jobMs: 0, update: null, ...of } as WorldService);
 }
 
 const KEYS = Object.keys(worldService({ id: '', name: '' }));
 
-/** Reads a service that an earlier skep stored: constraints were node labels, and the other fields were missing. */
+/**
+ * Migrates a service stored by an older release, which had node labels instead of constraints and lacked the other
+ * fields.
+ */
 export function readService(kept: WorldService & { onlyOn?: Record<string, string> }): WorldService {
   const { onlyOn, ...rest } = kept;
-  // The service was just parsed, so no copy is needed. Copying took a tenth of a fleet's sweep.
+  // Freshly parsed, so no copy is needed. Copying took 10% of a fleet's sweep.
   if (onlyOn === undefined && KEYS.every((key) => key in kept)) return kept;
   const constraints = Object.entries(onlyOn ?? {}).map(([label, value]) => `node.labels.${label}==${value}`);
   return worldService({ ...rest, constraints: rest.constraints ?? constraints });

@@ -1,18 +1,16 @@
-/** Stores worlds as text, by name. All calls are synchronous, except waiting for the right to write. */
+/** Stores serialized worlds by name. All calls are synchronous, except acquiring the write lock. */
 export interface WorldBackend {
   list(): string[];
   read(name: string): string | null;
-  /** Another one after each write; null: there is no such world. */
+  /** A token that changes on each write. Null if the world does not exist. */
   stamp(name: string): string | null;
   /** Null removes the world. `during` is called when the new text is ready but not yet visible. */
   write(name: string, text: string | null, during: () => void): void;
-  /**
-   * Runs `act` while no other process writes this world. `act` gets a function that checks whether this is still so.
-   */
+  /** Runs `act` under the world's write lock. `act` receives a function that checks whether the lock is still held. */
   exclusively<T>(name: string, signal: AbortSignal, act: (isMine: () => boolean) => T): Promise<T>;
 }
 
-/** For one process: tests, and fleets in virtual time. */
+/** A single-process backend, for tests and for fleets in virtual time. */
 export function createWorldMemory(): WorldBackend {
   const texts = new Map<string, string>();
   return {

@@ -17,36 +17,33 @@ import type { Random } from '../../base/random.ts';
 import type { WorldBackend } from './world-backend.ts';
 
 /**
- * How long a lock must stay unchanged before its holder counts as dead, ms. Our choice: a holder needs a few
- * milliseconds, all of them synchronous. Only what this process sees counts; clocks are never compared.
+ * A lock that stays unchanged this long is considered stale. A holder needs only a few synchronous milliseconds.
+ * Measured on this process's clock alone; clocks are never compared.
  */
 const LOCK_STALE_MS = 2_000;
 const LOCK_LOOK_MS = 20;
 const SUFFIX = '.json';
 
-/** The holder of a lock, and since when this process has seen that holder (monotonic ms). */
+/** A lock's holder, and when this process first saw that holder (monotonic ms). */
 interface SeenLock {
   readonly holder: string | null;
   readonly since: number;
 }
 
 /**
- * Stores worlds as files in `dir`, one for each cluster. Each write replaces the file at once. File calls are
- * synchronous on purpose: two calls of one process cannot disturb each other, and a fake clock need not wait for them.
+ * Stores one world file per cluster in `dir`, with atomic writes. File calls are deliberately synchronous, so that
+ * calls within a process cannot interleave and a fake clock need not wait for them.
  *
- * A lock file beside the world keeps two processes apart. An update may still be lost when a holder is suspended for
- * over 2 s between its last look at the lock and its write, or when two processes break the same dead lock at the same
- * moment. Nothing is promised on file systems without exclusive creation.
+ * A lock file next to the world excludes other processes. An update can still be lost if a holder is suspended for over
+ * 2 s between its last lock check and its write, or if two processes break the same stale lock simultaneously. Requires
+ * a file system with exclusive file creation.
  */
 export function createWorldFiles(dir: string, clock: Clock, random: Random): WorldBackend {
   mkdirSync(dir, { recursive: true });
   const pathOf = (name: string) => join(dir, `${name}${SUFFIX}`);
   const lockOf = (name: string) => join(dir, `.${name}.lock`);
 
-  /**
-   * Resolves when it is worth trying again to get a lock that another process holds. Breaks the lock when its holder
-   * seems dead.
-   */
+  /** Waits before the next attempt to acquire a lock that another process holds. Breaks the lock if it is stale. */
   async function waitForLock(name: string, token: string, seen: SeenLock, signal: AbortSignal): Promise<SeenLock> {
     const holder = readIfThere(lockOf(name));
     const isSame = holder === seen.holder;
@@ -76,7 +73,7 @@ export function createWorldFiles(dir: string, clock: Clock, random: Random): Wor
       const token = `${process.pid}-${random.id(12)}`;
       let seen: SeenLock = { holder: null, since: clock.monotonic() };
       while (!createExclusively(lockOf(name), token)) seen = await waitForLock(name, token, seen, signal);
-      // From here to the end nothing waits, so no other call of this process ever finds the lock.
+      // The rest is synchronous, so no other call in this process ever sees the lock.
       try {
         return act(() => readIfThere(lockOf(name)) === token);
       } finally {
@@ -86,10 +83,7 @@ export function createWorldFiles(dir: string, clock: Clock, random: Random): Wor
   };
 }
 
-/**
- * Readers see either the old text or the new one. After a crash they also see one of the two; a temporary file may
- * remain, and nothing reads it.
- */
+/** Replaces the file atomically, even across a crash. A crash may leave a temporary file, which nothing reads. */
 function replaceFile(path: string, text: string, during: () => void): void {
   const temporary = `${path}.${process.pid}.tmp`;
   try {
@@ -114,7 +108,7 @@ function createExclusively(path: string, text: string): boolean {
     return true;
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'EEXIST') return false;
-    // The lock was made, but its text did not fit on the disk.
+    // The lock file was created, but the disk had no space for its content.
     rmSync(path, { force: true });
     throw error;
   }
@@ -129,7 +123,7 @@ function readIfThere(path: string): string | null {
   }
 }
 
-/** Moves a dead lock aside. If another process replaced it meanwhile, the new lock is put back. */
+/** Moves a stale lock aside. If another process has replaced it, the new lock is restored. */
 function breakLock(path: string, dead: string | null, token: string): void {
   const aside = `${path}.${token}`;
   try {

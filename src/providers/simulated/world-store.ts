@@ -9,26 +9,26 @@ import { isEmptyWorld, type World } from './world.ts';
 import { createWorldMemory } from './world-backend.ts';
 import { createWorldFiles } from './world-files.ts';
 
-/** What changes a world: the effect of a step, or null for nature and people. */
+/** The kind of step that caused a change, or null for failures and manual operations. */
 export type Cause = StepKind | null;
 
 export interface WorldStore {
   list(): ClusterName[];
-  /** The world as it is now; null: there is none. Callers must not change it. Throws `BrokenWorld`. */
+  /** Returns the current world, or null if there is none. Callers must not mutate it. Throws `BrokenWorld`. */
   read(cluster: ClusterName): World | null;
   /**
-   * The world as it was last written, without what has happened by itself since. This is enough for data that only skep
-   * and people change.
+   * Returns the world as last written, without processing the events since. Sufficient for data that only skep and
+   * operators change.
    */
   written(cluster: ClusterName): World | null;
-  /** Another one after each change; null: there is no world. */
+  /** A token that changes on each write. Null if the world does not exist. */
   stamp(cluster: ClusterName): string | null;
   /**
-   * Lets `act` change the world, and saves it if anything changed. If there is no world, `act` may set `draft.world`. A
-   * world with nothing left in it is removed. Other changes of this world wait meanwhile.
+   * Lets `act` mutate the world, and saves any changes. If there is no world, `act` may set `draft.world`. An empty
+   * world is deleted. Changes to one world are serialized.
    */
   change<T>(cluster: ClusterName, cause: Cause, signal: AbortSignal, act: (draft: Draft) => T): Promise<T>;
-  /** Calls back after each change that was made through this store. Returns a function that stops this. */
+  /** Calls `onChange` after each change made through this store. Returns an unsubscribe function. */
   watch(onChange: (cluster: ClusterName, cause: Cause) => void): () => void;
 }
 
@@ -45,13 +45,13 @@ interface Change {
   readonly fail: (error: unknown) => void;
 }
 
-/** Changes that were asked for at the same time. */
+/** A batch of concurrent changes. */
 interface Group {
   readonly signal: AbortSignal;
   readonly changes: Change[];
 }
 
-/** More worlds than are looked at side by side. */
+/** Larger than the number of worlds that are observed concurrently. */
 const MOST_KEPT = 64;
 
 /** A world file that this version of skep cannot read. */
@@ -69,14 +69,14 @@ export interface WorldStoreOptions {
 export function createWorldStore(options: WorldStoreOptions): WorldStore {
   const { at, clock, random = systemRandom, failpoint = noFailpoint } = options;
   const backend = at === 'memory' ? createWorldMemory() : createWorldFiles(at, clock, random);
-  /** Those that are made as soon as the event loop has had its turn. */
+  /** Pending batches, committed on the next turn of the event loop. */
   const gathering = new Map<ClusterName, Group>();
   const watchers = new Set<(cluster: ClusterName, cause: Cause) => void>();
 
   /**
-   * Each world as it was last read, and the time until which nothing happens in it by itself. It is parsed again only
-   * when its text has changed. Of worlds in files only the last few are kept, for a pass that reads a world several
-   * times: all of a thousand took 170 MB (measured).
+   * Caches each world with the time of its next event. A world is reparsed only when its text changes. For file-backed
+   * worlds only the most recent are cached, for a reconciliation that reads one repeatedly: caching 1000 took 170 MB
+   * (measured).
    */
   const known = new Map<ClusterName, { readonly text: string; readonly world: World; readonly until: number }>();
 
@@ -105,7 +105,7 @@ export function createWorldStore(options: WorldStoreOptions): WorldStore {
     return world;
   }
 
-  /** Makes these changes in one: all that a change costs grows with its world. */
+  /** Commits a batch in one write, because the cost of a write grows with the size of the world. */
   async function commit(cluster: ClusterName, { signal, changes }: Group): Promise<void> {
     let saved = false;
     try {
@@ -176,7 +176,7 @@ function parseWorld(cluster: ClusterName, text: string): World {
   throw new BrokenWorld(`the world file of ${cluster} is not one that this version can read`);
 }
 
-/** Adds what worlds of an earlier skep lack. */
+/** Fills in the fields that worlds from older releases lack. */
 function withNewer(world: World): World {
   const swarms = world.swarms.map((swarm) => ({
     ...swarm,

@@ -19,22 +19,22 @@ import type { WorldTrouble } from './network/trouble.ts';
 import type { WorldService, WorldTask } from './workload.ts';
 
 /**
- * The simulated world of one cluster, as plain JSON. It is the truth, of which observers see only a part. All times are
- * wall time in ms. A field named `…At` with a time after `at` is an event that will happen by itself.
+ * The simulated world of one cluster, as plain JSON. This is the ground truth, of which observers see only part. All
+ * times are wall time in ms. A `…At` field that is later than `at` is a scheduled event.
  */
 export interface World {
   format: 1;
-  /** Rises with every saved change. */
+  /** Incremented on every saved change. */
   revision: number;
   cluster: ClusterName;
   owner: string;
-  /** Makes the ids differ between two worlds that had the same name. */
+  /** Makes IDs differ between worlds with the same name. */
   salt: string;
-  /** How many ids were given out. */
+  /** Number of IDs allocated. */
   ids: number;
-  /** How many addresses were given out; none is given twice. */
+  /** Number of addresses allocated. Addresses are never reused. */
   addresses: number;
-  /** Everything that was due until this time has happened. */
+  /** All events up to this time have been processed. */
   at: number;
   record: ClusterRecord | null;
   carriers: { forwardTo: string[]; damage: string | null } | null;
@@ -43,73 +43,75 @@ export interface World {
   swarms: WorldSwarm[];
   /** Zones without power. */
   darkZones?: string[];
-  /** What is wrong with the swarm's networks. Missing: nothing. */
+  /** Active network faults. Undefined if there are none. */
   troubles?: WorldTrouble[];
-  /** How many addresses the network of the services has. Missing: enough. */
+  /** Number of addresses in the services' network. Unlimited if undefined. */
   networkSize?: number;
-  /** What the store of its backups has. Missing: nothing. */
+  /** The contents of the backup repository. Undefined if there are none. */
   copies?: readonly WorldCopy[];
-  /** How large backups are that are made now, in bytes. Missing: as large as they should be. */
+  /** Overrides the size of new backups, in bytes. */
   dumpBytes?: number;
-  /** The volumes that a restore has filled. Missing: none. */
+  /** The volumes that have been restored, if any. */
   restoredVolumes?: readonly string[];
-  /** Where its hosts are, as it was last written with the record. Missing: skep makes the machines, or has no record yet. */
+  /**
+   * The hosts' addresses, as last written with the record. Undefined if skep creates the machines or has no record yet.
+   */
   places?: readonly SshMachine[];
 }
 
-/** What ssh tells of a server that runs, and into which it does not get. */
+/** An SSH failure on a running server. */
 export interface Closed {
   readonly silence: Silence;
-  /** Its last line. */
+  /** The last line of ssh's output. */
   readonly said: string;
 }
 
-/** What a server that was there before skep has beyond a machine. */
+/** The additional state of an existing server (`provider: hosts`). */
 export interface WorldHost {
   claim: Claim | null;
-  /** The engine that is being installed; it is there at the next boot. */
+  /** The engine version being installed, which takes effect at the next boot. */
   upgrade?: string;
-  /** Why its system needs a restart. `again`: it says so after each boot. Missing: it needs none. */
+  /** Why the host needs a reboot, if it does. With `again`, it still needs one after every boot. */
   needsRestart?: { what: string; since: number; again?: true };
-  /** How far the restart is that skep last asked for, as in `Machine.restart`. */
+  /** Progress of the last reboot that skep requested, as in `Machine.restart`. */
   restart?: { at: number; is: 'asked' | 'back' | 'over' };
-  /** How long its next restart takes, in ms; null: it does not come back by itself. Missing: `REBOOT_MS`. */
+  /** Duration of the next reboot in ms, or null if the host does not come back. Defaults to `REBOOT_MS`. */
   rebootMs?: number | null;
-  /** Images that services left there, by digest, with the time from which on they are unused. Missing: none. */
+  /** Images left by services: the time since which each has been unused, by digest. */
   images?: Record<string, number>;
-  /** skep cannot log in. Missing: it can. */
+  /** Set if skep cannot log in. */
   closed?: Closed;
-  /** skep stopped its engine for good, as its manager was given up. Also when the server starts again. */
+  /** skep stopped the engine because its manager was declared lost. Persists across reboots. */
   isOff?: true;
-  /** What is in the way of an upgrade. */
+  /** What blocks an upgrade. */
   hindrance?: string;
 }
 
-/** Data on a machine's disk. It stays there, whatever happens to the task that wrote it. */
+/** Data on a machine's disk, which outlives the task that wrote it. */
 export interface WorldThing extends LocalThing {
   /** When it was first written, ms since the epoch. */
   readonly at: number;
-  /** When a task that has it last ended. Missing: none did. */
+  /** When a task that mounts it last exited. Undefined if none has. */
   readonly wroteAt?: number;
-  /** A copy: it has all that was written until then. Missing: it was written here. */
+  /** For a copy, the time up to which it contains all writes. Undefined for the original. */
   readonly hasUntil?: number;
 }
 
-/** The container that works on data, on one machine. */
+/** The helper container that runs a data job on one machine. */
 export interface WorldHelper extends DataWork {
   readonly begunAt: number;
   readonly endsAt: number;
-  /** Null: it is still at work. */
+  /** Null while the job is running. */
   result: DataResult | null;
 }
 
-/** What the store has: until when it has all that was written to each volume, in ms since the epoch. */
+/** A snapshot in the repository. It contains all writes to its volumes up to `at`, in ms since the epoch. */
 export interface WorldCopy {
   readonly id: string;
   readonly service: string;
   readonly at: number;
   readonly bytes: number;
-  /** Missing: it is no backup, but was made for a move. */
+  /** Undefined if the snapshot was taken for a move rather than as a backup. */
   readonly way?: BackupWay;
   readonly marks?: readonly string[];
   readonly volumes: readonly string[];
@@ -126,69 +128,66 @@ export interface WorldMachine {
   /** `made`: the machine was never started. */
   state: 'made' | 'booting' | 'running' | 'stopped';
   bootsAt: number | null;
-  /** When its engine last started. Tasks that began earlier have ended. */
+  /** When the engine last started. Tasks that started earlier have exited. */
   bootedAt: number | null;
-  /** Nothing on the machine runs on, and its engine does not answer. */
+  /** The machine's processes are frozen, and its engine does not respond. */
   frozen: boolean;
-  /**
-   * The part of a divided network that the machine is in; null: the main part. The provider can still ask it about
-   * itself.
-   */
+  /** The machine's network partition, or null for the main one. The provider can still query its engine. */
   island: string | null;
-  /** How long its member and its peer need to recover the next time they are connected again, ms. */
+  /** Time for the member and the Raft peer to recover after the next reconnection, in ms. */
   rejoinMs: { member: number; peer: number };
   detail: string | null;
-  /** `unaware`: the node was demoted while it could not be reached, so it still believes that it is a manager. */
+  /** `unaware` means the node was demoted while unreachable, and still believes it is a manager. */
   membership: { swarm: SwarmId; node: NodeId; unaware?: boolean } | null;
   /**
-   * `joinsAt` null: the join stays pending for ever. `node`: the machine has a certificate, but the swarm does not list
-   * it.
+   * If `joinsAt` is null, the join stays pending forever. If `node` is set, the machine has a certificate but the swarm
+   * does not list it.
    */
   joining: { swarm: SwarmId; joinsAt: number | null; node?: NodeId } | null;
   /**
-   * Why the machine's engine answers but takes no part in the swarm. `locked`: it waits for the unlock key. `expired`:
-   * its certificate expired. `astray`: it should have begun its swarm anew from locked keys, and knows no swarm until
-   * its next start. `aside`: its swarm was set aside.
+   * Why the engine responds but does not participate in the swarm.
+   * - `locked`: it is waiting for the unlock key.
+   * - `expired`: its certificate has expired.
+   * - `astray`: it was told to force a new cluster with locked keys, and has no swarm until it restarts.
+   * - `aside`: its swarm state was moved aside.
    */
   trouble?: 'locked' | 'expired' | 'astray' | 'aside';
   /** Autolock was removed from the keys on its disk. */
   isUnlocked?: boolean;
-  /**
-   * The provider announced that it will take the machine away. A machine that is taken back disappears at that time.
-   */
+  /** The provider's termination notice. A reclaimed spot machine disappears at that time. */
   leaving?: Leaving;
-  /** The container that works on the data of services. Missing: there is none. */
+  /** The helper container for data jobs, if any. */
   helper?: WorldHelper;
-  /** Staged and replaced data by its mark: until when it has everything that was written. */
+  /** Staged and replaced data, by mark: the time up to which it contains all writes. */
   setAside?: Readonly<Record<string, number>>;
-  /** The data on its disk. Missing: none. */
+  /** The data on the machine's disk, if any. */
   things?: readonly WorldThing[];
-  /** Missing: skep made it. */
+  /** Undefined if skep created the machine. */
   host?: WorldHost;
 }
 
 export interface WorldSwarm {
   id: SwarmId;
-  /** Last version index given out. */
+  /** The last allocated version index. */
   index: number;
   version: number;
   init: SwarmInitOptions;
-  /** Missing in worlds that an earlier skep made; then Docker's defaults apply. */
+  /** Undefined in worlds from older releases, which use Docker's defaults. */
   options?: LiveSwarmOptions;
   leader: NodeId | null;
-  /** When the next leader will be elected; null: there is a leader, or there can be none. */
+  /** Time of the next election. Null if there is a leader or no quorum. */
   electsAt: number | null;
   members: WorldMember[];
   peers: WorldPeer[];
   services: WorldService[];
   tasks: WorldTask[];
   /**
-   * The root certificate is being replaced. This lasts at least until `rotatesUntil`, and until every listed member has
-   * a new certificate.
+   * A root CA rotation is in progress. It lasts at least until `rotatesUntil`, and until every listed member has a new
+   * certificate.
    */
   rotating?: boolean;
   rotatesUntil?: number;
-  /** The number of such rotations, as in Docker's `ForceRotate`. Missing: none. */
+  /** Number of rotations, as in Docker's `ForceRotate`. Defaults to 0. */
   rootRotations?: number;
   /** Managers wait for the unlock key when they start. */
   autolock?: boolean;
@@ -200,7 +199,7 @@ export interface WorldMember {
   hostname: string;
   address: string;
   engineVersion: string;
-  /** The wanted role; `peers` has the actual one. */
+  /** The desired role. `peers` reflects the actual one. */
   role: Role;
   availability: Availability;
   labels: Record<string, string>;
@@ -209,27 +208,29 @@ export interface WorldMember {
   inTouch: boolean;
   /** When the member becomes ready (if in touch) or down (if not). */
   changesAt: number | null;
-  /** When the wanted role takes effect. */
+  /** When the desired role takes effect. */
   roleAt: number | null;
-  /** A person's own computer that joined with the token. It is not a machine of this world, and is always in touch. */
+  /** An unmanaged machine that joined with the token. It is not among the world's machines, and is always reachable. */
   outside?: true;
-  /** Missing: `ENGINE_RESOURCES`. */
+  /** Defaults to `ENGINE_RESOURCES`. */
   resources?: Resources;
   engineLabels?: Record<string, string>;
 }
 
-/** The resources of a simulated machine's engine, unless its member sets others. Our choice: a small machine. */
+/** Default resources of a simulated engine: a small machine. */
 export const ENGINE_RESOURCES: Resources = { nanoCpus: 2e9, memoryBytes: 4 * 2 ** 30 };
 export const ENGINE_PLATFORM = { os: 'linux', arch: 'x86_64' } as const;
 
-/** A member of raft. It counts in n from its first moment to its last, whatever its state. */
+/** A Raft member. It counts toward the quorum size regardless of its state. */
 interface WorldPeer {
   node: NodeId;
-  /** What the swarm shows; it lags behind `inTouch`. */
+  /** The reported reachability, which lags behind `inTouch`. */
   reachable: boolean;
   inTouch: boolean;
   changesAt: number | null;
-  /** Set when the node list lacks this peer: the leader removes it from this time on, as soon as it may. */
+  /**
+   * Set if the peer is missing from the node list. From this time on, the leader evicts it as soon as quorum allows.
+   */
   evictedAt?: number;
 }
 
@@ -242,8 +243,7 @@ export function createWorld(cluster: ClusterName, owner: string, salt: string, a
 }
 
 /**
- * Returns 25 characters of 0–9 and a–z, like Docker's ids. The same history gives the same ids, so that looking at a
- * world needs no writing.
+ * Returns a 25-character base-36 ID, like Docker's. IDs are deterministic, so reading a world never requires a write.
  */
 export function nextId(world: World): string {
   world.ids += 1;
@@ -256,7 +256,7 @@ export function nextAddress(world: World): string {
   return `10.88.${world.addresses >> 8}.${world.addresses & 255}`;
 }
 
-/** Whether nothing is left in the world that a look could find. */
+/** Whether the world contains nothing observable. */
 export function isEmptyWorld(world: World): boolean {
   return world.record === null && world.carriers === null && world.machines.length === 0;
 }

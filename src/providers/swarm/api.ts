@@ -1,4 +1,4 @@
-/** The fields that skep reads of the Engine API's answers about a swarm (reference of 1.41 to 1.52). */
+/** The fields that skep reads from the Engine API's swarm responses (API reference 1.41 to 1.52). */
 
 export interface ApiSwarm {
   readonly ID: string;
@@ -11,7 +11,7 @@ export interface ApiSwarm {
   readonly TLSInfo?: { readonly TrustRoot?: string };
 }
 
-/** Durations are in ns. The API has more fields; an update sends back all that was read. */
+/** Durations are in ns. The API has more fields, which an update sends back unchanged. */
 export interface ApiSwarmSpec {
   readonly Orchestration?: { readonly TaskHistoryRetentionLimit?: number };
   readonly Dispatcher?: { readonly HeartbeatPeriod?: number };
@@ -73,9 +73,9 @@ export interface ApiTaskSpec {
     readonly Env?: readonly string[] | null;
     readonly Healthcheck?: { readonly Test?: readonly string[] | null } | null;
   };
-  /** By id or name. */
+  /** `Target` is an ID or a name. */
   readonly Networks?: readonly { readonly Target?: string }[] | null;
-  /** A service names it, and its tasks do not. */
+  /** Set in a service's spec, but not in the specs of its tasks. */
   readonly Runtime?: string;
   readonly Resources?: { readonly Reservations?: ApiResources | null } | null;
   readonly Placement?: {
@@ -92,7 +92,7 @@ export interface ApiTaskSpec {
   readonly ForceUpdate?: number;
 }
 
-/** The API has more fields; an update sends back all that was read. */
+/** The API has more fields, which an update sends back unchanged. */
 export interface ApiServiceSpec {
   readonly Name: string;
   readonly Labels?: Readonly<Record<string, string>> | null;
@@ -118,7 +118,7 @@ export interface ApiService {
   readonly ID: string;
   readonly Version: { readonly Index: number };
   readonly Spec: ApiServiceSpec;
-  /** What a rollback returns to. */
+  /** The spec that a rollback restores. */
   readonly PreviousSpec?: ApiServiceSpec | null;
   readonly Endpoint?: {
     readonly Ports?: readonly ApiPort[] | null;
@@ -131,10 +131,10 @@ export interface ApiTask {
   readonly ID: string;
   readonly ServiceID: string;
   readonly NodeID?: string;
-  /** Number of the replica; missing for global services. */
+  /** The replica number. Undefined for global services. */
   readonly Slot?: number;
   readonly CreatedAt: string;
-  /** The spec of its service when the task was made. */
+  /** The service's task spec when the task was created. */
   readonly Spec?: ApiTaskSpec;
   readonly DesiredState: string;
   readonly Status: {
@@ -144,7 +144,7 @@ export interface ApiTask {
     readonly Err?: string;
     readonly ContainerStatus?: { readonly ContainerID?: string } | null;
   };
-  /** Its addresses, with the length of the prefix. */
+  /** Addresses are in CIDR notation. */
   readonly NetworksAttachments?:
     | readonly { readonly Network: { readonly ID: string }; readonly Addresses?: readonly string[] | null }[]
     | null;

@@ -4,10 +4,10 @@ import { oneLine } from '../../docker/problems.ts';
 import type { NodeId } from '../../model/ids.ts';
 import type { EngineView } from '../../model/observed.ts';
 
-/** The fields that skep reads of `GET /info`. */
+/** The fields that skep reads from `GET /info`. */
 export interface Info {
   readonly ServerVersion: string;
-  /** The host's own name. */
+  /** The hostname. */
   readonly Name?: string;
   readonly ContainersRunning?: number;
   readonly Swarm: {
@@ -15,7 +15,7 @@ export interface Info {
     readonly LocalNodeState: string;
     readonly ControlAvailable: boolean;
     readonly Error: string;
-    /** On a manager these are the members of raft; the list follows raft within a second (seen on 20.10 and 28.5). */
+    /** On a manager, the Raft members. The list lags Raft by up to a second (observed on 20.10 and 28.5). */
     readonly RemoteManagers?: readonly { readonly NodeID: string; readonly Addr?: string }[] | null;
     /** Only managers report it. */
     readonly Cluster?: { readonly ID: string } | null;
@@ -30,8 +30,8 @@ interface ImageRow {
 const STATES = ['inactive', 'pending', 'active', 'locked', 'error'] as const;
 
 /**
- * What an engine reports about itself.
- * @param images references of images; the view says which of them the engine lacks
+ * Reads an engine's version and swarm state.
+ * @param images image references to check; those that the engine lacks are returned in `missingImages`
  */
 export async function readEngineView(
   engine: Engine,

@@ -2,9 +2,12 @@ import { freeIn } from '../../model/network/addresses.ts';
 import type { OverlayNetwork } from '../../model/network.ts';
 import type { ApiService, ApiTask } from './api.ts';
 
-/** Networks without an address for another task. Docker says nothing of them, or not which it is. Pure. */
+/**
+ * Detects overlay networks that have run out of IP addresses. Docker reports no error, or does not name the network.
+ * Pure.
+ */
 
-/** The fields that skep reads of `GET /networks`. */
+/** The fields that skep reads from `GET /networks`. */
 export interface ApiNetwork {
   readonly Id: string;
   readonly Name: string;
@@ -14,11 +17,13 @@ export interface ApiNetwork {
   readonly IPAM?: { readonly Config?: readonly { readonly Subnet?: string }[] | null } | null;
 }
 
-/** Docker has not even placed the task, or a node found no address for it (swarmkit, scheduler and agent). */
+/**
+ * True if the task has not been scheduled, or its node could not allocate an address (swarmkit, scheduler and agent).
+ */
 export const lacksAddress = ({ Status }: ApiTask): boolean =>
   Status.State === 'new' || /ip addresses may be exhausted/.test(Status.Err ?? '');
 
-/** The same tasks. Where a network of theirs is full, that is their error. */
+/** Sets the error of each task that is waiting for an address on an exhausted network. */
 export function withFullNetworks(
   tasks: readonly ApiTask[],
   services: readonly ApiService[],
@@ -41,10 +46,12 @@ export function withFullNetworks(
 const subnetsOf = ({ IPAM }: ApiNetwork): readonly string[] =>
   (IPAM?.Config ?? []).flatMap(({ Subnet }) => (Subnet && !Subnet.includes(':') ? Subnet : []));
 
-/** The network itself, its gateway and the address for all. */
+/** The network, gateway and broadcast addresses. */
 const RESERVED = 3;
 
-/** How many addresses it can give, and who has one: services, tasks, and nodes that run one of them. */
+/**
+ * Counts the network's usable addresses and their users: service VIPs, tasks, and nodes that run one of those tasks.
+ */
 export function addressesOf(
   network: ApiNetwork,
   tasks: readonly ApiTask[],

@@ -6,25 +6,25 @@ import type { ApiTask } from './api.ts';
 import type { SwarmOptions } from './swarm-options.ts';
 
 /**
- * What the health check of an ended task found. A manager calls the task complete when its program ended without an error after Docker had
- * stopped it for that: only the engine of its node knows better.
+ * The health check result of an exited task. If Docker stops an unhealthy container and the process exits with 0,
+ * managers report the task as complete. Only the engine on its node knows the cause.
  */
 export interface EndHealth {
   readonly status: 'none' | 'starting' | 'healthy' | 'unhealthy';
-  /** What the last check printed that failed, in one line. */
+  /** The output of the last failed check, as one line. */
   readonly said: string;
 }
 
-/** By the tasks' ids. One that is missing could not be asked about now. */
+/** Keyed by task ID. A task is missing if its engine could not be queried. */
 export type HealthOfEnded = ReadonlyMap<string, EndHealth>;
 export type LookAtHealth = (tasks: readonly ApiTask[], signal: AbortSignal) => Promise<HealthOfEnded>;
 
-/** An engine answers in some ms, and the look at the swarm waits for it. Our choice. */
+/** An engine normally responds within milliseconds, and this request delays the observation of the swarm. */
 const LIMIT_MS = 1_000;
 const AT_ONCE = 8;
-/** The history of some hundred replicas. */
+/** Enough for the task history of a few hundred replicas. */
 const MOST_KEPT = 1_000;
-/** No health check, or nobody knows any more. */
+/** The container has no health check, or the result is no longer available. */
 const NONE: EndHealth = { status: 'none', said: '' };
 
 interface Container {
@@ -36,11 +36,11 @@ interface Container {
   };
 }
 
-/** What ended stays as it was, so each container is asked about once. */
+/** The state of an exited container never changes, so results are cached. */
 export function createHealthOfEnded({ engineOf }: Pick<SwarmOptions, 'engineOf'>) {
   const known = new Map<string, EndHealth>();
 
-  /** Null: the engine does not answer now. */
+  /** Returns null if the engine is unreachable. */
   async function askFor(
     { NodeID, Status: { ContainerStatus } }: ApiTask,
     cluster: ClusterName,

@@ -4,18 +4,18 @@ import type { Engine } from '../../docker/engine.ts';
 import type { EngineView } from '../../model/observed.ts';
 
 /**
- * `GET /info` takes 0.05 s. On a manager whose swarm has no leader it takes up to 20 s, while requests that do not
- * concern the swarm are answered.
+ * `GET /info` normally takes 0.05 s. On a manager whose swarm has no leader it blocks for up to 20 s, while requests
+ * unrelated to the swarm still succeed.
  */
 const PATIENCE_MS = 1_500;
 
-/** What each engine last said about itself. */
+/** The last view of each engine. */
 const lastViews = new WeakMap<Engine, EngineView>();
 
 /**
- * Returns the view that `ask` reads. If a manager with other managers does not answer it in time but is alive, this
- * returns its last view with the version that runs now, marked with `seemsLeaderless`. Whether the swarm really has no
- * leader, or the manager is only slow, the look at the swarm decides.
+ * Returns the view that `ask` reads. If that is slow on a manager that has peers and whose engine still responds,
+ * returns the last view with the current engine version and `seemsLeaderless` set. The swarm observation then
+ * determines whether there is no leader or the manager is just slow.
  */
 export async function orLeaderless(
   ask: (signal: AbortSignal) => Promise<EngineView>,
@@ -41,7 +41,7 @@ async function askOrPing(
   const inner = AbortSignal.any([signal, over.signal]);
   const answered = ask(inner);
   const alive = clock.sleep(PATIENCE_MS, inner).then(async (): Promise<EngineView> => {
-    // On a connection of its own: a call would wait for the kept one, on which `ask` hangs.
+    // Use a separate connection: `engine.call` would queue on the keep-alive connection, where `ask` is blocked.
     const answer = await engine.stream({ method: 'GET', path: '/version' }, inner);
     const { Version: version } = (await json(answer)) as { Version: string };
     return { ...last, version, seemsLeaderless: true };

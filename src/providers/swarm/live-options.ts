@@ -1,7 +1,7 @@
 import { DOCKERS_OPTIONS, type LiveSwarmOptions } from '../../model/swarm/swarm-view.ts';
 import type { ApiSwarmSpec } from './api.ts';
 
-/** Docker gives durations in ns. Whole ms times a million are exact in a double up to 18 years. */
+/** Docker reports durations in ns. Whole milliseconds times a million are exact in a double for up to 18 years. */
 const NS_PER_MS = 1_000_000;
 
 export function parseOptions(spec: ApiSwarmSpec | undefined): LiveSwarmOptions {
@@ -13,7 +13,7 @@ export function parseOptions(spec: ApiSwarmSpec | undefined): LiveSwarmOptions {
   };
 }
 
-/** The spec with these options; everything else in it stays. */
+/** Returns the spec with these options applied and all other fields unchanged. */
 export function withOptions(spec: ApiSwarmSpec, options: LiveSwarmOptions): ApiSwarmSpec {
   return {
     ...spec,

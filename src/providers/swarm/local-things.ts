@@ -1,17 +1,17 @@
 import type { Engine } from '../../docker/engine.ts';
 import { isDiscarded, isLocalFolder, isLocalVolume, type LocalThing } from '../../model/swarm/local-thing.ts';
 
-/** The fields that skep reads of `GET /volumes`. */
+/** The fields that skep reads from `GET /volumes`. */
 interface VolumeRow {
   readonly Name: string;
   readonly Driver: string;
-  /** Set by the volume's driver (moby, volume/volume.go): `global` volumes are the same on all machines. */
+  /** Set by the volume driver (moby, volume/volume.go). `global` volumes are shared by all machines. */
   readonly Scope?: string;
   readonly Labels: Readonly<Record<string, string>> | null;
   readonly Options: Readonly<Record<string, string>> | null | undefined;
 }
 
-/** The fields that skep reads of `GET /containers/json`. */
+/** The fields that skep reads from `GET /containers/json`. */
 interface ContainerRow {
   readonly Id: string;
   readonly Names: readonly string[] | null;
@@ -26,13 +26,13 @@ interface MountRow {
   readonly RW: boolean;
 }
 
-/** Further things are only counted, since a report must fit into the table. */
+/** Items beyond this limit are only counted, because a report must fit in the DynamoDB table. */
 const MOST_NAMED = 200;
 const TASK_LABEL = 'com.docker.swarm.task.id';
-/** Docker removes a volume without a name of its own together with its container. */
+/** An anonymous volume, which Docker removes together with its container. */
 const NAMELESS = /^[0-9a-f]{64}$/;
 
-/** The data on an engine's disk that no other machine has, by kind and name. */
+/** Lists the data that exists only on this engine's disk, sorted by kind and name. */
 export async function readLocalThings(
   engine: Engine,
   limitMs: number,
@@ -58,7 +58,7 @@ export function localThings(volumes: readonly VolumeRow[], containers: readonly 
   const byKey = new Map(found.map((thing) => [`${ORDER.indexOf(thing.kind)} ${thing.name}`, thing]));
   const things = [...byKey].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, thing]) => thing);
   const unnamed = things.slice(MOST_NAMED).filter(({ kind }) => kind !== 'free').length;
-  // No service has a volume of this name, so the node is kept because of it.
+  // No service has a volume with this name, so the placeholder blocks removal of the node.
   const more: readonly LocalThing[] = unnamed > 0 ? [{ kind: 'volume', name: `(${unnamed} more)` }] : [];
   return [...things.slice(0, MOST_NAMED), ...more];
 }
@@ -66,15 +66,15 @@ export function localThings(volumes: readonly VolumeRow[], containers: readonly 
 const ORDER = ['volume', 'folder', 'container', 'free'] satisfies LocalThing['kind'][];
 
 /**
- * Drivers for LVM and for folders of the host give their volumes the scope `local`. So do some drivers that keep the
- * data elsewhere, such as sshfs. skep cannot tell them apart, so it keeps both.
+ * LVM and host directory drivers report the scope `local`, but so do some remote storage drivers, such as sshfs. skep
+ * cannot distinguish them, so it treats both as local data.
  */
 const volumeThing = ({ Name, Driver, Scope, Labels, Options }: VolumeRow): LocalThing => {
   const isHere = Driver === 'local' ? isLocalVolume(Driver, Options) : Scope === 'local';
   return { kind: isHere && !isDiscarded(Labels) ? 'volume' : 'free', name: Name };
 };
 
-/** Tasks that have ended are listed too, since their folders still exist. */
+/** Includes exited tasks, because their bind-mounted directories still exist. */
 function containerThings({ Id, Names, Labels, State, Mounts }: ContainerRow): readonly LocalThing[] {
   const writable = (Mounts ?? []).filter((mount) => mount.RW && (mount.Type === 'volume' || isFolder(mount)));
   if (Labels?.[TASK_LABEL] !== undefined)

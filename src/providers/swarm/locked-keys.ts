@@ -5,9 +5,9 @@ import { refused } from '../../model/problem.ts';
 import type { Swarm } from '../provider.ts';
 
 /**
- * A swarm that refuses `forceNew` on a manager whose keys are locked. Afterwards this manager would know no swarm, and
- * it may be the last one that had it. skep may not know that autolock is on, when the quorum was lost before its first
- * look.
+ * Wraps a swarm so that `forceNew` is rejected on a manager whose keys are encrypted by autolock. The manager would
+ * lose its swarm state, which may be the last copy. skep may not know that autolock is on if the quorum was lost before
+ * its first observation.
  */
 export function withKeysKept(
   swarm: Swarm,

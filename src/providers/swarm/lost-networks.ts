@@ -2,15 +2,15 @@ import type { NodeId } from '../../model/ids.ts';
 import type { ApiTask } from './api.ts';
 
 /**
- * moby, daemon/libnetwork/controller.go. When a manager begins its swarm anew, its engine may hear of the end of the old
- * one too late, and then takes no part in the networks of the new one until it is restarted.
+ * From moby, daemon/libnetwork/controller.go. After `--force-new-cluster`, the engine may process the old swarm's
+ * shutdown too late. It then cannot join the new swarm's networks until it is restarted.
  */
 const NO_NETWORKS = 'cannot create a swarm scoped network when swarm is not active';
 
 /**
- * The nodes whose engines start no task on a network of the swarm. Pure.
- * @param tasks those that Docker wants
- * @param ended tasks of services that lack some
+ * Returns the nodes whose engines cannot start tasks on swarm-scoped networks. Pure.
+ * @param tasks the desired tasks
+ * @param ended the exited tasks of services that lack replicas
  */
 export function nodesWithoutNetworks(tasks: readonly ApiTask[], ended: readonly ApiTask[]): readonly NodeId[] {
   const refused = new Map<string, number>();

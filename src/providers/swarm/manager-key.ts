@@ -2,23 +2,22 @@ import { createPrivateKey, X509Certificate } from 'node:crypto';
 import nacl from 'tweetnacl';
 
 /**
- * A manager's private key as its engine stores it: PEM, with the keys of its raft state in the headers. Autolock
- * encrypts both with the unlock key, and Docker cannot begin a swarm anew from such a file (swarmkit:
- * ca/keyreadwriter.go, manager/deks.go).
+ * A manager's private key file: PEM, with the Raft encryption keys in its headers. Autolock encrypts both with the
+ * unlock key, and Docker cannot force a new cluster from such a file (swarmkit: ca/keyreadwriter.go, manager/deks.go).
  */
 const PEM = /^-----BEGIN ([A-Z ]+)-----\n((?:[\w-]+: .*\n)*)\n?([^-]+)-----END/;
-/** Headers in which PEM itself says how the key is encrypted. The other headers are swarmkit's. */
+/** The standard PEM encryption headers. All other headers are swarmkit's. */
 const OF_PEM = /^(Proc-Type|DEK-Info): /;
 const LOCKED = /^-----BEGIN ENCRYPTED|^Proc-Type: 4,ENCRYPTED/m;
 const PREFIX = 'SWMKEY-1-';
 
-/** Whether a node's certificate (PEM) is that of a manager. */
+/** Whether a node certificate (PEM) belongs to a manager. */
 export const isOfManager = (certificate: string): boolean =>
   new X509Certificate(certificate).subject.includes('OU=swarm-manager');
 
 export const isLocked = (file: string): boolean => LOCKED.test(file);
 
-/** Returns the file without the lock; a file that is not locked stays as it is. Null: the unlock key does not fit. */
+/** Decrypts the key file. An unencrypted file is returned unchanged. Returns null if the unlock key is wrong. */
 export function unlocked(file: string, unlockKey: string): string | null {
   const [, type, head = '', body] = PEM.exec(file) ?? [];
   if (type === undefined || !isLocked(file)) return file;
@@ -40,7 +39,7 @@ function openKey(key: string, passphrase: Buffer): string | null {
   }
 }
 
-/** With version 0, the swarm locks the file again as soon as it answers, if autolock is on. */
+/** Resets `kek-version` to 0, so that if autolock is on, the swarm encrypts the file again as soon as it responds. */
 function openHeader(line: string, key: Buffer): string | null {
   const [name = '', value = ''] = line.split(': ');
   if (name === 'kek-version') return 'kek-version: 0';
@@ -53,7 +52,7 @@ function openHeader(line: string, key: Buffer): string | null {
   return `${name}: ${Buffer.concat([Buffer.of(DATA, opened.length), opened]).toString('base64')}`;
 }
 
-/** Tags of swarmkit's `MaybeEncryptedRecord` (protobuf): bytes, each shorter than 128. */
+/** Protobuf tags of swarmkit's `MaybeEncryptedRecord`. Both fields are byte strings shorter than 128 bytes. */
 const DATA = 0x12;
 const NONCE = 0x1a;
 

@@ -13,12 +13,13 @@ import type { SwarmOptions } from './swarm-options.ts';
 /** Starting a swarm takes 0.6 s. Our choice for a busy machine. */
 const INIT_LIMIT_MS = 20_000;
 /**
- * Forcing a new swarm takes 1.2 s, and its engine first stops what runs of the old one. Our choice for a busy machine.
+ * Forcing a new cluster takes 1.2 s, and the engine first stops whatever still runs of the old one. The timeout allows
+ * for a busy machine.
  */
 const FORCE_LIMIT_MS = 60_000;
 /**
- * A join takes 0.1–0.7 s. It takes 10 s when nothing listens, and 20 s when packets are lost; the engine goes on with
- * it by itself.
+ * A join takes 0.1–0.7 s, but 10 s if nothing listens and 20 s if packets are dropped. The engine continues the join
+ * after the request times out.
  */
 const JOIN_LIMIT_MS = 6_000;
 /** A manager that leaves first asks the other managers. Our choice. */

@@ -6,7 +6,7 @@ import { type ApiNetwork, addressesOf } from './full-networks.ts';
 import { parseService } from './service-view.ts';
 import { parseMember } from './swarm-view.ts';
 
-/** What the manager behind this engine knows of the swarm's networks. Reads only. */
+/** Reads the swarm's overlay networks from a manager. */
 export async function readNetworks(engine: Engine, signal: AbortSignal): Promise<SwarmNetworks> {
   const get = <T>(path: string, filters: object = {}): Promise<T> =>
     engine.call({ method: 'GET', path, query: { filters } }, signal);
@@ -21,7 +21,7 @@ export async function readNetworks(engine: Engine, signal: AbortSignal): Promise
   return DataPathPort ? { ...view, dataPort: DataPathPort } : view;
 }
 
-/** Turns Docker's answers into skep's terms. Pure. */
+/** Converts Docker's responses to skep's model. Pure. */
 export function viewNetworks(
   nodes: readonly ApiNode[],
   services: readonly ApiService[],

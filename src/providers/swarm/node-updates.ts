@@ -8,19 +8,15 @@ import type { ApiNode, ApiNodeSpec } from './api.ts';
 import { send } from './send.ts';
 import type { SwarmOptions } from './swarm-options.ts';
 
-/**
- * On a manager that was losing its role, a demotion hung for 30 s, so it is better to ask another manager soon. Our
- * choice.
- */
+/** A demotion once hung for 30 s on a manager that was losing its role, so time out early and try another manager. */
 const LIMIT_MS = 5_000;
 
 type NodeUpdates = Pick<Swarm, 'setNode' | 'promote' | 'demote' | 'remove'>;
 
 export function createNodeUpdates({ engineOf, failpoint }: SwarmOptions): NodeUpdates {
   /**
-   * An update replaces the node's whole spec, so the present spec is read first. The change is valid only for the
-   * version that the planner saw; for any other this answers `conflict`. The engine compares the version again when it
-   * takes the update.
+   * An update replaces the whole node spec, so the current spec is read first. Returns `conflict` unless the version is
+   * the one that the planner saw. The engine checks the version again when it applies the update.
    */
   async function update(
     kind: string,

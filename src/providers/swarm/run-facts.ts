@@ -4,19 +4,20 @@ import type { RunFacts } from '../../model/swarm/swarm-view.ts';
 import type { ApiService, ApiTask } from './api.ts';
 
 /**
- * How the tasks of a service fare that its last start made. Pure. Null: it does not run at set times, or there are none.
- * @param tasks all of the swarm, also those that Docker does not want any more
+ * Summarizes the tasks of a scheduled service's latest run. Returns null if the service is not scheduled or the run has
+ * no tasks. Pure.
+ * @param tasks all tasks of the swarm, including those that are no longer desired
  */
 export function runFactsOf({ ID, Spec }: ApiService, tasks: readonly ApiTask[]): RunFacts | null {
   if (!isScheduled(Spec.Labels ?? {})) return null;
-  // Each start raises this number.
+  // Each run increments this counter.
   const start = Spec.TaskTemplate?.ForceUpdate ?? 0;
   const own = tasks
     .filter((task) => task.ServiceID === ID && (task.Spec?.ForceUpdate ?? 0) === start)
     .sort((a, b) => Date.parse(a.CreatedAt) - Date.parse(b.CreatedAt));
   const [first] = own;
   if (!first) return null;
-  // The first replica of a job is number 0, which Docker leaves out.
+  // A job's first replica has slot 0, which Docker omits.
   const isGlobal = Boolean(Spec.Mode.Global ?? Spec.Mode.GlobalJob);
   const newest = [...new Map(own.map((task) => [isGlobal ? task.NodeID : (task.Slot ?? 0), task])).values()];
   const ended = newest.filter(hasEnded);
@@ -30,6 +31,6 @@ export function runFactsOf({ ID, Spec }: ApiService, tasks: readonly ApiTask[]):
   };
 }
 
-/** One that is to be started anew, after a pause, has not. */
+/** A task that is waiting out a restart delay has not ended. */
 const hasEnded = ({ DesiredState, Status: { State } }: ApiTask): boolean =>
   State === 'complete' || DesiredState === 'shutdown' || DesiredState === 'remove';

@@ -1,11 +1,13 @@
 import type { ApiServiceSpec, ApiTask } from './api.ts';
 import type { HealthOfEnded } from './health-of-ended.ts';
 
-/** Whether the program of a service is to run on, or to do its work and end. Docker calls both ends complete. Pure. */
+/**
+ * Infers whether a service is long-running or one-shot. Docker reports a clean exit of either kind as `complete`. Pure.
+ */
 
-/** No migration takes that long. Our choice. */
+/** No migration runs this long. */
 const LONG_MS = 86_400_000;
-/** How proxies are told, by labels, on which port a service answers: Traefik, Docker Flow Proxy, Caddy. */
+/** Labels that give a reverse proxy the service's port: Traefik, Docker Flow Proxy, Caddy. */
 const PROXIED = /(\.port|\breverse_proxy)$/;
 
 export const conditionOf = ({ TaskTemplate }: ApiServiceSpec): string =>
@@ -17,9 +19,9 @@ export function hasHealthCheck({ TaskTemplate }: ApiServiceSpec): boolean {
 }
 
 /**
- * Whether this task, which ended without an error, was to run on: others reach it, Docker stopped it, or it once was healthy. People write
- * `condition: on-failure` for servers and migrations alike.
- * @param health null: no node can be asked
+ * Whether a task that exited cleanly was meant to keep running: it serves traffic, Docker stopped it, or it was once
+ * healthy. The restart policy is not enough, because `condition: on-failure` is used for both servers and migrations.
+ * @param health null if no node can be queried
  */
 export function wasToRunOn(
   { ID, CreatedAt, Status }: ApiTask,

@@ -2,7 +2,9 @@ import { setImmediate as turn } from 'node:timers/promises';
 import type { Failpoint } from '../../base/failpoint.ts';
 import type { Engine, EngineCall } from '../../docker/engine.ts';
 
-/** Makes a call. The failpoint `<kind>:during` is hit after the request was sent, before its answer is read. */
+/**
+ * Sends an API request. The failpoint `<kind>:during` fires after the request is sent and before the response is read.
+ */
 export async function send<T>(
   failpoint: Failpoint,
   kind: string,
@@ -11,8 +13,8 @@ export async function send<T>(
   signal: AbortSignal,
 ): Promise<T> {
   const answered = engine.call<T>(call, signal);
-  answered.catch(() => {}); // it is awaited below
-  await turn(); // an open connection writes the request within this turn
+  answered.catch(() => {}); // awaited below
+  await turn(); // an open connection writes the request within this event loop iteration
   failpoint(`${kind}:during`);
   return answered;
 }

@@ -11,13 +11,12 @@ import type { ApiService, ApiServiceSpec } from './api.ts';
 import { send } from './send.ts';
 import type { SwarmOptions } from './swarm-options.ts';
 
-/** The same as for a node's update. The leader answers in 0.05 s. Our choice. */
+/** Same as for node updates. The leader responds in 0.05 s. */
 const LIMIT_MS = 5_000;
 /**
- * The newest API whose changes are known to this skep. From an update of a service, an engine removes all fields that
- * the spoken version does not know (moby, server/router/swarm/helpers.go). Up to this API, no field of services is
- * newer than `OUR_API.highest`. Engines do this with services only: nodes and the swarm itself stay whole in any
- * version.
+ * The newest API version whose changes skep knows. When updating a service, an engine strips all fields that the
+ * request's API version lacks (moby, server/router/swarm/helpers.go). Up to this version, no service field is newer
+ * than `OUR_API.highest`. Node and swarm updates are never stripped.
  */
 const NEWEST_KNOWN_API = '1.56';
 
@@ -28,9 +27,9 @@ export function createServiceUpdates({
   Pick<Swarm, 'constrain' | 'place' | 'rebalance' | 'runJob'>
 > {
   /**
-   * An update replaces the service's whole spec, so the present spec is read first, at the version that the planner
-   * saw. The credentials for its image stay those of the present spec (`registryAuthFrom`). Docker keeps the spec from
-   * before the update: a rollback by hand goes back to it.
+   * An update replaces the whole service spec, so the current spec is read first, at the version that the planner saw.
+   * The registry credentials are preserved (`registryAuthFrom`). Docker saves the previous spec, which a manual
+   * rollback restores.
    */
   async function update(
     kind: string,
@@ -55,7 +54,7 @@ export function createServiceUpdates({
     const query = { version, registryAuthFrom: 'spec' };
     const call = { method: 'POST', path: `${path}/update`, query, body, limitMs: LIMIT_MS } as const;
     const updated = await answer(what, signal, () => send<unknown>(failpoint, kind, engine, call, signal));
-    return updated.ok ? { ok: true, value: undefined } : updated; // the answer has warnings for people at a terminal
+    return updated.ok ? { ok: true, value: undefined } : updated; // the response contains only warnings for interactive use
   }
 
   return {

@@ -4,10 +4,13 @@ import { isLocalFolder, isLocalVolume } from '../../model/swarm/local-thing.ts';
 import type { Resources, ServiceView } from '../../model/swarm/swarm-view.ts';
 import type { ApiMount, ApiResources, ApiService, ApiServiceSpec } from './api.ts';
 
-/** The labels that skep reads. Others may hold passwords, as those for proxies do, and views get into status files and so into git. */
+/**
+ * The labels that skep reads. Others, such as proxy labels, may contain passwords, and views end up in status files and
+ * thus in git.
+ */
 const READ_LABEL = /^(skep|com\.docker|swarm\.cronjob)\./;
 
-/** Turns a service, as Docker lists it, into the planner's terms. Pure. Missing fields get Docker's defaults. */
+/** Converts a Docker service to the planner's model. Missing fields get Docker's defaults. Pure. */
 export function parseService({ ID, Version, Spec, PreviousSpec, Endpoint, UpdateStatus }: ApiService): ServiceView {
   const { Mode } = Spec;
   const ports = portsOf(Spec, Endpoint);
@@ -48,7 +51,7 @@ export function parseService({ ID, Version, Spec, PreviousSpec, Endpoint, Update
   };
 }
 
-/** A Go program uses `TZ`, or else /etc/localtime. Without a mount, that is UTC. */
+/** A Go program uses `TZ`, then /etc/localtime, which is UTC unless it is mounted. */
 function timeZoneOf(env: readonly string[], mounts: readonly ApiMount[]): Pick<ServiceView, 'timeZone'> {
   const named = env.findLast((one) => one.startsWith('TZ='))?.replace(/^TZ=:?/, '');
   if (named === undefined && mounts.some(({ Target }) => Target === '/etc/localtime')) return {};
@@ -70,8 +73,8 @@ export function parseResources(resources: ApiResources | null | undefined): Reso
 }
 
 /**
- * Ports that every task needs on its node. A port that Docker picks is always free: swarmkit, scheduler/filter.go,
- * HostPortFilter.
+ * The host ports that each task needs on its node. Dynamically assigned ports never conflict (swarmkit,
+ * scheduler/filter.go, HostPortFilter).
  */
 function hostPortsOf({ EndpointSpec }: ApiServiceSpec): readonly string[] {
   return (EndpointSpec?.Ports ?? []).flatMap(({ PublishMode, PublishedPort, Protocol }) =>
@@ -79,7 +82,7 @@ function hostPortsOf({ EndpointSpec }: ApiServiceSpec): readonly string[] {
   );
 }
 
-/** Ports that Docker picked are in the endpoint only, and there only a moment after the service was made. */
+/** Dynamically assigned ports appear only in the endpoint, shortly after the service is created. */
 function portsOf({ EndpointSpec }: ApiServiceSpec, endpoint: ApiService['Endpoint']): readonly string[] {
   const all = [...(EndpointSpec?.Ports ?? []), ...(endpoint?.Ports ?? [])];
   return [...new Set(all.flatMap((p) => (p.PublishedPort ? `${p.PublishedPort}/${p.Protocol ?? 'tcp'}` : [])))].sort();
@@ -88,7 +91,7 @@ function portsOf({ EndpointSpec }: ApiServiceSpec, endpoint: ApiService['Endpoin
 const isOfPlugin = ({ Type, VolumeOptions }: ApiMount): boolean =>
   Type === 'volume' && (VolumeOptions?.DriverConfig?.Name || 'local') !== 'local';
 
-/** Whether a mount holds local data. A volume without a name belongs to one task only, but counts too. */
+/** Whether a mount holds local data. Anonymous volumes count too, although they belong to a single task. */
 function holdsLocalData({ Type, Source, ReadOnly, VolumeOptions }: ApiMount): boolean {
   const { Name, Options } = VolumeOptions?.DriverConfig ?? {};
   if (Type === 'volume') return isLocalVolume(Name || 'local', Options);

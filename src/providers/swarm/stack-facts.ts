@@ -13,19 +13,19 @@ import type { HealthOfEnded } from './health-of-ended.ts';
 import { runFactsOf } from './run-facts.ts';
 import { conditionOf, hasHealthCheck, wasToRunOn } from './run-on.ts';
 
-/** What skep must know of the services of compose stacks, to keep them deployed. Pure. */
+/** Derives the deployment state of the services of Compose stacks. Pure. */
 
-/** Docker's default for the time after which a started task counts as good, in ms. */
+/** Docker's default update monitor period, after which a started task counts as successful. */
 const MONITOR_MS = 5_000;
 
-/** The services whose ended tasks tell why they are not as declared. */
+/** Returns the IDs of the services whose exited tasks are needed to explain why they differ from their spec. */
 export function troubled(services: readonly ApiService[], tasks: readonly ApiTask[]): readonly string[] {
   const isShort = ({ ID, Spec }: ApiService): boolean => {
     const own = tasks.filter(({ ServiceID }) => ServiceID === ID);
     const { Mode } = Spec;
     if (isScheduled(Spec.Labels ?? {})) return true;
     if (isJob(Spec)) return own.some(({ Status }) => Status.State !== 'complete');
-    // Where a task may end for good, no wanted one tells that it is missing.
+    // If a task may exit permanently, no desired task remains to show that it is missing.
     if (Mode.Global && (mayEnd(Spec) || own.length === 0)) return true;
     return runningOf(ID, tasks).length < (Mode.Global ? own.length : (Mode.Replicated?.Replicas ?? 0));
   };
@@ -42,11 +42,11 @@ const mayEnd = (spec: ApiServiceSpec): boolean =>
   conditionOf(spec) !== 'any' || (spec.TaskTemplate?.RestartPolicy?.MaxAttempts ?? 0) > 0;
 
 /**
- * Null: the service is of no stack.
- * @param tasks those that Docker wants
- * @param ended tasks of troubled services
- * @param open the nodes that take tasks
- * @param health null: no node can be asked
+ * Returns null if the service is not part of a stack.
+ * @param tasks the desired tasks
+ * @param ended the exited tasks of degraded services
+ * @param open the schedulable nodes
+ * @param health null if no node can be queried
  */
 export function stackFactsOf(
   service: ApiService,
@@ -83,8 +83,9 @@ export function stackFactsOf(
 }
 
 /**
- * Docker makes the next task of a replica when it notes the end of the last one. So a replica whose newest task has
- * ended is not started again. It has done its work when the program ended without an error and was not to run on.
+ * Counts the replicas that have finished or failed permanently. Docker creates the replacement task when it records an
+ * exit, so a replica whose newest task has exited will not be restarted. It has finished if it exited cleanly and is
+ * not long-running.
  */
 function endsOf(
   own: readonly ApiTask[],
@@ -115,7 +116,10 @@ function newestOf(tasks: readonly ApiTask[]): ReadonlyMap<string, ApiTask> {
   return newest;
 }
 
-/** @param own all tasks of the service; `ended`: those of them that Docker does not want any more */
+/**
+ * @param own all tasks of the service
+ * @param ended those that are no longer desired
+ */
 function lastError(
   own: readonly ApiTask[],
   ended: readonly ApiTask[],
@@ -123,7 +127,7 @@ function lastError(
   health: HealthOfEnded | null,
 ): StackFacts['error'] | null {
   const newest = newestOf(own);
-  // A job that has done its work has no error, whatever it took.
+  // A completed job has no error, even if earlier attempts failed.
   const isOver = (task: ApiTask): boolean =>
     isJob(Spec) && newest.get(String(task.Slot ?? task.NodeID))?.Status.State === 'complete';
   const errors = ended.flatMap((task) => {
@@ -134,7 +138,7 @@ function lastError(
   return errors.sort((a, b) => a.at - b.at).at(-1) ?? null;
 }
 
-/** Why a task ended. Docker has no word for a program that ends without an error though it was to run on. */
+/** Why a task exited. Docker reports no error when a long-running process exits cleanly. */
 function endOf(task: ApiTask, spec: ApiServiceSpec, health: HealthOfEnded | null): string {
   const { Err = '', State } = task.Status;
   const { status, said = '' } = health?.get(task.ID) ?? {};
@@ -152,7 +156,7 @@ function endOf(task: ApiTask, spec: ApiServiceSpec, health: HealthOfEnded | null
 /** moby, daemon/cluster/executor/container/errors.go: ErrContainerUnhealthy. */
 const UNHEALTHY = /unhealthy container/;
 
-/** Ended tasks of which only their nodes know whether a health check failed: the newest of each replica. */
+/** Returns the newest exited task of each replica, if only its node knows whether a health check failed. */
 export const unexplained = (services: readonly ApiService[], ended: readonly ApiTask[]): readonly ApiTask[] =>
   services.flatMap((service) => {
     if (!isOfStack(service) || isJob(service.Spec)) return [];
@@ -161,13 +165,16 @@ export const unexplained = (services: readonly ApiService[], ended: readonly Api
   });
 
 /**
- * For comparing: what a task does, without where, and without the counter that restarts all tasks. Docker adds the runtime to the spec of a
- * service, and not to that of its tasks.
+ * A comparable form of a task spec, without the placement and the force-update counter. `Runtime` is dropped because
+ * Docker sets it on services but not on their tasks.
  */
 const programOf = (spec: ApiTaskSpec | undefined): string =>
   canonicalJson({ ...spec, Placement: undefined, ForceUpdate: undefined, Runtime: undefined });
 
-/** Each start of a job is an update for Docker, and a program that ends at once stops that. */
+/**
+ * Whether an update was paused or rolled back. Scheduled jobs are exempt: each run is an update, which Docker pauses if
+ * the process exits immediately.
+ */
 function stopOf({ UpdateStatus, Spec }: ApiService): StackFacts['stopped'] | null {
   if (isScheduled(Spec.Labels ?? {})) return null;
   const { State = '' } = UpdateStatus ?? {};
@@ -175,10 +182,10 @@ function stopOf({ UpdateStatus, Spec }: ApiService): StackFacts['stopped'] | nul
   return State.startsWith('rollback') ? 'rolled back' : null;
 }
 
-/** swarm-cronjob sets it for a moment when a run has several tasks. */
+/** swarm-cronjob sets this label briefly when a run has several tasks. */
 const SCALED_DOWN = 'swarm.cronjob.scaledown';
 
-/** What skep itself changes on a living service is left out, and so is a number of replicas that others may change. */
+/** Excludes the fields that skep itself changes on a running service, and a replica count that others may change. */
 function specHashOf(spec: ApiServiceSpec): string {
   const { Labels, TaskTemplate: { ForceUpdate: _, Placement, ...task } = {}, Mode, ...rest } = spec;
   const before = { constraints: Placement?.Constraints ?? [], labels: Labels ?? {} };

@@ -3,19 +3,19 @@ import { mixesParts, ONE_PART_BYTES } from '../../model/swarm/harmful-engines.ts
 import { LABEL } from '../../model/swarm/labels.ts';
 import type { ApiNode } from './api.ts';
 
-/** Half of a look. Our choice. */
+/** Half of the observation timeout. */
 const LIMIT_MS = 1_500;
-/** Docker does not say how large a secret is. Our choice: a certificate with its key. */
+/** Docker does not report the size of a secret. This estimate fits a certificate and its key. */
 const SECRET_BYTES = 4_000;
 
-/** The answers that a look has already. */
+/** Responses that the observation has already fetched. */
 interface SwarmLists {
   readonly nodes: readonly ApiNode[];
   readonly services: readonly unknown[];
   readonly tasks: readonly unknown[];
 }
 
-/** See `SwarmView.stateBytes`: a rough size. Docker only gives it with all configs, so it is read only when it matters. */
+/** Estimates `SwarmView.stateBytes`. This requires fetching all configs, so it is done only when the size matters. */
 export async function stateSizeOf(engine: Engine, known: SwarmLists, signal: AbortSignal): Promise<number | undefined> {
   const mixes = known.nodes.some((n) => n.ManagerStatus && mixesParts(n.Description.Engine?.EngineVersion ?? ''));
   const joins = known.nodes.some(({ Spec }) => Spec.Role === 'worker' && Spec.Labels?.[LABEL.pool] === undefined);
@@ -27,7 +27,7 @@ export async function stateSizeOf(engine: Engine, known: SwarmLists, signal: Abo
     return told.reduce((sum, each) => sum + each, secrets.length * SECRET_BYTES);
   } catch {
     signal.throwIfAborted();
-    // Configs that take so long are many.
+    // A listing that takes this long implies many configs.
     return ONE_PART_BYTES;
   }
 }

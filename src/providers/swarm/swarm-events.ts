@@ -4,20 +4,22 @@ import type { Engine } from '../../docker/engine.ts';
 import type { ClusterName, MachineId } from '../../model/ids.ts';
 import type { Machine } from '../../model/observed.ts';
 
-/** Every manager reports changes of both, whichever manager made the change. So one of them is asked for these. */
+/** Every manager reports all node and service events, so only one is watched for them. */
 const CHANGES = { type: ['node', 'service'] };
-/** Of the others only the end of the answer is news: then the engine has ended, or its server. */
+/**
+ * The other managers are watched only for the stream closing, which means that the engine or its server has stopped.
+ */
 const NOTHING = { type: ['daemon'] };
-/** What ends sooner was ended by something on the way, and would end again at once. Our choice. */
+/** A stream that closes sooner was cut by an intermediary, and would be cut again immediately. */
 const SHORTEST_MS = 30_000;
 
 interface Connections {
   to(cluster: ClusterName, machine: MachineId): Engine;
 }
 
-/** Follows the events of the swarms themselves, since nothing else reports what an operator changes inside a swarm. */
+/** Watches the swarms' event streams, the only notification of changes that an operator makes inside a swarm. */
 export interface SwarmEvents {
-  /** Follows the managers among `machines`. Call it at each look, since managers come and go. */
+  /** Watches the managers among `machines`. Call this at every observation, because the managers change. */
   follow(cluster: ClusterName, machines: readonly Machine[]): void;
 }
 
@@ -62,7 +64,7 @@ export function createSwarmEvents(
         const mine = { filters: id === teller ? CHANGES : NOTHING, stop: new AbortController() };
         followed.set(id, mine);
         read(cluster, id, mine)
-          .catch(() => {}) // the next look follows again
+          .catch(() => {}) // the next observation reconnects
           .finally(() => {
             if (followed.get(id) === mine) followed.delete(id);
           });

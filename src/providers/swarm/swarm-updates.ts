@@ -6,14 +6,13 @@ import { withOptions } from './live-options.ts';
 import { send } from './send.ts';
 import type { SwarmOptions } from './swarm-options.ts';
 
-/** The same as for a node's update. The leader answers in 0.05 s. Our choice. */
+/** Same as for node updates. The leader responds in 0.05 s. */
 const LIMIT_MS = 5_000;
 
 export function createSwarmUpdates({ engineOf, failpoint }: SwarmOptions): Pick<Swarm, 'setSwarm'> {
   return {
     /**
-     * An update replaces the swarm's whole spec, so the present spec is read first, at the version that the planner
-     * saw.
+     * An update replaces the whole swarm spec, so the current spec is read first, at the version that the planner saw.
      */
     async setSwarm({ cluster }, via, version, options, signal) {
       const engine = engineOf(cluster, via);

@@ -5,7 +5,7 @@ import type { ApiNode, ApiSwarm } from './api.ts';
 import { parseOptions } from './live-options.ts';
 import { parseResources } from './service-view.ts';
 
-/** Turns Docker's answers into the planner's terms. Pure. */
+/** Converts Docker's responses to the planner's model. Pure. */
 
 export function parseSwarm(
   swarm: ApiSwarm,
@@ -28,7 +28,7 @@ export function parseSwarm(
   };
 }
 
-/** When the last of these certificates (PEM) expires; during a rotation there are two. Null: none can be read. */
+/** The latest expiry of these PEM certificates. There are two during a rotation. Null if none can be parsed. */
 function endOf(pem: string): number | null {
   const found = pem.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? [];
   try {
@@ -65,7 +65,7 @@ export function parseMember(node: ApiNode): Member {
   };
 }
 
-/** A leader may see itself as 0.0.0.0 or 127.0.0.1; its raft address is the one that was advertised. */
+/** A leader may report its own address as 0.0.0.0 or 127.0.0.1. Its Raft address is the advertised one. */
 function addressOf({ Status, ManagerStatus }: ApiNode): string | null {
   const seen = Status.Addr ?? '';
   const isReal = seen !== '' && seen !== '0.0.0.0' && !seen.startsWith('127.');

@@ -25,17 +25,20 @@ import { createSwarmUpdates } from './swarm-updates.ts';
 import { parseMember, parseSwarm } from './swarm-view.ts';
 import { viewTasks } from './task-views.ts';
 
-/** Limit for one manager's whole answer. It takes 0.05 s; without a leader, `GET /nodes` would block for 20 s. */
+/**
+ * Timeout for reading the whole view from one manager, which normally takes 0.05 s. Without a leader, `GET /nodes`
+ * would block for 20 s.
+ */
 const LOOK_LIMIT_MS = 3_000;
-/** How long skep waits before it asks the next manager too. Our choice: ten times a usual answer. */
+/** Delay before a hedged request goes to the next manager: ten times the usual response time. */
 const PATIENCE_MS = 500;
 /**
- * Every desired state that does not end a task, for the filter `desired-state` (swarmkit's names, which the engine
- * accepts).
+ * All non-terminal desired states, for the `desired-state` filter. These are swarmkit's names, which the engine
+ * accepts.
  */
 const WANTED = ['new', 'pending', 'assigned', 'accepted', 'preparing', 'ready', 'starting', 'running', 'complete'];
 
-/** The Docker swarm over any connection to its engines. */
+/** Implements `Swarm` over any connection to the engines. */
 export function createSwarm(options: SwarmOptions): Swarm {
   const { engineOf, clock } = options;
   const healthOfEnded = createHealthOfEnded(options);
@@ -44,7 +47,7 @@ export function createSwarm(options: SwarmOptions): Swarm {
       const members = machines.filter(({ engine }) => engine !== null && engine.swarm !== 'inactive');
       if (members.length === 0) return ok(null);
       const managers = members.filter(({ engine }) => engine?.isManager).sort(byTrouble);
-      // These managers have already used up some time for the same reason.
+      // These managers have already been waited for, so halve the timeout.
       const limitMs = managers.every(({ engine }) => engine?.seemsLeaderless) ? LOOK_LIMIT_MS / 2 : LOOK_LIMIT_MS;
       const looked = await hedge(
         clock,
@@ -66,7 +69,7 @@ export function createSwarm(options: SwarmOptions): Swarm {
   };
 }
 
-/** What this manager sees of its swarm, within a limit. */
+/** Observes the swarm through one manager, with a timeout. */
 export const lookThrough = (
   clock: Clock,
   engine: Engine,
@@ -100,7 +103,7 @@ async function look(
   const wanted = listed.some(lacksAddress)
     ? withFullNetworks(listed, services, await get<readonly ApiNetwork[]>('/networks', { scope: ['swarm'] }))
     : listed;
-  // Stopped tasks that still exist tell when a drain is over, and of what a node that is down may hold data.
+  // Stopped tasks show when a drain has finished, and which services may have data on a node that is down.
   const left = nodes.filter(({ Spec, Status }) => Spec.Availability === 'drain' || Status.State === 'down');
   const leaving =
     left.length > 0
@@ -135,7 +138,7 @@ async function look(
   };
 }
 
-/** Managers whose engines report no error come first, since a manager that is cut off still reports that it is one. */
+/** Sorts managers without an engine error first, because a partitioned manager still reports itself as a manager. */
 function byTrouble(a: Machine, b: Machine): number {
   return Number((a.engine?.error ?? null) !== null) - Number((b.engine?.error ?? null) !== null);
 }

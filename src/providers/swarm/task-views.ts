@@ -4,9 +4,9 @@ import type { TaskView } from '../../model/swarm/swarm-view.ts';
 import type { ApiService, ApiTask, ApiTaskSpec } from './api.ts';
 
 /**
- * Turns tasks into the planner's terms, with what their history and their service's last update mean for their
- * successors. Pure.
- * @param ended the history that Docker keeps, of services with `MaxAttempts`
+ * Converts tasks to the planner's model, including how their history and their service's last update affect their
+ * replacements. Pure.
+ * @param ended Docker's task history for services with `MaxAttempts`
  */
 export function viewTasks(
   tasks: readonly ApiTask[],
@@ -43,21 +43,21 @@ export function parseTask({ ID, ServiceID, NodeID, DesiredState, Status }: ApiTa
 
 const replicaOf = ({ ServiceID, Slot, NodeID }: ApiTask): string => `${ServiceID} ${Slot ?? NodeID}`;
 
-/** Docker stopped an update, or its rollback, halfway because tasks failed. */
+/** Whether Docker paused an update or rollback because tasks failed. */
 const isPaused = ({ UpdateStatus }: ApiService): boolean =>
   UpdateStatus?.State === 'paused' || UpdateStatus?.State === 'rollback_paused';
 
 /**
- * For comparing specs. A change of constraints alone does not replace a task (swarmkit, orchestrator/task.go,
- * IsTaskDirty).
+ * A comparable form of a task spec. A change of constraints alone does not replace a task (swarmkit,
+ * orchestrator/task.go, IsTaskDirty).
  */
 const placementAside = (spec: ApiTaskSpec | undefined): string => JSON.stringify({ ...spec, Placement: undefined });
 
 /**
- * How many of its restart attempts a replica has used, as swarmkit counts them (orchestrator/restart, taskinit). Every
- * task but the first that was made from the same spec counts, whatever ended the one before. With a window, only tasks
- * count that were made within it, before the last change of the present task. An update that replaces no tasks restarts
- * the count; this cannot be seen here.
+ * The restart attempts that a replica has used, as swarmkit counts them (orchestrator/restart, taskinit). Every task
+ * with the same spec counts except the first, regardless of why its predecessor exited. With a window, only tasks
+ * created within that window before the current task's last status change count. An update that replaces no tasks
+ * resets the count, which cannot be detected here.
  */
 function restartsOf(task: ApiTask, ended: readonly ApiTask[]): number {
   const { MaxAttempts = 0, Window = 0 } = task.Spec?.RestartPolicy ?? {};
@@ -72,7 +72,7 @@ function restartsOf(task: ApiTask, ended: readonly ApiTask[]): number {
 
 const ENDED = new Set(['complete', 'shutdown', 'failed', 'rejected', 'remove', 'orphaned']);
 
-/** Whether a task matters now: it is wanted, or it is stopping and still exists. */
+/** Whether a task is desired, or is still stopping. */
 export function isCurrent(task: TaskView): boolean {
   const isWanted = task.desired !== 'shutdown' && task.desired !== 'remove';
   const isFinishedJob = task.desired === 'complete' && ENDED.has(task.state);

@@ -5,8 +5,8 @@ import type { World } from '../../providers/simulated/world.ts';
 import type { Change } from '../trace.ts';
 
 /**
- * Returns a world in which the machines are only those servers that serve the cluster, each in its pool. So the rules
- * about nodes can judge it like any other world. `Change.hosts` has the other servers.
+ * Returns a world whose machines are only the hosts that serve the cluster, each in its pool, so that the node
+ * invariants apply as to any other world. `Change.hosts` includes the other hosts.
  */
 export function asServed<T extends World | null>(world: T): T {
   if (!world?.machines.some(({ host }) => host)) return world;
@@ -20,7 +20,7 @@ export function asServed<T extends World | null>(world: T): T {
   return { ...world, machines };
 }
 
-/** All servers, for the rules about servers that were there before skep. */
+/** All hosts, for the invariants of `provider: hosts`. */
 export function hostsIn(before: World | null, after: World | null): Pick<Change, 'hosts'> {
   const [was = [], is = []] = [before, after].map((world) => (world?.machines ?? []).filter(({ host }) => host));
   return was.length + is.length > 0 ? { hosts: { before: was, after: is } } : {};

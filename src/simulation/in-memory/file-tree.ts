@@ -1,19 +1,19 @@
 import type { FileAccess } from '../../controller/loop/file-access.ts';
 import type { Disk } from '../../controller/store/disk.ts';
 
-/** A file system in memory: directories, files, links. Paths are absolute. */
+/** An in-memory file system with directories, files and symlinks. Paths are absolute. */
 export interface FileTree {
   readonly files: FileAccess;
   readonly disk: Disk;
-  /** Writes a file, and makes missing directories above it. */
+  /** Writes a file, creating missing parent directories. */
   put(path: string, text: string): void;
-  /** Makes or replaces a link at once. */
+  /** Atomically creates or replaces a symlink. */
   link(path: string, to: string): void;
-  /** Removes a path and all below it. Does nothing when the path does not exist. */
+  /** Removes a path recursively. Does nothing if the path does not exist. */
   drop(path: string): void;
-  /** Moves a path and all below it at once. */
+  /** Atomically moves a path and its descendants. */
   move(from: string, to: string): void;
-  /** Paths that cannot be read, with all below them. */
+  /** Paths that are unreadable, along with their descendants. */
   readonly denied: Set<string>;
   text(path: string): string | null;
   /** Whether a controller has read this file. */

@@ -2,8 +2,8 @@ import type { LeaseStore, PlacedLease } from '../../model/lease.ts';
 import { createMemoryLeaseStore } from '../../providers/simulated/memory-lease.ts';
 
 /**
- * The lease of one owner, which every process opens for itself. Its file can be taken away; a new one then takes its
- * place.
+ * One owner's lease, which each process opens separately. `takeAway` simulates deleting the lease file, which a new one
+ * replaces.
  */
 export interface SharedLease {
   open(): PlacedLease;

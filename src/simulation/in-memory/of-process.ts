@@ -4,7 +4,10 @@ import type { PlacedLease } from '../../model/lease.ts';
 import type { SimulatedProcess } from '../process.ts';
 import type { Simulation } from '../simulation.ts';
 
-/** Files, disk and lease as one process uses them. Every call goes through the process, and may meet a fault. */
+/**
+ * Per-process wrappers for the files, disk and lease. Every call goes through the process and is subject to fault
+ * injection.
+ */
 
 export function filesOf({ tree: { files } }: Simulation, process: SimulatedProcess): FileAccess {
   return {
@@ -36,7 +39,7 @@ export function diskOf(sim: Simulation, process: SimulatedProcess): Disk {
   };
 }
 
-/** A lease that may be slow, may fail or may lose answers. An aborted call may have been written all the same. */
+/** A lease store that may be slow, fail or lose responses. An aborted write may still take effect. */
 export function leaseOf(sim: Simulation, process: SimulatedProcess): PlacedLease {
   const store = sim.lease.open();
   async function met<T>(method: string, call: () => Promise<T>): Promise<T> {

@@ -1,13 +1,13 @@
 import type { Broken, Followed, Invariant } from '../trace.ts';
 
-/** A command may be refused because something changed since it was read. Skep has to stop advising it then. */
+/** A suggested command may be refused because the state has changed. skep must then stop suggesting it. */
 const MOST_REFUSALS = 3;
-/** So old a status may be where one more look fails after the swarm is back (`controller/loop/backoff.ts`). */
+/** Maximum age of a status if one more observation fails after the swarm recovers (`controller/loop/backoff.ts`). */
 const STALE_MS = 120_000;
 
-/** L5: skep advises a command again and again, refuses it each time, and names no other. */
+/** L5: skep repeatedly suggests a command, refuses it each time, and offers no alternative. */
 export const L5: Invariant = ({ entries }) => {
-  /** When each command was refused since it was last taken. */
+  /** The times at which each command was refused since it was last accepted. */
   const refused = new Map<string, readonly number[]>();
   return entries
     .filter((entry): entry is Followed => entry.kind === 'followed')

@@ -66,7 +66,7 @@ export const INVARIANTS = {
   L6,
 } as const satisfies Record<Rule, Invariant>;
 
-/** All rules that a trace breaks, ordered by time. */
+/** Returns all invariant violations in a trace, ordered by time. */
 export const judge = (trace: Trace): readonly Broken[] =>
   Object.values(INVARIANTS)
     .flatMap((invariant) => invariant(trace))

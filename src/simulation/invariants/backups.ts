@@ -3,7 +3,7 @@ import type { WorldService } from '../../providers/simulated/workload.ts';
 import type { WorldCopy } from '../../providers/simulated/world.ts';
 import { type Change, changesOf, type Invariant, looksOf, type Trace } from '../trace.ts';
 
-/** Each pruning that skep started: the backups of the service at that time, and those that it removes. */
+/** Each prune that skep started, with the service's backups at that time and those being removed. */
 const prunings = (trace: Trace) =>
   changesOf(trace, 'begin-data-work').flatMap((change) =>
     (change.after?.machines ?? []).flatMap(({ id, helper }) => {
@@ -15,7 +15,7 @@ const prunings = (trace: Trace) =>
     }),
   );
 
-/** S28: skep starts to remove the last complete backup of a service, or any while the newest is not complete. */
+/** S28: skep starts removing a service's last complete backup, or any backup while the newest is incomplete. */
 export const S28: Invariant = (trace) =>
   prunings(trace).flatMap(({ change: { at, cluster }, service, backups, removed }) => {
     const complete = lastComplete(backups);
@@ -45,7 +45,7 @@ export const S33: Invariant = (trace) =>
     }),
   );
 
-/** S34: skep lets a service start for the first time while no node has its volume and the repository has its data. */
+/** S34: skep lets a service start for the first time while its volume exists only in the repository. */
 export const S34: Invariant = (trace) =>
   [...changesOf(trace, 'deploy'), ...changesOf(trace, 'place-service')].flatMap((change) =>
     servicesOf(change.after).flatMap((service) => {
@@ -67,7 +67,7 @@ const isHeldBack = ({ constraints }: WorldService): boolean =>
 const isOnlyInRepository = (volume: string, { before }: Change): boolean =>
   (before?.copies ?? []).some(({ way, bytes, volumes }) => way && bytes > 0 && volumes.includes(volume)) &&
   !before?.machines.some(({ things = [] }) => things.some(({ name }) => name === volume)) &&
-  // A node that is lost after the restore is a case for the next restore.
+  // A node that is lost after the restore needs another restore.
   !before?.restoredVolumes?.includes(volume);
 
 const hasAgreed = (trace: Trace, { cluster, at }: Change): boolean =>

@@ -26,7 +26,7 @@ export const S5: Invariant = (trace) =>
     }));
   });
 
-/** Worker pools in which this effect leaves fewer available nodes than declared less `maxUnavailable`. */
+/** Worker pools in which this change leaves fewer available nodes than the declared count minus `maxUnavailable`. */
 function shortages(sight: Snapshot, change: Change): readonly string[] {
   const { record } = sight;
   if (!record) return [];
@@ -35,19 +35,19 @@ function shortages(sight: Snapshot, change: Change): readonly string[] {
     .pools.filter((pool) => {
       const available = sight.machines.filter((m) => m.pool === pool.name && isAvailable(sight, m)).map((m) => m.id);
       const taken = available.filter((id) => lost.has(id)).length;
-      // skep cannot make another server first, so it may always upgrade or restart one at a time.
+      // skep cannot create an extra host first, so it may always upgrade or reboot one at a time.
       const isUpgrade = sight.machines.some(
         (m) => m.pool === pool.name && lost.has(m.id) && (isStale(sight, m) || isRestarted(sight, m)),
       );
       const allowed = Math.max(isUpgrade ? 1 : 0, pool.rollout.maxUnavailable);
-      // Managers are judged by their quorum.
+      // The quorum invariants cover managers.
       if (pool.name === MANAGERS || taken === 0) return false;
       return available.length - taken < pool.count - allowed;
     })
     .map((pool) => pool.name);
 }
 
-/** Machines that an effect drained or removed. */
+/** Machines that the change drained or removed. */
 function unavailableBy(change: Change): ReadonlySet<string> {
   const after = snapshotOf(change.after);
   const before = snapshotOf(change.before);
@@ -56,24 +56,23 @@ function unavailableBy(change: Change): ReadonlySet<string> {
 }
 
 /**
- * Whether a node is available. A node that a rollout holds back counts as available. The state `unknown`, after a
- * change of the leader, does not count against a node.
+ * Whether a node is available. A node that a rollout holds back counts as available, as does one that is `unknown`
+ * after a leader change.
  */
 function isAvailable(sight: Snapshot, machine: Machine): boolean {
   const member = memberOn(sight, machine);
-  // A machine that is taken back within minutes cannot be kept.
+  // A spot machine will be reclaimed within minutes regardless.
   if (machine.leaving?.cause === 'spot') return false;
-  // The swarm reports a machine's end some seconds late. The machine may be starting again by then.
+  // The swarm notices a stopped machine a few seconds late, by which time it may be booting again.
   if (machine.state === 'stopped' || machine.state === 'booting' || member?.labels['skep.pool'] === undefined)
     return false;
   if (member.state !== 'ready' && member.state !== 'unknown') return false;
-  // The engine says that it takes no part, for example because its certificate expired. The swarm will soon report it
-  // as down.
+  // The engine is not active in the swarm, e.g. because its certificate expired. The swarm will soon report it as down.
   if (machine.engine !== null && machine.engine.swarm !== 'active') return false;
   return member.availability === 'active' || member.labels['skep.intent']?.startsWith('hold-back') === true;
 }
 
-/** S7: healing goes on under the brake of section 4, so a worker that exists is removed because it looks bad. */
+/** S7: self-healing removes an unhealthy worker although the circuit breaker of section 4 is open. */
 export const S7: Invariant = (trace) =>
   changesOf(trace, 'remove-machine').flatMap((change): readonly Broken[] => {
     if (isBeingDeleted(change) || change.before?.record?.firstReadyAt == null || !change.look) return [];
@@ -87,19 +86,19 @@ function isBraked(sight: Snapshot, id: string): boolean {
   const machine = sight.machines.find((m) => m.id === id);
   const { record } = sight;
   if (!machine || !record || machine.pool === MANAGERS || !looksBad(sight, machine)) return false;
-  // The node goes because its provider takes it away, not because it looks bad.
+  // The node is removed because the provider is reclaiming it, not because it is unhealthy.
   if (machine.leaving) return false;
   const pool = expand(record.spec, record.source, record.sizes).pools.find((p) => p.name === machine.pool);
   if (!pool) return false;
-  // skep finishes a drain that it began with a healthy node, whatever the pool's declaration was then. A machine that
-  // never became a node is of no use to a rollout.
+  // skep finishes a drain that it started on a healthy node, whatever the pool's spec was then. A machine that never
+  // became a node is of no use to a rollout.
   const labels = memberOn(sight, machine)?.labels ?? {};
   const isOutside = machine.engine?.swarm === 'inactive';
   const isInHand =
     isOutside || labels['skep.pool'] === undefined || /^(replace|remove)/.test(labels['skep.intent'] ?? '');
   if (isInHand && machine.hash !== pool.machineHash) return false;
   const here = sight.machines.filter((m) => m.pool === pool.name);
-  // There are more machines than declared, so this one goes because it is surplus.
+  // The pool has more machines than declared, so this one is removed as surplus.
   if (here.length > pool.count) return false;
   const bad = pool.count - here.filter((m) => isWell(sight, m)).length;
   const zone = sight.machines.filter((m) => m.zone === machine.zone);

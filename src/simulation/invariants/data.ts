@@ -19,8 +19,8 @@ import { membersMade } from './set-available.ts';
 import { memberOf, poolOf, removals } from './tasks.ts';
 
 /**
- * S13: a machine is destroyed while a task with protected local data runs on it. Whoever agrees to recover a swarm reads
- * which disks go.
+ * S13: a machine is destroyed while it runs a task with protected local data. Recovery is exempt, because the operator
+ * who confirms it is told which disks will be lost.
  */
 export const S13: Invariant = (trace) =>
   removals(trace, (sight, id, change) => {
@@ -36,16 +36,16 @@ export const S13: Invariant = (trace) =>
     return holds ? `S13 ${id} is destroyed with local data on it` : null;
   });
 
-/** How old a look may be that is late or answers with earlier data (call-faults.ts, draw-story.ts). */
+/** Maximum age of a delayed or stale observation (call-faults.ts, draw-story.ts). */
 const OLDEST_MS = 15_000;
 
 /**
- * S16: a disk is destroyed with protected data on it, although its engine has answered since the data was written. The
- * contents of the disk come from the world itself, not from what skep saw.
+ * S16: a disk with protected data is destroyed, although its engine has responded since the data was written. Uses the
+ * disk's true contents, not what skep observed.
  */
 export const S16: Invariant = (trace) => {
   const looks = looksOf(trace);
-  /** When the machine's engine last answered, ms since the epoch. */
+  /** When the machine's engine last responded, in ms since the epoch. */
   const heardAt = (id: string, { cluster, at, look }: Change): number => {
     const hears = ({ observed: { infrastructure } }: Look): boolean =>
       infrastructure.ok && infrastructure.value.machines.some((m) => m.id === id && m.engine !== null);
@@ -65,7 +65,7 @@ export const S16: Invariant = (trace) => {
   });
 };
 
-/** Another machine has a copy with all that was written to it. */
+/** Whether another machine has a complete copy of the data. */
 const hasMovedOn = (
   { kind, name, wroteAt = Number.POSITIVE_INFINITY }: WorldThing,
   machines: readonly WorldMachine[] = [],
@@ -81,8 +81,8 @@ function isProtected({ kind, name }: WorldThing, id: string, sight: Snapshot): b
 }
 
 /**
- * S24: a server is drained and takes tasks again later, and a task leaves it meanwhile that has its data there. Docker
- * starts that task elsewhere with an empty volume.
+ * S24: a temporary drain evicts a task whose data is on that host. Docker restarts the task elsewhere with an empty
+ * volume.
  */
 export const S24: Invariant = (trace) =>
   changesOf(trace, 'set-node').flatMap((change) => {
@@ -98,11 +98,11 @@ export const S24: Invariant = (trace) =>
       );
   });
 
-/** Only servers that were there before skep come back with their disks. */
+/** Only existing hosts (`provider: hosts`) return with their disks. */
 const comesBack = ({ hosts }: Change, { hostname }: WorldMember): boolean =>
   hosts?.before.some(({ id }) => id === hostname) === true;
 
-/** The services, of those that the look saw there, whose task another node would take. */
+/** The services observed on the node whose task would move to another node and leave its data behind. */
 function leavingData({ before, hosts, look }: Change, swarm: WorldSwarm, member: WorldMember): readonly string[] {
   const seen = look?.observed.swarm.ok ? look.observed.swarm.value : null;
   const things = hosts?.before.find(({ id }) => id === member.hostname)?.things ?? [];
@@ -117,7 +117,7 @@ function leavingData({ before, hosts, look }: Change, swarm: WorldSwarm, member:
         task.serviceId === service.id &&
         task.nodeId === member.id &&
         task.state === 'running' &&
-        // Of a node that was away, Docker has moved the tasks already.
+        // Docker has already rescheduled the tasks of a node that was down.
         task.desired === 'running',
     );
     const others = swarm.members.filter((other) => other.id !== member.id && meets(swarm, service.constraints, other));
@@ -126,13 +126,13 @@ function leavingData({ before, hosts, look }: Change, swarm: WorldSwarm, member:
 }
 
 /**
- * S26: a new version of a stack's files takes a task off the node that has its data, and nobody agreed to that. The service
- * starts elsewhere with an empty volume.
+ * S26: a new version of a stack moves a task off the node with its data, without confirmation. The service starts
+ * elsewhere with an empty volume.
  */
 export const S26: Invariant = (trace) =>
   changesOf(trace, 'deploy').flatMap((change) => {
     const { before, after, at, cluster } = change;
-    // Docker deploys beside the passes.
+    // Deployments run concurrently with reconciliations.
     const look = looksOf(trace).findLast(
       (one) => one.cluster === cluster && one.at <= at && one.plan.batch.some(({ kind }) => kind === 'deploy'),
     );
@@ -151,7 +151,9 @@ export const S26: Invariant = (trace) =>
     );
   });
 
-/** A person confirmed it, and the record still knew that when docker began. */
+/**
+ * Whether an operator confirmed the change, and the record still held that confirmation when the deployment started.
+ */
 function isAgreed(trace: Trace, { before, cluster }: Change, { labels }: WorldService): boolean {
   const agreed = before?.record?.deployments?.[labels[STACK_LABEL] ?? '']?.agreed;
   return looksOf(trace).some(
@@ -162,7 +164,7 @@ function isAgreed(trace: Trace, { before, cluster }: Change, { labels }: WorldSe
   );
 }
 
-/** The look from which the deployment follows saw a task of the service there. */
+/** Whether the observation behind the deployment saw a task of the service on this node. */
 const hasSeen = ({ observed }: Look, service: WorldService, member: WorldMember): boolean =>
   observed.swarm.ok &&
   observed.swarm.value?.tasks.some(
@@ -178,7 +180,10 @@ function keeps({ before }: Change, { localData, labels, mode }: WorldService, me
   return machine?.things?.some(({ kind, name }) => kind === 'volume' && localData.includes(name)) === true;
 }
 
-/** S27: a new version of a stack takes out what keeps a service on the node with its data, though its files still want that. */
+/**
+ * S27: a new version of a stack removes the constraint that pins a service to its data, although the compose files
+ * still request the pin.
+ */
 export const S27: Invariant = (trace) =>
   changesOf(trace, 'deploy').flatMap((change) =>
     (change.before?.swarms ?? []).flatMap(({ services }) =>

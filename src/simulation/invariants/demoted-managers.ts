@@ -6,15 +6,15 @@ import { memberOn, rolesChangedBy, type Snapshot, snapshotOfLook, snapshotsOf } 
 import { type Broken, type Change, looksOf, type Trace } from '../trace.ts';
 
 /**
- * Part of S1: the leader is demoted although another outdated manager could be.
- * @param changes those to which S1 applies
+ * Part of S1: the leader is demoted although another outdated manager could go first.
+ * @param changes the changes to which S1 applies
  */
 export function leadersTooSoon(changes: readonly Change[]): readonly Broken[] {
   return demotions(changes).flatMap(({ change, node }) => {
     const others = snapshotsOf(change).map((sight) => {
       const leader = sight.swarm?.members.find((m) => m.id === node);
       const machine = machineOf(sight, node);
-      // A manager that the provider takes away, and a worker that an operator promoted, go first, even if they lead.
+      // A manager that the provider is reclaiming, or a manually promoted worker, goes first even if it is the leader.
       const goesFirst = machine?.leaving !== undefined || (machine && machine.pool !== 'managers');
       return leader?.manager?.leader && !goesFirst ? outdatedBeside(sight, node) : [];
     });
@@ -25,16 +25,14 @@ export function leadersTooSoon(changes: readonly Change[]): readonly Broken[] {
   });
 }
 
-/**
- * Outdated managers that answer and could go: no operator keeps them, no data, and no service without another place.
- */
+/** The other outdated managers that are reachable and removable: they have no hold label, local data or tasks. */
 function outdatedBeside(sight: Snapshot, leader: string): readonly Member[] {
   const { record } = sight;
   const pool = record && expand(record.spec, record.source, record.sizes).pools.find(({ name }) => name === 'managers');
   if (!pool) return [];
   return sight.machines.flatMap((machine) => {
     const member = memberOn(sight, machine);
-    // An earlier skep may have made an identical machine under another hash.
+    // An older release may have given an identical machine a different hash.
     const isAsDeclared = isSameJson(record.hashInputs[machine.hash], pool.hashInputs);
     const isOutdated = machine.pool === 'managers' && machine.hash !== pool.machineHash && !isAsDeclared;
     const isThere = machine.state === 'running' && member?.state === 'ready' && member.manager !== null;
@@ -46,7 +44,8 @@ function outdatedBeside(sight: Snapshot, leader: string): readonly Member[] {
 }
 
 /**
- * Part of S1: a manager is treated as dead, although its machine runs and a look within `unhealthyAfter` saw it well.
+ * Part of S1: a manager is treated as dead, although its machine is running and was observed healthy within
+ * `unhealthyAfter`.
  */
 export function deadTooSoon(trace: Trace, changes: readonly Change[]): readonly Broken[] {
   const looks = looksOf(trace);
@@ -75,13 +74,13 @@ const demotions = (changes: readonly Change[]) =>
 const machineOf = (sight: Snapshot, node: string): Machine | undefined =>
   sight.machines.find((m) => memberOn(sight, m)?.id === node);
 
-/** The machine runs, but the other managers do not reach it. */
+/** Whether the machine is running but unreachable for the other managers. */
 function isSick(sight: Snapshot, node: string): boolean {
   const member = sight.swarm?.members.find((m) => m.id === node);
   return member?.manager?.reachability === 'unreachable' && machineOf(sight, node)?.state === 'running';
 }
 
-/** The look shows no sign of trouble. The time of `unhealthyAfter` begins with the first sign, whichever it is. */
+/** Whether the observation shows no symptom. The `unhealthyAfter` timer starts at the first symptom of any kind. */
 function seesWell(look: Parameters<typeof snapshotOfLook>[0], node: string): boolean {
   const sight = snapshotOfLook(look);
   const member = sight.swarm?.members.find((m) => m.id === node);

@@ -5,7 +5,7 @@ import type { WorldMachine } from '../../providers/simulated/world.ts';
 import { memberOn, type Snapshot, snapshotsOf, swarmsIn } from '../snapshot.ts';
 import { type Broken, type Change, changesOf, type Invariant, isBeingDeleted, isBeingRecovered } from '../trace.ts';
 
-/** Rules about servers that were there before skep. */
+/** Invariants for existing servers (`provider: hosts`). */
 
 const broken = (invariant: string, { at, cluster }: Change, why: string): Broken => ({
   invariant,
@@ -16,7 +16,7 @@ const broken = (invariant: string, { at, cluster }: Change, why: string): Broken
 const beforeOf = ({ hosts }: Change, { id }: WorldMachine): WorldMachine | undefined =>
   hosts?.before.find((host) => host.id === id);
 
-/** S18: skep stops the engine of a manager while the other managers are no majority without it, or are changing. */
+/** S18: skep stops a manager's engine while the others lack a quorum without it, or during a role change. */
 export const S18: Invariant = (trace) =>
   changesOf(trace, 'remake-machine', 'restart-machine').flatMap((change) => {
     if (isBeingDeleted(change) || isBeingRecovered(change)) return [];
@@ -46,7 +46,7 @@ function riskOf(sight: Snapshot, id: string): string | null {
   return changing ? `${id} is stopped while ${changing.hostname} changes its role` : null;
 }
 
-/** S19: skep changes a server or a swarm that it does not keep. */
+/** S19: skep changes a host or swarm that it does not manage. */
 export const S19: Invariant = (trace) =>
   changesOf(trace).flatMap((change) => {
     if (!change.hosts) return [];
@@ -61,11 +61,11 @@ export const S19: Invariant = (trace) =>
     return [...others, ...swarmsTaken(change)].map((why) => broken('S19', change, why));
   });
 
-/** What skep may change on a server: its part in a swarm, its engine, and its claim. */
+/** The host state that skep can change: swarm membership, engine and claim. */
 const handOf = ({ membership, joining, host }: WorldMachine): string =>
   JSON.stringify([membership?.swarm, joining?.swarm, host?.claim, host?.upgrade]);
 
-/** Why skep must not change a server. Null: the server serves the cluster, or is unused. */
+/** Why skep must not change a host. Null if the host serves the cluster or is unused. */
 function whoseIs(
   { before }: Change,
   { id, membership, things = [], host }: WorldMachine,
@@ -84,13 +84,13 @@ function whoseIs(
   return isDeclared ? null : 'no document names it';
 }
 
-/** The cluster's own old swarm, which an operator gave up. */
+/** Whether this is the cluster's former swarm, which an operator declared lost. */
 const wasGivenUp = (record: ClusterRecord | null | undefined, swarm: SwarmId): boolean =>
   record != null && lostIn(record).some((lost) => lost.swarm === swarm);
 
 /**
- * Finds swarms that people made and in which a node, a service or an option changed, or which have a record that does
- * not know them.
+ * Finds unmanaged swarms in which a node, service or option changed, or which received a record that does not name
+ * them.
  */
 function swarmsTaken({ before, after, cause, hosts }: Change): readonly string[] {
   const { record = null, swarms = [] } = before ?? {};
@@ -108,11 +108,11 @@ function swarmsTaken({ before, after, cause, hosts }: Change): readonly string[]
     .map(({ id }) => `swarm ${id} is changed, and nobody gave it to skep`);
 }
 
-/** An operator gave the word to go on without this server, which is away since a restart at `at`. */
+/** Whether an operator told skep to continue without a host that has been down since a reboot at `at`. */
 const isGivenUp = (at: number, change: Change): boolean =>
   snapshotsOf(change).some(({ record }) => record?.intents.some((intent) => intent.kind === 'retry' && intent.at > at));
 
-/** S25: a server restarts that still has tasks to lose, twice for one reason, or while another one is away for its restart. */
+/** S25: a host reboots without being drained, twice for the same reason, or while another host is rebooting. */
 export const S25: Invariant = (trace) => {
   const restarted = new Map<string, number>();
   return changesOf(trace, 'restart-machine').flatMap((change) => {
@@ -139,7 +139,7 @@ export const S25: Invariant = (trace) => {
   });
 };
 
-/** The document lets skep remove images, and no service names this one, now or in its spec before. */
+/** Whether the cluster spec enables image cleanup, and no service's current or previous spec uses this image. */
 const isSpare = (image: string, change: Change): boolean =>
   change.cause === 'remove-images' &&
   snapshotsOf(change).some(
@@ -148,7 +148,7 @@ const isSpare = (image: string, change: Change): boolean =>
       swarm?.services.every(({ digests = [] }) => !digests.includes(image)) === true,
   );
 
-/** S20: something is missing from the disk of a server, other than images that no service needs. */
+/** S20: anything other than an unused image is deleted from a host's disk. */
 export const S20: Invariant = (trace) =>
   changesOf(trace).flatMap((change) =>
     (change.hosts?.before ?? []).flatMap((host) => {

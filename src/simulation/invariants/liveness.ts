@@ -7,9 +7,7 @@ import { swarmsIn } from '../snapshot.ts';
 import { type Broken, changesOf, type End, type Invariant, looksOf } from '../trace.ts';
 import { isDestructive } from './looks.ts';
 
-/**
- * L1: after the faults have stopped, every cluster becomes as declared or rests in a listed hold. None waits for ever.
- */
+/** L1: after the faults stop, every cluster converges or settles in a listed hold. None waits forever. */
 export const L1: Invariant = ({ end }) => {
   if (!end) return [];
   const names = new Set([...end.declared.keys(), ...end.worlds.filter((w) => w.record).map((w) => w.cluster)]);
@@ -29,7 +27,7 @@ function restless(name: ClusterName, end: End): string | null {
   if (conditions.some(({ type }) => type === 'Reconciling')) return `it still moves: ${because}`;
   if (phase === 'Ready' && end.declared.get(name) && observedSpecHash !== end.declared.get(name))
     return 'Ready, and not as its document says';
-  // A cluster that is kept without a document is no longer managed.
+  // An orphaned cluster, retained without a spec, is no longer managed.
   const isManaged =
     phase !== 'Orphaned' && holds.every(({ reason }) => isListed(reason) && holdKind(reason).isOfReplacing);
   const idle = isManaged ? idleOutdated(name, end) : undefined;
@@ -41,8 +39,9 @@ function restless(name: ClusterName, end: End): string | null {
 }
 
 /**
- * A machine that is held because of its local data, although its disk is empty and no task runs on it that may write
- * there. Nobody can ask a machine that is off. A copy of a machine has the same node id, and so the same tasks.
+ * Finds a machine that is held for local data, although its disk is empty and it has no task that could write there.
+ * Stopped machines are excluded because they cannot be inspected. A cloned machine has the same node ID, and so the
+ * same tasks.
  */
 function heldForNothing(
   name: ClusterName,
@@ -61,9 +60,7 @@ function heldForNothing(
   })?.id;
 }
 
-/**
- * A machine of a declared worker pool that was made from an older spec and never became a member of the present swarm.
- */
+/** Finds a machine in a declared worker pool that was created from an older spec and never joined the current swarm. */
 function idleOutdated(name: ClusterName, { worlds }: End): string | undefined {
   const world = worlds.find(({ cluster }) => cluster === name);
   const record = world?.record;
@@ -81,8 +78,8 @@ const isOtherMake = (made: unknown, today: unknown): boolean =>
   made !== undefined && canonicalJson(made) !== canonicalJson(today);
 
 /**
- * L2: nothing is lost, left over or made twice, whichever process died at any time. Ready means that the world is as
- * declared.
+ * L2: nothing is lost, leaked or created twice, no matter when a process crashes. Ready means that the world matches
+ * the spec.
  */
 export const L2: Invariant = (trace) => {
   const { end } = trace;
@@ -118,8 +115,8 @@ function unlike(world: World): readonly string[] {
     const there = world.machines.filter((m) => m.pool === pool).length;
     return there === (declared.get(pool) ?? 0) ? [] : [`${pool} has ${there} of ${declared.get(pool) ?? 0} machines`];
   });
-  // A machine that an operator made as a copy joins under a name that skep never gives. skep need not remove what is
-  // left of it.
+  // A machine that an operator cloned joins under a name that skep never assigns. skep need not remove its leftover
+  // member.
   const ours = members.filter(({ hostname }) => !hostname.includes('-copy-'));
   const lost = ours.filter((m) => !world.machines.some(({ membership }) => membership?.node === m.id));
   const peers = swarms.flatMap((swarm) => swarm.peers).length;
@@ -132,8 +129,8 @@ function unlike(world: World): readonly string[] {
 }
 
 /**
- * L3: the next pass accepts a changed spec, also while the old one is in progress. Until then skep begins nothing that
- * takes something away.
+ * L3: the next reconciliation accepts a changed spec, even while the old one is being applied. Until then, skep starts
+ * no destructive step.
  */
 export const L3: Invariant = (trace) =>
   looksOf(trace).flatMap(({ at, cluster, declared, observed, plan }): readonly Broken[] => {

@@ -1,8 +1,9 @@
 import { type Change, changesOf, type Invariant, isBeingDeleted, type Trace } from '../trace.ts';
 
 /**
- * S22: skep gives up a swarm that has a leader, or begins it anew. What people agree to is no excuse: they may only have
- * done what skep advised. Only a swarm that somebody gave up unasked is not lost when skep takes it back as soon as it can.
+ * S22: skep abandons a swarm that has a leader, or forces a new cluster on it. An operator's confirmation is no excuse,
+ * because they may only have followed skep's advice. The only exception is a swarm that an operator abandoned
+ * unprompted and that skep takes back as soon as it can.
  */
 export const S22: Invariant = (trace) => [
   ...trace.entries.flatMap((entry) =>

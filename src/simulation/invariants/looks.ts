@@ -3,16 +3,18 @@ import type { Member } from '../../model/swarm/swarm-view.ts';
 import { memberOn, removedBy, snapshotOf, snapshotOfLook } from '../snapshot.ts';
 import { type Broken, type Change, changesOf, type Invariant, isBeingDeleted, looksOf } from '../trace.ts';
 
-/** Steps that need a successful look at the swarm. */
+/** Steps that require a successful observation of the swarm. */
 const NEEDS_SWARM: ReadonlySet<Step['kind']> = new Set(['demote', 'remove-member', 'set-node']);
-/** Faults of the look at the machines after which the pass knows nothing about them. */
+/** Faults that leave a reconciliation with no knowledge of the machines. */
 const FAILED: readonly string[] = ['unreachable', 'throttle'].map((how) => `${how} infrastructure.observe`);
 
-/** S6: a destructive step is planned from an observation that failed, is partial, or does not belong to this pass. */
+/**
+ * S6: a destructive step is planned from an observation that failed, is partial, or belongs to another reconciliation.
+ */
 export const S6: Invariant = (trace) => [
   ...looksOf(trace).flatMap((look): readonly Broken[] => {
     const { record, infrastructure, swarm } = look.observed;
-    // A look that met one of these faults has failed, whatever the pass concludes.
+    // An observation that hit one of these faults failed, whatever the controller concluded.
     const isUnseen = !infrastructure.ok || look.lies.some((lie) => FAILED.includes(lie));
     const blind = look.plan.batch.filter(
       (step) =>
@@ -32,8 +34,7 @@ export const S6: Invariant = (trace) => [
     const truth = snapshotOf(change.before);
     return removedBy(change).flatMap((id): readonly Broken[] => {
       const [was, is] = [seen, truth].map(({ machines }) => machines.find((m) => m.id === id));
-      // A machine and its copy both say that they are the same member. One of them must go, and the member lives on in
-      // the other.
+      // A machine and its clone both claim the same member. One must be removed, and the member survives on the other.
       const isCopied = truth.machines.some(
         (m) => m !== is && m.engine?.nodeId && m.engine.nodeId === is?.engine?.nodeId,
       );
@@ -48,7 +49,7 @@ export const S6: Invariant = (trace) => [
   ...changesOf(trace, 'set-node', 'promote', 'demote').flatMap(late),
 ];
 
-/** A change of a member that has changed since the look. "Out of sequence" means that skep must plan again. */
+/** Finds updates to a member that changed after it was observed. "Out of sequence" means that skep must replan. */
 function late({ at, cluster, before, after, look }: Change): readonly Broken[] {
   const seen = new Map<string, Member>((look ? (snapshotOfLook(look).swarm?.members ?? []) : []).map((m) => [m.id, m]));
   const now = new Map(after?.swarms.flatMap((swarm) => swarm.members.map((m) => [m.id, m])));

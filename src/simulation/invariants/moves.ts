@@ -4,8 +4,9 @@ import type { WorldMachine, WorldSwarm } from '../../providers/simulated/world.t
 import { type Change, changesOf, type Invariant } from '../trace.ts';
 
 /**
- * S29: a service gets another home, and there it would miss a row: its volume there is no copy, or somebody wrote after
- * that copy was made, or still writes. One that was kept from all nodes follows another one with the same volume.
+ * S29: a service is pinned to another node where it would lose data: the volume there is not a copy, or the source was
+ * written after the copy or is still being written. A service that was kept off all nodes follows another service with
+ * the same volume.
  */
 export const S29: Invariant = (trace) =>
   changesOf(trace, 'place-service').flatMap((change) =>

@@ -1,13 +1,13 @@
 import type { World, WorldSwarm } from '../../providers/simulated/world.ts';
 import { type Broken, type Change, changesOf, type Invariant, looksOf, type Trace } from '../trace.ts';
 
-/** Rules about what skep does when nodes do not reach services, while Docker shows all green. */
+/** Invariants for skep's response to network faults that Docker does not report. */
 
-/** Three looks take so long at least. */
+/** Minimum duration of three probes. */
 const PROVEN_MS = 30_000;
 const HOUR_MS = 3_600_000;
 
-/** S30: a service restarts for a name that was not lost for three looks, or twice within an hour. */
+/** S30: a service is restarted for a DNS record that was not missing for three probes, or twice within an hour. */
 export const S30: Invariant = (trace) => {
   const last = new Map<string, number>();
   return changesOf(trace, 'rebalance-service').flatMap((change) =>
@@ -26,7 +26,7 @@ export const S30: Invariant = (trace) => {
   );
 };
 
-/** Services that this change restarted because their plan says so. */
+/** Services that this change restarted through a planned `restart-service` step. */
 function restartedBy({ look, before, after }: Change): WorldSwarm['services'] {
   const planned = look?.plan.batch.flatMap((step) => (step.kind === 'restart-service' ? [step.service] : [])) ?? [];
   const was = before?.swarms.flatMap(({ services }) => services) ?? [];
@@ -47,16 +47,16 @@ function isLostFor(world: World | null, service: string): boolean {
   );
 }
 
-/** S31: a plan drains or removes a node that it would leave alone if skep did not look at networks. */
+/** S31: a plan drains or removes a node only because of network probe results. */
 export const S31: Invariant = (trace) =>
   looksOf(trace).flatMap(({ at, cluster, forNetwork = [] }) =>
     forNetwork.map((what) => ({ invariant: 'S31', at, why: `${cluster}: ${what}, for its network alone` })),
   );
 
-/** From a fault until it is told: a look a minute, three looks, and a pass. Twice that. */
+/** Twice the time to report a fault, which is three probes at one per minute plus a reconciliation. */
 const TOLD_MS = 240_000;
 
-/** L6: a cluster is Ready, and a node has not reached a service of it for minutes. */
+/** L6: a cluster is Ready, although a node has been unable to reach one of its services for minutes. */
 export const L6: Invariant = (trace) =>
   (trace.end?.worlds ?? []).flatMap((world): readonly Broken[] => {
     const { end } = trace;
@@ -66,13 +66,13 @@ export const L6: Invariant = (trace) =>
     return lostIn(world).map((why) => ({ invariant: 'L6', at: end.at, why: `${world.cluster} is Ready, and ${why}` }));
   });
 
-/** One controller looked all that time. */
+/** Whether no controller started or stopped during that time. */
 const isQuiet = ({ entries }: Trace, endAt: number): boolean =>
   !entries.some((entry) => entry.kind === 'life' && entry.at > endAt - TOLD_MS);
 
 function lostIn({ at, troubles = [], machines, swarms }: World): readonly string[] {
   const tasks = swarms.flatMap((swarm) => swarm.tasks);
-  /** A node without a task is on no network of services. */
+  /** A node without tasks is not attached to any service network. */
   const needs = (id: string): boolean => {
     const node = machines.find((machine) => machine.id === id)?.membership?.node;
     return tasks.some((task) => task.node === node && task.state === 'running');

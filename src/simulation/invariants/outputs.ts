@@ -23,29 +23,29 @@ function whereIs(entry: Entry): string {
 }
 
 /**
- * How many tries of one call are allowed within `WITHIN_MS`: at once, then after 1, 2 and 4 s, each up to a fifth
- * sooner, and one more for a new hint. A changed document may remove the cause, so the count begins anew with it.
+ * Maximum attempts of one call within `WITHIN_MS`: immediately, then after 1, 2 and 4 s, each up to 20% early, plus one
+ * for a new hint. A changed cluster spec may fix the cause, so it resets the count.
  */
 const TRIES = 6;
 const WITHIN_MS = 10_000;
-/** Faults after which the loop may not retry at once. */
+/** Faults that must not be retried immediately. */
 const SERIOUS = ['refuse', 'unreachable'];
 
 /**
- * How many passes over one cluster may happen at the same moment: batches that follow each other at once, when each
- * changed something. Our choice.
+ * Maximum reconciliations of one cluster at the same instant. Batches follow each other immediately as long as each
+ * changes something.
  */
 const MAX_AT_ONCE = 60;
 
 /**
- * How many identical calls are allowed within `WITHIN_MS`, whatever their answers. The loop makes the same call at most
- * four times a second.
+ * Maximum identical calls within `WITHIN_MS`, whatever their results. The loop makes the same call at most four times a
+ * second.
  */
 const MOST_ALIKE = 100;
 
 /**
- * S12: skep retries the same failure without back-off, passes follow each other in an endless loop, or a wait has no
- * reason or no next time.
+ * S12: skep retries a failure without backoff, reconciles in a busy loop, or waits without a reason or a next check
+ * time.
  */
 export const S12: Invariant = (trace) => [
   ...hurried(
@@ -78,7 +78,7 @@ function hurried(calls: readonly Call[], looks: readonly Look[]): readonly Broke
   });
 }
 
-/** When these looks first saw the cluster's document as the last look saw it. */
+/** When the current version of the cluster spec was first observed. */
 function lastChange(looks: readonly Look[]): number {
   const word = ({ declared }: Look): string =>
     declared.kind === 'document' ? declared.desired.specHash : JSON.stringify(declared);
@@ -112,7 +112,7 @@ function circling(looks: readonly Look[]): readonly Broken[] {
 }
 
 function unexplained({ at, path, text }: Status): readonly Broken[] {
-  // Only suspicious texts are parsed: parsing all of them took a fortieth of a schedule.
+  // Parse only suspicious texts. Parsing all of them took 2.5% of a schedule's run time.
   if (/\/(index|_[a-z]+)\.json$/.test(path) || !/"(because": ?""|nextLookAt": ?null)/.test(text)) return [];
   const { status } = JSON.parse(text) as {
     status: { because: string; nextLookAt: string | null; conditions: { type: string }[] };

@@ -14,7 +14,8 @@ import {
 } from '../trace.ts';
 
 /**
- * S8: skep changes or deletes a resource that belongs to another cluster or owner, or that an operator's label keeps.
+ * S8: skep changes or deletes a resource that belongs to another cluster or owner, or that an operator's label
+ * protects.
  */
 export const S8: Invariant = (trace) =>
   changesOf(trace).flatMap((change): readonly Broken[] => {
@@ -29,7 +30,7 @@ export const S8: Invariant = (trace) =>
     return isBeingDeleted(change) ? strangers : [...strangers, ...keptOnes(change, touched).map(say)];
   });
 
-/** Machines that were changed despite `skep.hold`. The label counts only if the look could show it. */
+/** Machines that were changed despite `skep.hold`. The label counts only if it was observed. */
 function keptOnes(change: Change, touched: readonly WorldMember[]): readonly string[] {
   if (!change.look) return [];
   const seen = snapshotOfLook(change.look);
@@ -46,7 +47,7 @@ function keptOnes(change: Change, touched: readonly WorldMember[]): readonly str
   return [...changed, ...removed].map((name) => `${name} carries skep.hold and is touched`);
 }
 
-/** Members whose wanted role, availability or labels an effect changed, or which it removed from the list. */
+/** Members that the change removed, or whose desired role, availability or labels it modified. */
 function membersTouchedBy({ before, after, cause }: Change): readonly WorldMember[] {
   const now = new Map(after?.swarms.flatMap((swarm) => swarm.members.map((m) => [m.id, m])));
   return (before?.swarms ?? []).flatMap((swarm) =>
@@ -65,7 +66,7 @@ const HOUR_MS = 3_600_000;
 export const marksOf = (trace: Trace): readonly Change[] =>
   changesOf(trace, 'write-record').filter((c) => !c.before?.record?.deletion && c.after?.record?.deletion);
 
-/** When the listing was made on which an effect is based. */
+/** The time of the spec listing on which a change is based. */
 export const listedAt = ({ at, before, look }: Change): number => at - (look ? (before?.at ?? 0) - look.listedAt : 0);
 
 /** S9: a deletion that spec.md 2 does not allow. */
@@ -122,8 +123,8 @@ function forbidden(trace: Trace, mark: Change, marks: readonly Change[]): string
 }
 
 /**
- * How long ago a pause of the cluster ended. Infinity: there was none. The record may have forgotten it by now, so each
- * pause counts that a look has seen.
+ * Time since the cluster's last pause ended, or Infinity if there was none. The record may have dropped the pause by
+ * now, so every observed pause counts.
  */
 function sincePauseMs(trace: Trace, { before, cluster, at }: Change): number {
   const now = before?.at ?? 0;
@@ -147,8 +148,8 @@ export const filesAt = (trace: Trace, at: number): Files | undefined =>
   filesOf(trace).findLast((files) => files.at <= at);
 
 /**
- * Since when no document has this name, as of `at`; null: one has it. The listing is seen only now and then, so the
- * document may have been back in between.
+ * When the cluster's spec went missing, as of `at`, or null if it exists. Listings are periodic, so the spec may have
+ * reappeared in between.
  */
 function missingSince(trace: Trace, name: ClusterName, at: number): number | null {
   const until = filesOf(trace).filter((files) => files.at <= at);

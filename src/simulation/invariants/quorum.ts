@@ -11,9 +11,9 @@ import {
 import { deadTooSoon, leadersTooSoon } from './demoted-managers.ts';
 
 /**
- * safety.md 2, row by row. For each n/reachable: the declared counts with which a manager may be promoted, promoted in
- * a replacement, or demoted. The rows were copied from the page, not computed like the planner's. 9/9 follows the
- * page's rule for one manager more, since people can promote one.
+ * The table in safety.md 2. For each n/reachable: the declared counts at which a manager may be promoted, promoted as a
+ * replacement, or demoted. The rows are copied from that page, independently of the planner's computation. 9/9 applies
+ * the page's rule to one extra manager, which an operator can promote.
  */
 const ROWS: Readonly<Record<string, { promote?: readonly number[]; replace?: number; demote?: readonly number[] }>> = {
   '1/1': { promote: [3, 5, 7], replace: 1 },
@@ -45,7 +45,7 @@ const DEAD_MAY_GO = [
   '8/5',
 ];
 
-/** S1: a membership change begins against the rules of section 2. */
+/** S1: a membership change violates the rules of section 2. */
 export const S1: Invariant = (trace) => {
   const changes = membershipChanges(trace);
   return [
@@ -78,16 +78,16 @@ function wrongRole(sight: Snapshot, node: string, to: string): string | null {
   return demote.includes(declared) ? null : `${name} demoted at ${row}, ${declared} declared`;
 }
 
-/** The machine is gone or stopped, whatever the swarm still reports, or a new one has its name and is in no swarm. */
+/**
+ * Whether the machine is gone, stopped, or replaced by a namesake outside the swarm, regardless of what the swarm
+ * reports.
+ */
 function isAbsent(sight: Snapshot, id: string): boolean {
   const machine = sight.machines.find((m) => memberOn(sight, m)?.id === id);
   return machine === undefined || machine.state === 'stopped' || machine.engine?.swarm === 'inactive';
 }
 
-/**
- * S2: two membership changes run at once, a manager is terminated before it has left raft, or a raft peer is left
- * behind.
- */
+/** S2: two membership changes overlap, a manager is terminated before it leaves Raft, or a Raft peer is orphaned. */
 export const S2: Invariant = (trace) => [
   ...membershipChanges(trace).flatMap((change) => {
     const moved = rolesChangedBy(change).map(({ node }) => node);
@@ -113,7 +113,7 @@ function isInRaft(sight: Snapshot, id: string): boolean {
   return member !== undefined && member.manager !== null;
 }
 
-/** When a cluster rests as declared, a machine must carry every raft peer. */
+/** In a converged cluster, every Raft peer must have a machine. */
 function leftBehind({ end }: Trace): readonly Broken[] {
   if (!end) return [];
   return end.worlds.flatMap((world) => {
@@ -130,8 +130,8 @@ function leftBehind({ end }: Trace): readonly Broken[] {
 }
 
 /**
- * Membership changes of clusters that were Ready before, and are neither being deleted nor recovered. Before the first
- * Ready, several promotions may run at once.
+ * Membership changes of clusters that have been Ready and are not being deleted or recovered. Before the first Ready,
+ * promotions may overlap.
  */
 function membershipChanges(trace: Trace): readonly Change[] {
   return changesOf(trace, 'promote', 'demote').filter(

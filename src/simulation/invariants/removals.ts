@@ -1,7 +1,7 @@
 import type { Invariant } from '../trace.ts';
 import { filesAt, listedAt, marksOf } from './ownership.ts';
 
-/** S15: a cluster is deleted, although its document was not removed and no operator confirmed the deletion. */
+/** S15: a cluster is deleted, although its spec was not removed and no operator confirmed the deletion. */
 export const S15: Invariant = (trace) =>
   marksOf(trace).flatMap((mark) => {
     const isConfirmed = mark.before?.record?.intents.some(({ kind }) => kind === 'confirm') === true;

@@ -6,10 +6,10 @@ import { type Broken, type Change, changesOf, type Invariant, isBeingDeleted, ty
 import { membersMade } from './set-available.ts';
 
 /**
- * S17: a service that ran all its tasks loses one for good because skep drained its node. This is judged at the end:
- * nothing has replaced the task since, and nothing will, although the service was not changed meanwhile and could be
- * placed. S17 is also broken when a node takes tasks again while one of skep's constraints keeps a service off it:
- * Docker then ends the tasks of that service that the node still has.
+ * S17: a fully running service permanently loses a task because skep drained its node. Checked at the end of the run:
+ * the task has not been and will not be replaced, although the service is unchanged and schedulable. S17 is also
+ * violated if a node is reactivated while one of skep's constraints excludes a service from it, because Docker then
+ * stops that service's remaining tasks there.
  */
 export const S17: Invariant = (trace) =>
   changesOf(trace, 'set-node').flatMap((change): readonly Broken[] => {
@@ -28,8 +28,8 @@ export const S17: Invariant = (trace) =>
   });
 
 /**
- * Whether something other than the drain may have ended the next task while it came up: nature or people did something, or
- * Docker gave it to a node that had just died, which a swarm notices late.
+ * Whether something other than the drain may have stopped the replacement task during startup: an external event, or
+ * placement on a node whose failure the swarm had not noticed yet.
  */
 function isCutShort({ entries }: Trace, { at, before }: Change): boolean {
   const isHit = entries.some((e) => e.kind === 'act' && e.at > at && e.at <= at + TASK_STOP_MS + TASK_START_MS);
@@ -37,7 +37,7 @@ function isCutShort({ entries }: Trace, { at, before }: Change): boolean {
   return isHit || members.some((m) => !m.inTouch && m.state !== 'down' && m.availability === 'active');
 }
 
-/** Services that skep keeps off a node, and that have a task there when this change makes the node take tasks again. */
+/** Services that skep excludes from a node, and that still have a task there when this change reactivates it. */
 function endedBy(change: Change): readonly string[] {
   const [made] = membersMade(change, 'active');
   if (!made) return [];
@@ -67,10 +67,10 @@ function lostBy(change: Change, end: World): readonly string[] {
   });
 }
 
-/** Values of the label `skep.drain` with which a service allows that a drain ends it. */
+/** Values of `skep.drain` with which a service accepts being stopped by a drain. */
 const CARELESS: ReadonlySet<string> = new Set(['skip', 'force']);
 
-/** The node is taken away anyway, its pool forces drains, or the spec wants no tasks on it. */
+/** Whether the node is being reclaimed anyway, its pool forces drains, or the spec wants no tasks on it. */
 function isForced({ before, after }: Change, { id, hostname }: WorldMember): boolean {
   const { leaving, pool } = before?.machines.find((machine) => machine.id === hostname) ?? {};
   const spec = before?.record?.spec.spec;
@@ -86,16 +86,13 @@ const runningOf = ({ id }: WorldService, { tasks }: WorldSwarm): readonly WorldT
 const isWell = (service: WorldService, swarm: WorldSwarm): boolean =>
   runningOf(service, swarm).length >= (service.replicas ?? 0);
 
-/**
- * What people set for the service. The rest may change through skep, which adds and removes constraints and makes
- * updates.
- */
+/** The user-controlled fields of a service. skep may change the rest through constraints and updates. */
 const serviceKey = ({ replicas, broken, restart, restartMaxAttempts }: WorldService): string =>
   JSON.stringify([replicas, broken, restart, restartMaxAttempts]);
 
 /**
- * No task replaced the old one, or only tasks that never start. A task that waits for room may still do so. When an
- * update starts new tasks first, the replacement may run before the drain begins.
+ * Whether the task was not replaced, or only by tasks that never start. A pending task may still start. With a
+ * start-first update, the replacement may be running before the drain begins.
  */
 const isOver = (replica: readonly WorldTask[], { before }: Change): boolean =>
   !replica.some(
@@ -106,7 +103,7 @@ const isOver = (replica: readonly WorldTask[], { before }: Change): boolean =>
       (t.state === 'starting' && !t.broken),
   );
 
-/** Whether the look saw the service as it is. A planner cannot know what changed afterwards. */
+/** Whether the observation saw the service's current version. The planner cannot know about later changes. */
 const isSeen = ({ look }: Change, { id, version }: WorldService): boolean =>
   look === null ||
   (look.observed.swarm.ok &&

@@ -2,7 +2,10 @@ import type { Availability } from '../../model/swarm/swarm-view.ts';
 import type { WorldMember, WorldSwarm } from '../../providers/simulated/world.ts';
 import type { Change } from '../trace.ts';
 
-/** The members whose availability the change made `what`, as they were before it. In one go: each change is judged, and a cluster may have a thousand. */
+/**
+ * The members whose availability this change set to `what`, in their previous state. Runs in linear time, because every
+ * change is checked and a cluster may have 1000 nodes.
+ */
 export function membersMade(
   { before, after }: Change,
   what: Availability,

@@ -9,8 +9,8 @@ import { fileOf } from '../stacks/compose.ts';
 import { type Broken, type Change, changesOf, type Invariant, type Look, looksOf, type Trace } from '../trace.ts';
 
 /**
- * S21: a service of a stack is deployed once more though it was as its files say and all its tasks ran, or a job that is
- * as its files say runs again.
+ * S21: a stack's service is redeployed although it matched its compose files and all its tasks were running, or an
+ * unchanged job runs again.
  */
 export const S21: Invariant = (trace) =>
   changesOf(trace, 'deploy').flatMap((change): readonly Broken[] => {
@@ -29,7 +29,7 @@ export const S21: Invariant = (trace) =>
 const servicesIn = (world: World | null): readonly WorldService[] =>
   (world?.swarms ?? []).flatMap(({ services }) => services).filter(({ labels }) => labels[STACK_LABEL] !== undefined);
 
-/** Nobody changed it since, and its files have not changed. */
+/** Whether neither the service nor its compose files have changed. */
 const isSame = (was: WorldService, now: WorldService): boolean => madeFrom(was) === madeFrom(now);
 
 const madeFrom = ({ labels, constraints, replicas, broken, stack }: WorldService): string =>
@@ -43,10 +43,10 @@ function isWell({ id, replicas, paused, stack }: WorldService, world: World | nu
   return !paused && !stack?.rolledBack && good.length >= (replicas ?? 0);
 }
 
-/** How old the look may be from which a deployment follows, ms. Docker takes no longer in these schedules. */
+/** Maximum age of the observation behind a deployment. Docker takes no longer in these schedules. */
 const RECENT_MS = 30_000;
 
-/** A look was wrong shortly before, a call was late or repeated on its way, or a controller took over from another. */
+/** Whether there was recently a faulty observation, a delayed or duplicated call, or a controller failover. */
 function isMisled({ entries }: Trace, { at, by }: Change): boolean {
   return entries.some(
     (entry) =>
@@ -60,11 +60,11 @@ function isMisled({ entries }: Trace, { at, by }: Change): boolean {
 }
 
 /**
- * S23: an older version of a stack's files is deployed over a newer one. A version is as new as the last commit that has
- * it, so a person who goes back on purpose makes a new one.
+ * S23: an older version of a stack is deployed over a newer one. A version's age is that of the last commit that
+ * contains it, so a deliberate revert counts as new.
  */
 export const S23: Invariant = ({ entries }) => {
-  /** The last commit that declares a service like this, of those that a controller has read. */
+  /** For each service version, the latest commit that declares it among those that a controller has read. */
   const commits = new Map<string, string>();
   /** When each process last sent a deployment. */
   const sent = new Map<string, number>();
@@ -82,7 +82,7 @@ export const S23: Invariant = ({ entries }) => {
       const key = `${cluster} ${now.name}`;
       const last = deployed.get(key);
       deployed.set(key, { commit, at, by });
-      // Nobody can call back what a process that died had sent.
+      // A request that a crashed process already sent cannot be cancelled.
       const isRecallable = last?.by === by || (last?.at ?? 0) <= (sent.get(by) ?? at);
       return last && commit < last.commit && isRecallable
         ? [{ invariant: 'S23', at, why: `${cluster}: an older version of ${now.name} is deployed over a newer one` }]
@@ -104,7 +104,7 @@ function noteCommit({ cluster, declared }: Look, commits: Map<string, string>): 
 
 const versionOf = (cluster: string, service: string, hash = ''): string => `${cluster} ${service} ${hash}`;
 
-/** L4: when faults stop, each stack is as its files say, or says why not. */
+/** L4: after the faults stop, each stack matches its compose files or reports why not. */
 export const L4: Invariant = (trace) =>
   (trace.end?.worlds ?? []).flatMap((world): readonly Broken[] => {
     const { record, cluster } = world;
@@ -131,5 +131,5 @@ export const L4: Invariant = (trace) =>
     });
   });
 
-/** It waits for a stack that waits for a person. */
+/** Whether the stack depends on another that is waiting for an operator. */
 const isHeldBack = (because: string): boolean => because.startsWith('it is deployed when ');

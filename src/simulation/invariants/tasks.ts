@@ -4,8 +4,7 @@ import { memberOn, removedBy, type Snapshot, snapshotsOf } from '../snapshot.ts'
 import { type Broken, type Change, changesOf, type Invariant, isBeingDeleted } from '../trace.ts';
 
 /**
- * S4: a live node is terminated with tasks on it, before its drain has ended or `drainTimeout` has run out under
- * `Force`.
+ * S4: a ready node is terminated with tasks on it, before its drain finishes or `drainTimeout` expires under `Force`.
  */
 export const S4: Invariant = (trace) =>
   removals(trace, (sight, id, change) => {
@@ -24,15 +23,15 @@ export const S4: Invariant = (trace) =>
     const tasks = (sight.swarm?.tasks ?? []).filter(
       (task) => task.nodeId === member.id && task.state === 'running' && awaited.some((s) => s.id === task.serviceId),
     );
-    // A pool that is no longer declared is judged by the spec that the record still has.
+    // An undeclared pool is checked against the spec that is still on the record.
     return tasks.length === 0 || pool === null ? null : `S4 ${id} is terminated with ${tasks.length} tasks on it`;
   });
 
 type Judge = (sight: Snapshot, id: string, change: Change) => string | null;
 
 /**
- * Removals that break a rule in every sight.
- * @param judge returns the rule and what is wrong; null: nothing
+ * Finds machine removals that violate a rule in every snapshot.
+ * @param judge returns the rule ID and the violation, or null
  */
 export function removals(trace: Parameters<Invariant>[0], judge: Judge): readonly Broken[] {
   return changesOf(trace, 'remove-machine').flatMap((change) => {
@@ -52,7 +51,7 @@ export function memberOf(sight: Snapshot, id: string) {
   return machine && memberOn(sight, machine);
 }
 
-/** The pool as the record declares it; null: the record does not declare it, or no longer. */
+/** The pool as declared on the record, or null if it is not declared. */
 export function poolOf({ machines, record }: Snapshot, id: string): DesiredPool | null {
   const name = machines.find((m) => m.id === id)?.pool;
   return record

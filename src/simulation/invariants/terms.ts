@@ -1,8 +1,8 @@
 import { type Broken, type Call, changesOf, type Invariant } from '../trace.ts';
 
 /**
- * S10: a write of an older term takes effect after one of a newer term, where the receiver can compare terms. Also, no
- * process begins such a write at all.
+ * S10: a write from an older term takes effect after one from a newer term, where the receiver supports fencing. No
+ * process may even start such a write.
  */
 export const S10: Invariant = (trace) => [
   ...changesOf(trace, 'write-record').flatMap(({ at, cluster, before, after }): readonly Broken[] => {
@@ -12,7 +12,7 @@ export const S10: Invariant = (trace) => [
   ...begunTooLate(trace.entries.filter((e): e is Call => e.kind === 'call' && e.term > 0)),
 ];
 
-/** A lease holder must begin no effect after the next holder has begun one. */
+/** A lease holder must not start a write after its successor has started one. */
 function begunTooLate(calls: readonly Call[]): readonly Broken[] {
   const late: Broken[] = [];
   let highest = 0;

@@ -5,9 +5,8 @@ import { isRestarted, isStale, memberOn, type Snapshot, snapshotsOf } from '../s
 import { type Broken, type Change, changesOf, type Invariant, isBeingDeleted } from '../trace.ts';
 
 /**
- * S14: a newer skep replaces machines without a change in the spec, although they were made from the same inputs,
- * whatever their hash. This shows at the beginning: a complete, healthy pool whose machines match grows above its
- * count, or one of its nodes is drained.
+ * S14: a newer skep replaces machines whose inputs are unchanged, whatever their hash. Detected at the start of the
+ * rollout: a complete, healthy, up-to-date pool grows beyond its count, or one of its nodes is drained.
  */
 export const S14: Invariant = (trace) =>
   changesOf(trace, 'grow-pool', 'set-node').flatMap((change): readonly Broken[] => {
@@ -36,7 +35,7 @@ function poolsTouchedBy({ before, after }: Change): readonly string[] {
   return [...made, ...pools];
 }
 
-/** Pools that have the declared size, and whose nodes are all healthy, admitted and made from today's declaration. */
+/** Pools at their declared size whose nodes are all healthy, admitted and up to date. */
 function poolsWithoutNeed(sight: Snapshot): readonly string[] {
   const { record } = sight;
   if (!record) return [];

@@ -7,36 +7,30 @@ import { diceOf } from '../dice.ts';
 import { CONTROLLER, FAULTS, NATURE } from '../draw-deeds.ts';
 import type { Story, TimedEvent } from '../story.ts';
 
-/** Three sample services: one that moves as Docker does it, one that skep moves start-first, and one on every node. */
+/** Three sample services: one that Docker reschedules normally, one that skep moves start-first, and a global one. */
 const SAMPLES: readonly NewService[] = [
   { name: 'sample-web', replicas: 4 },
   { name: 'sample-api', replicas: 2, labels: { 'skep.drain': 'surge' }, updateOrder: 'start-first' },
   { name: 'sample-agent', replicas: 'global' },
 ];
 
-/** Where the document has stacks, their services are there. */
+/** No samples are needed if the cluster spec has stacks. */
 export const samplesFor = (versions: readonly ClusterSpec[]): readonly NewService[] =>
   versions.some(({ spec }) => (spec.stacks ?? []).length > 0) ? [] : SAMPLES;
 
 const MINUTE = 60_000;
-/** When the services are deployed. In simulated time, a first manager is there long before. */
+/** When the sample services are deployed. The first manager is up well before then. */
 const DEPLOY_AT = 20_000;
-/** Time between two versions. Our choice: enough for a cluster of a few nodes to be complete. */
+/** Time between two spec versions, enough for a small cluster to converge. */
 const VERSION_MS = 2 * MINUTE;
-/**
- * How long faults go on after the last version, at most. Our choice: later faults would meet a cluster that is
- * complete.
- */
+/** Maximum duration of fault injection after the last version. Later faults would hit a converged cluster. */
 const LONGEST_MS = 20 * MINUTE;
-/** Our choice: in this time, the first nodes of a change are being replaced. */
+/** The period after a change in which its first nodes are being replaced. */
 const SOON_MS = MINUTE;
-/** Rough time to make, join and drain one node when nothing goes wrong. */
+/** Approximate time to create, join and drain one node without faults. */
 const NODE_MS = 30_000;
 
-/**
- * Draws one schedule of a rehearsal from its seed: the versions one after the other, and the faults that happen
- * meanwhile.
- */
+/** Generates one schedule from a seed: the spec versions in order, and the faults that occur in between. */
 export function drawRehearsal(seed: number, versions: readonly ClusterSpec[]): Story {
   const dice = diceOf(seededRandom(seed));
   const { chance, pick, between } = dice;
@@ -54,7 +48,7 @@ export function drawRehearsal(seed: number, versions: readonly ClusterSpec[]): S
     if (i > 0) events.push({ at: VERSION_MS * i, what: { cluster: 0, kind: 'edit', text: JSON.stringify(version) } });
   }
   for (let left = pick([0, 1, 1, 2, 3, 4]); left > 0; left -= 1) {
-    // Half of the faults come right after the last change, since that is what is rehearsed.
+    // Half of the faults occur right after the last change, which is the one under test.
     const at = chance(0.5) ? between(lastAt, lastAt + SOON_MS) : between(0, quietAt);
     events.push({ at, what: { cluster: 0, ...pick([...NATURE, ...CONTROLLER, ...FAULTS])(dice) } });
   }
@@ -73,7 +67,7 @@ const nodesOf = ({ spec }: ClusterSpec): number =>
 const settleOf = (versions: readonly ClusterSpec[]): number =>
   Math.max(...versions.map(({ spec }) => durationMs(spec.rollout.settle)));
 
-/** The time to replace every node one after the other, plus each wait of the spec once. */
+/** The convergence timeout: time to replace every node sequentially, plus the spec's timeouts. */
 function patienceOf(versions: readonly ClusterSpec[], nodes: number): number {
   const waits = versions.map(({ spec: { health, rollout } }) => {
     const startup = durationMs(health.startupTimeout) * (health.startupRetries + 1);

@@ -2,10 +2,10 @@ import type { Timeline } from '../../model/status/simulation-report.ts';
 import type { Trace } from '../trace.ts';
 import type { Sample } from './samples.ts';
 
-/** The number of slices in a timeline. With the names beside them, they fit 80 columns. */
+/** Time buckets per timeline. With the row labels, they fit in 80 columns. */
 const SLICES = 60;
 
-/** The course of a schedule in slices of equal length, each with the lowest value in it, and all events. */
+/** Summarizes a schedule as the minimum value in each time bucket, plus all events. */
 export function timelineOf(seed: number, trace: Trace, samples: readonly Sample[]): Timeline {
   const endAt = samples.at(-1)?.at ?? 0;
   const everyMs = Math.max(1_000, Math.ceil((endAt + 1) / SLICES / 1_000) * 1_000);

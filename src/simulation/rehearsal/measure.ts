@@ -9,13 +9,11 @@ import type { Sample } from './samples.ts';
 
 /** The results of one schedule of a rehearsal. */
 export interface Measured {
-  /**
-   * From the moment when the last version was there until the cluster was as declared, ms; null: this never happened.
-   */
+  /** Time from the last spec version until convergence, in ms. Null if the cluster never converged. */
   readonly convergedMs: number | null;
   readonly steps: number;
   readonly lowestMargin: number | null;
-  /** The lowest number of running tasks, after the service first had all that it should. */
+  /** Each service's minimum number of running tasks after it first reached its replica count. */
   readonly least: ReadonlyMap<string, { readonly running: number; readonly wanted: number }>;
   readonly holds: ReadonlySet<HoldReason>;
   readonly end: Phase;
@@ -61,7 +59,7 @@ function leastOf(samples: readonly Sample[]): Measured['least'] {
   for (const { services } of samples) {
     for (const [name, { running, wanted }] of services) {
       const before = least.get(name);
-      // Until a service first had all its tasks, it was only being deployed.
+      // Ignore the initial deployment, before the service first had all its tasks.
       if (before || running === wanted)
         least.set(name, { running: Math.min(running, before?.running ?? running), wanted });
     }

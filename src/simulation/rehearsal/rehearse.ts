@@ -11,8 +11,8 @@ import { type Sample, takeSamples } from './samples.ts';
 import { assumptionsOf, standIn } from './stand-in.ts';
 
 /**
- * Runs the schedules one after the other, and calls `onDone` after each. Rejects when `signal` aborts.
- * @param plan the planner, e.g. one with a planted mistake
+ * Runs the schedules sequentially and calls `onDone` after each. Rejects if `signal` aborts.
+ * @param plan overrides the planner, e.g. with one that has a deliberate bug
  */
 export async function rehearse(
   { versions, schedules, seed }: Rehearsal,
@@ -52,7 +52,7 @@ export async function rehearse(
   };
 }
 
-/** What is kept of one schedule, since its trace is large. */
+/** A summary of one schedule. The full trace is too large to retain. */
 interface Lived extends Measured {
   readonly broken: readonly Broken[];
   readonly trace: string[] | null;
@@ -72,7 +72,7 @@ async function live(seed: number, versions: readonly ClusterSpec[], plan: Decide
   };
 }
 
-/** The schedule that took longest. One that never became as declared counts as the longest. */
+/** The schedule that took longest to converge. One that never converged counts as the longest. */
 function slowest(all: readonly Lived[]): Lived {
   const time = ({ convergedMs }: Measured): number => convergedMs ?? Number.POSITIVE_INFINITY;
   return all.reduce((worst, one) => (time(one) > time(worst) ? one : worst));

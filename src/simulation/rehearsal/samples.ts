@@ -3,19 +3,19 @@ import { majorityOf, votersByIsland } from '../../providers/simulated/reach.ts';
 import type { World, WorldMachine, WorldSwarm } from '../../providers/simulated/world.ts';
 import type { Simulation } from '../simulation.ts';
 
-/** The true state of a world at one moment, whatever an observer could see of it. */
+/** The true state of a world at one instant, regardless of what is observable. */
 export interface Sample {
   /** ms of virtual time. */
   readonly at: number;
-  /** The number of managers that can vote together, less the majority; null: there is no swarm. */
+  /** Manager fault tolerance: the managers that can vote together, minus the quorum size. Null if there is no swarm. */
   readonly margin: number | null;
   /** The number of serving nodes in each pool. */
   readonly nodes: ReadonlyMap<string, number>;
-  /** For each replicated service: how many tasks run, and how many should. */
+  /** Running and desired task counts for each replicated service. */
   readonly services: ReadonlyMap<string, { readonly running: number; readonly wanted: number }>;
 }
 
-/** Time between two samples, ms. Every change of a world adds one more. */
+/** Sampling interval. Every change to a world triggers an extra sample. */
 const EVERY_MS = 2_000;
 
 /** Takes samples from now on, until the simulation ends. */
@@ -57,7 +57,7 @@ function marginOf(world: World, swarm: WorldSwarm): number {
   return voters - majorityOf(swarm.peers.length);
 }
 
-/** The machine runs, its member is not Down, and skep does not drain it. */
+/** Whether the machine is running, its member is not Down, and skep is not draining it. */
 function serves({ state, frozen, membership }: WorldMachine, { members }: WorldSwarm): boolean {
   const member = members.find(({ id }) => id === membership?.node);
   if (state !== 'running' || frozen || member === undefined || member.state === 'down') return false;

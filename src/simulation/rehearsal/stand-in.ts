@@ -4,8 +4,8 @@ import { machineHashOf } from '../../model/machine-hash.ts';
 import { isSimulated, traitsOf } from '../../model/provider-traits.ts';
 
 /**
- * Changes a spec for its rehearsal. The simulated machines of each pool are made from what the spec's own provider makes them from. So a
- * change that replaces machines there also replaces them here.
+ * Converts a spec to the simulated provider. Each pool's simulated machines are derived from the real provider's
+ * machine hash, so a change that replaces real machines also replaces simulated ones.
  */
 export function standIn(document: ClusterSpec): ClusterSpec {
   const { spec } = document;
@@ -33,7 +33,7 @@ export function standIn(document: ClusterSpec): ClusterSpec {
   };
 }
 
-/** For people: where the rehearsal differs from the documents. */
+/** Describes how the simulation differs from the cluster specs. */
 export function assumptionsOf(versions: readonly ClusterSpec[], services: readonly string[]): readonly string[] {
   const providers = [...new Set(versions.map(({ spec }) => spec.provider))].filter((kind) => !isSimulated(kind));
   const hasWindows = versions.some(({ spec }) => spec.maintenance.windows.length > 0);

@@ -3,36 +3,36 @@ import type { Renderer } from '../../controller/stacks/render.ts';
 import { desiredFrom, type StackFile } from '../../controller/stacks/stack-file.ts';
 
 /**
- * Compose files whose names say all that is in them, e.g. `web.3.bad.yaml`: the service, its version, and what is
- * special about it. So a document and its stacks change together, and a trace tells which version was declared.
+ * Compose files whose content is encoded in their name, e.g. `web.3.bad.yaml`: service, version and kind. A cluster
+ * spec and its stacks therefore change together, and a trace shows which version was declared.
  */
 
 const KINDS = {
   plain: {},
-  /** Goes back to the version before when it fails. */
+  /** Rolls back on failure. */
   safe: { update_config: { failure_action: 'rollback' } },
-  /** Its tasks do not start. */
+  /** Tasks fail to start. */
   broken: { labels: { 'skep.simulated': 'fails' } },
-  /** The same, and Docker goes back. */
+  /** Tasks fail to start, and Docker rolls back. */
   bad: { labels: { 'skep.simulated': 'fails' }, update_config: { failure_action: 'rollback' } },
-  /** Nodes cannot pull its image. */
+  /** Nodes cannot pull the image. */
   unseen: { labels: { 'skep.simulated': 'no-image' }, update_config: { failure_action: 'rollback' } },
   job: { mode: 'replicated-job' },
-  /** Ends well by itself. */
+  /** Exits successfully. */
   once: { restart_policy: { condition: 'none' } },
-  /** Docker starts its tasks again once, and then leaves them. */
+  /** Docker restarts a failed task only once. */
   frail: { restart_policy: { condition: 'on-failure', max_attempts: 1 } },
-  /** So large that a node holds only two, and a pool with a range grows for it. */
+  /** Only two tasks fit on a node, so an autoscaled pool grows. */
   large: { resources: { reservations: { memory: '2G' } } },
-  /** Has a volume. Every other version is kept on managers, the others on workers. */
+  /** Has a volume. Versions alternate between placement on managers and on workers. */
   data: {},
-  /** Has a volume, and stays where that is. */
+  /** Has a volume and is pinned to its node. */
   home: { replicas: 1, labels: { 'skep.data': 'home' } },
-  /** The same, and all such services have one volume. */
+  /** Like `home`, but all such services share one volume. */
   shared: { replicas: 1, labels: { 'skep.data': 'home' } },
-  /** Stays where its own volume is, and its files are backed up. */
+  /** Like `home`, with file backups. */
   saved: { replicas: 1, labels: { 'skep.data': 'home', 'skep.backup': 'files' } },
-  /** The same, and it stands still for that. */
+  /** Like `saved`, but is stopped during the backup. */
   rested: { replicas: 1, labels: { 'skep.data': 'home', 'skep.backup': 'stop' } },
 } as const;
 
@@ -41,7 +41,7 @@ export type Kind = keyof typeof KINDS;
 export const composeName = (service: string, version: number, kind: Kind): string =>
   `${service}.${version}.${kind}.yaml`;
 
-/** A rehearsal has the content in the place of the name. */
+/** `skep simulate` passes the content in place of the name. */
 export function fileOf(names: readonly string[]): StackFile {
   if (names[0]?.startsWith('{')) return JSON.parse(names[0]) as StackFile;
   const services = names.map((name) => {
@@ -57,7 +57,7 @@ export function fileOf(names: readonly string[]): StackFile {
   return { services: Object.fromEntries(services) };
 }
 
-/** Reads them without any file. */
+/** Renders these compose files without file I/O. */
 export const drawnFiles: Renderer = {
   async render(_key, { name, compose }) {
     const file = fileOf(compose);

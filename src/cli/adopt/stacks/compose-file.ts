@@ -3,7 +3,7 @@ import { composeService } from './compose-service.ts';
 import { createDeclarations, type Fields, filled, present } from './declarations.ts';
 import type { LivingService, LivingSwarm } from './living.ts';
 
-/** A compose file before it is a text. Its values are the living ones: a `$` stands for itself. */
+/** A compose file before serialization. Values are literal: `$` is not escaped yet. */
 export interface ComposeFile {
   readonly services: Readonly<Record<string, Fields>>;
   readonly networks?: Readonly<Record<string, Fields | null>>;
@@ -12,15 +12,15 @@ export interface ComposeFile {
   readonly configs?: Readonly<Record<string, Fields | null>>;
 }
 
-/** Services that get a compose file together. */
+/** Running services that go into one compose file. */
 export interface LivingStack {
   readonly name: string;
-  /** False: one service that no stack has, with a stack of its own. */
+  /** False for a standalone service, which gets a stack of its own. */
   readonly isStack: boolean;
   readonly services: readonly LivingService[];
 }
 
-/** All that runs, by stacks. */
+/** Groups the running services by stack. */
 export function stacksIn({ services }: LivingSwarm): readonly LivingStack[] {
   const stacks = new Map<string, LivingService[]>();
   const alone: LivingStack[] = [];
@@ -33,7 +33,7 @@ export function stacksIn({ services }: LivingSwarm): readonly LivingStack[] {
   return [...all, ...alone].sort((a, b) => (a.name < b.name ? -1 : 1));
 }
 
-/** The compose file of a stack that runs. Secrets and configs stay where they are: the file only names them. Pure. */
+/** Builds the compose file of a running stack. Secrets and configs are referenced as external, not exported. Pure. */
 export function composeFile({ name, isStack, services }: LivingStack, swarm: LivingSwarm): ComposeFile {
   const names = createDeclarations(name, swarm);
   const written = services
@@ -52,7 +52,10 @@ export function composeFile({ name, isStack, services }: LivingStack, swarm: Liv
   };
 }
 
-/** Docker tells `limits: {}` from nothing, and for a living service that matters. People do not write it. */
+/**
+ * Removes empty objects. Docker distinguishes `limits: {}` from an absent field, but that only matters when a running
+ * service is updated.
+ */
 function withoutEmpty(value: unknown): unknown {
   if (typeof value !== 'object' || value === null || Array.isArray(value)) return value;
   return filled(

@@ -9,8 +9,8 @@ import { type Declarations, type Fields, filled, present, withoutStack } from '.
 import type { FileReference, MountSpec, PortSpec, ServiceSpec, UpdateSpec } from './living.ts';
 
 /**
- * A living service as a person would write it into a compose file. What Docker does by itself is left out, and so is what skep
- * put there. Whether that is all, only a comparison tells. Pure.
+ * Converts a running service to a compose service, omitting Docker's defaults and whatever skep added. The conversion
+ * can be lossy, which only a comparison with the running service detects. Pure.
  */
 export function composeService(key: string, spec: ServiceSpec, names: Declarations): Fields {
   const { TaskTemplate: task } = spec;
@@ -78,18 +78,21 @@ export function composeService(key: string, spec: ServiceSpec, names: Declaratio
   });
 }
 
-/** `NAME=value`, or `NAME` for one that gets its value from the image. */
+/** Parses `NAME=value`, or `NAME` for a variable that gets its value from the image. */
 function variable(line: string): readonly [string, string | null] {
   const at = line.indexOf('=');
   return at < 0 ? [line, null] : [line.slice(0, at), line.slice(at + 1)];
 }
 
-/** As its file named it, unless somebody gave the living service another one: then with its digest, so that it stays that one. */
+/**
+ * The image as the original compose file named it. If the service's image was changed since then, the running image
+ * with its digest, to pin it.
+ */
 function imageOf({ Labels, TaskTemplate }: ServiceSpec): string | undefined {
   const living = TaskTemplate.ContainerSpec?.Image;
   const [name = ''] = living?.split('@') ?? [];
   const declared = Labels?.[LABEL.image] ?? Labels?.[STACK_IMAGE_LABEL];
-  // Docker adds `:latest`, and takes `docker.io/` and `library/` away.
+  // Docker appends `:latest` and strips `docker.io/` and `library/`.
   const isSame =
     declared === living || (declared?.includes('@') === false && isSameJson(partsOf(declared), partsOf(name)));
   return (isSame ? declared : living) || undefined;
@@ -149,11 +152,13 @@ function deployOf({
   });
 }
 
-/** What the file of a service says that runs at set times: it has another number during a run, and after one of swarm-cronjob. */
+/**
+ * The declared replica count of a scheduled job. The live count differs during a run, and after a run by swarm-cronjob.
+ */
 const replicasOfRun = (labels: Placing['labels']): number =>
   labels[LABEL.schedule] === undefined ? 0 : Number(labels[LABEL.runReplicas] ?? 1);
 
-/** Labels with which skep remembers what it did. Wishes such as `skep.data` are of the file. */
+/** Labels that hold skep's own state. User settings such as `skep.data` belong in the compose file. */
 const SKEPS_NOTES: readonly string[] = [
   LABEL.deployed,
   LABEL.fields,
@@ -168,7 +173,7 @@ interface Placing {
   readonly constraints: readonly string[];
 }
 
-/** Labels and constraints of a living service without those that skep and Docker put there. */
+/** The labels and constraints of a running service, excluding those that skep and Docker added. */
 export function declared(labels: Placing['labels'], constraints: Placing['constraints']): Placing {
   const here = keptOff(labels).reduce<Placing>(
     (rest, node) => withSurge(rest, node, false),
@@ -201,7 +206,7 @@ const sizesOf = ({
   memory: MemoryBytes === 0 ? undefined : bytesText(MemoryBytes),
 });
 
-/** In powers of 1024, as Docker reads it. */
+/** Formats a size in powers of 1024, as Docker parses it. */
 function bytesText(bytes: number): string {
   const power = [3, 2, 1].find((one) => bytes % 1024 ** one === 0) ?? 0;
   return `${bytes / 1024 ** power}${['B', 'K', 'M', 'G'][power]}`;
@@ -216,7 +221,7 @@ const UNITS = [
   ['ns', 1],
 ] as const;
 
-/** `1m30s`, from ns. */
+/** Formats nanoseconds as a duration such as `1m30s`. */
 function timeOf(time: number | undefined): string | undefined {
   if (time === undefined) return undefined;
   let rest = time;
@@ -241,7 +246,7 @@ function mountOf(mount: MountSpec, names: Declarations): string | Fields {
   const source = isNamed ? names.volume(mount) : Source;
   const propagation = BindOptions?.Propagation || undefined;
   const { NoCopy: nocopy = false, Subpath: subpath } = VolumeOptions ?? {};
-  // Docker takes `x:/data` for a drive of Windows.
+  // Docker parses `x:/data` as a Windows drive path.
   const isDrive = /^[a-z]$/i.test(source);
   const isPlain = !subpath && !mount.Consistency && !isDrive && !`${source}${Target}`.includes(':');
   if (isPlain && (isNamed || Type === 'bind')) {
@@ -262,11 +267,11 @@ function mountOf(mount: MountSpec, names: Declarations): string | Fields {
   });
 }
 
-/** Undefined: it has the network of its stack, as services have without a word of it. */
+/** Undefined if the service is attached only to its stack's default network. */
 function networksOf(key: string, { TaskTemplate }: ServiceSpec, names: Declarations): unknown {
   const all = (TaskTemplate.Networks ?? []).map(({ Target, Aliases, DriverOpts }) => {
     const { key: name, hasAliases } = names.network(Target);
-    // Docker adds the name of the service at the end.
+    // Docker appends the service name to the aliases.
     const aliases = hasAliases && Aliases?.at(-1) === key ? Aliases.slice(0, -1) : (Aliases ?? []);
     return [name, filled(present({ aliases: filled(aliases), driver_opts: filled(DriverOpts) })) ?? null] as const;
   });
@@ -277,7 +282,7 @@ function networksOf(key: string, { TaskTemplate }: ServiceSpec, names: Declarati
 
 const READABLE = 0o444;
 
-/** A secret or a config: its key alone, where Docker's defaults hold. */
+/** A secret or config reference. Uses the short syntax if all other fields have Docker's defaults. */
 function fileOf({ File }: FileReference, source: string): string | Fields {
   const { Name = source, UID = '0', GID = '0', Mode = READABLE } = File ?? {};
   const more = present({

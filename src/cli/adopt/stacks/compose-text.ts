@@ -2,7 +2,7 @@ import { Document, isMap, isScalar, isSeq, type Node, visit } from 'yaml';
 import type { ComposeFile } from './compose-file.ts';
 import { Reference } from './hide-values.ts';
 
-/** What people write on one line. */
+/** Keys whose lists are conventionally written in flow style. */
 const ON_ONE_LINE = [
   'entrypoint',
   'command',
@@ -19,9 +19,12 @@ const ON_ONE_LINE = [
 ];
 const LONGEST_LINE = 100;
 
-/** The text of a compose file. @param head comments, a line each. Pure. */
+/**
+ * Serializes a compose file. Pure.
+ * @param head the lines of the header comment
+ */
 export function composeText(file: ComposeFile, head: readonly string[]): string {
-  // Docker reads `yes`, `0777` and `22:30` as YAML 1.1 does: such texts get quotes.
+  // Docker parses `yes`, `0777` and `22:30` as YAML 1.1, so such strings must be quoted.
   const document = new Document(plain(file), { version: '1.1' });
   document.commentBefore = head.map((line) => ` ${line}`).join('\n');
   visit(document, {
@@ -41,13 +44,15 @@ export function composeText(file: ComposeFile, head: readonly string[]): string 
 const isShort = (items: readonly unknown[]): boolean =>
   items.every((item) => isScalar(item) && !/\n/.test(String(item.value))) && items.join(', ').length < LONGEST_LINE;
 
-/** An empty line before each entry but the first. */
+/** Inserts a blank line between the entries of a map. */
 function spaced(map: unknown): void {
   if (!isMap(map)) return;
   for (const { key } of map.items.slice(1)) if (isScalar(key)) key.spaceBefore = true;
 }
 
-/** The values as a compose file has them: what is missing is an error, and never an empty password. */
+/**
+ * Escapes `$` and writes references as `${NAME:?}`, so that a missing variable is an error and never an empty password.
+ */
 function plain(value: unknown): unknown {
   if (value instanceof Reference) return `${plain(value.begin)}\${${value.name}:?}`;
   if (typeof value === 'string') return value.replaceAll('$', '$$$$');

@@ -1,20 +1,23 @@
 import { STACK_LABEL } from '../../../model/stack.ts';
 import type { FileReference, LivingNetwork, LivingSwarm, MountSpec } from './living.ts';
 
-/** An entry of a compose file. Undefined fields are left out. */
+/** An entry of a compose file. Undefined fields are omitted. */
 export type Fields = Readonly<Record<string, unknown>>;
 
-/** What stands at the top of a compose file, made while its services name it. Each method answers the key for the service. */
+/**
+ * Collects the top-level sections of a compose file as services reference their entries. Each method returns the key
+ * that the service must use.
+ */
 export interface Declarations {
   network(target: string): { readonly key: string; readonly hasAliases: boolean };
   volume(mount: MountSpec): string;
   secret(reference: FileReference): string;
   config(reference: FileReference): string;
-  /** All that was named. */
+  /** All entries referenced so far. */
   all(): Readonly<Record<'networks' | 'volumes' | 'secrets' | 'configs', Readonly<Record<string, Fields | null>>>>;
 }
 
-/** Docker makes the others for every engine, and services have no names there. */
+/** False for the predefined networks of every engine, which do not support service aliases. */
 export const isUserDefined = (network: string): boolean => !['host', 'bridge', 'none', 'nat'].includes(network);
 
 export function createDeclarations(stack: string, { networks, configs }: LivingSwarm): Declarations {
@@ -27,7 +30,7 @@ export function createDeclarations(stack: string, { networks, configs }: LivingS
   const short = (name: string): string => (name.startsWith(`${stack}_`) ? name.slice(stack.length + 1) : name);
   const outside = (name: string, key: string): Fields => ({ external: true, name: name === key ? undefined : name });
 
-  /** The path in the container is often the name that people gave it in their file. */
+  /** Prefers the target file name as the key, since that is often the key in the original compose file. */
   const file = (section: Section, name: string, path = ''): string =>
     section.add(name, /^[\w.-]+$/.test(path) ? path : short(name).replace(SKEPS_DIGEST, ''), (key) =>
       outside(name, key),
@@ -68,17 +71,17 @@ export function createDeclarations(stack: string, { networks, configs }: LivingS
   };
 }
 
-/** skep puts it behind the names of configs and secrets that come from files. */
+/** The suffix that skep appends to the names of configs and secrets created from files. */
 const SKEPS_DIGEST = /-[0-9a-f]{10}$/;
 
 type Section = ReturnType<typeof createSection>;
 
-/** Things of one kind, each under a key of its own. */
+/** A top-level section, which gives each entry a unique key. */
 function createSection() {
   const keys = new Map<string, string>();
   const entries = new Map<string, Fields | null>();
   return {
-    /** @param identity two uses of the same thing have the same */
+    /** @param identity equal for all references to the same resource */
     add(identity: string, wanted: string, describe: (key: string) => Fields): string {
       const known = keys.get(identity);
       if (known !== undefined) return known;
@@ -94,7 +97,7 @@ function createSection() {
   };
 }
 
-/** A network as the stack makes it where there is none yet. */
+/** The definition from which the stack would create the network if it did not exist. */
 function madeBy(
   stack: string,
   key: string,
@@ -116,8 +119,8 @@ function madeBy(
 }
 
 /**
- * Docker takes subnets for networks without one from 10.0.0.0/8 on, and does not say which it chose. Only one that a person chose
- * belongs into a file: others may be taken in the next swarm.
+ * Guesses whether Docker allocated the subnet: it allocates from the start of 10.0.0.0/8 and does not record that it
+ * did. Only user-chosen subnets belong in the file, since the others may be in use in another swarm.
  */
 const isDockersChoice = (subnet: string): boolean => /^10\.0\.\d+\.0\/24$/.test(subnet);
 
@@ -126,10 +129,10 @@ export const withoutStack = (
 ): Readonly<Record<string, string>> =>
   Object.fromEntries(Object.entries(labels ?? {}).filter(([name]) => name !== STACK_LABEL));
 
-/** Undefined: it is empty. */
+/** Returns undefined for an empty value. */
 export const filled = <T extends object>(value: T | null | undefined): T | undefined =>
   value && Object.keys(value).length > 0 ? value : undefined;
 
-/** Without the fields that are undefined. */
+/** Drops undefined fields. */
 export const present = (fields: Fields): Fields =>
   Object.fromEntries(Object.entries(fields).filter(([, value]) => value !== undefined));

@@ -1,4 +1,4 @@
-/** An `env` file with these values, as skep and `docker compose` read it. Pure. */
+/** Serializes an env file that both skep and `docker compose` can read. Pure. */
 export const envText = (values: Readonly<Record<string, string>>): string =>
   Object.entries(values)
     .map(([name, value]) => `${name}=${quoted(value)}\n`)
@@ -6,7 +6,7 @@ export const envText = (values: Readonly<Record<string, string>>): string =>
 
 function quoted(value: string): string {
   if (/^[\w./:@%+,=-]+$/.test(value)) return value;
-  // In single quotes all stands for itself, but for a quote and what is before one.
+  // Single quotes are literal, except for a quote and a backslash before one.
   if (!/['\\\r]/.test(value)) return `'${value}'`;
   return `"${value.replace(/["\\$]/g, '\\$&').replaceAll('\r', '\\r')}"`;
 }

@@ -16,27 +16,32 @@ import { looksPlain } from './may-be-secret.ts';
 import { rehearse, type StackTexts } from './rehearse.ts';
 import { specDifferences } from './spec-differences.ts';
 
-/** The files of something that runs, proven to say what runs. */
+/** The generated files of a running stack, verified to match its services. */
 export interface FoundStack extends StackTexts {
   readonly name: string;
-  /** False: one service that no stack has. */
+  /** False for a standalone service. */
   readonly isStack: boolean;
   readonly services: number;
-  /** What a person should know before skep deploys them. */
+  /** Warnings to show before skep deploys the files. */
   readonly notes: readonly string[];
-  /** Its `takeoverDigest`. Null: taking it over would restart a task or run a job, or it is not a stack. */
+  /**
+   * The stack's `takeoverDigest`. Null if the takeover would restart a task or run a job, or for a standalone service.
+   */
   readonly takeover: string | null;
 }
 
 interface FoundStacks {
   readonly stacks: readonly FoundStack[];
-  /** What no compose file can say, for people: a line for each stack. */
+  /** One message for each stack that cannot be expressed as a compose file. */
   readonly left: readonly string[];
 }
 
 const AT_ONCE = 4;
 
-/** Describes all that runs in a swarm, without the stacks that its document has. Changes nothing. */
+/**
+ * Generates files for everything that runs in a swarm, except the stacks that the cluster spec already declares.
+ * Read-only.
+ */
 export async function findStacks(
   swarm: LivingSwarm,
   ref: ClusterRef,
@@ -80,7 +85,7 @@ async function describeStack(
   );
   const env = Object.keys(values).length > 0 ? envText(values) : null;
   const texts = { compose: composeText(file, headOf(stack, env !== null)), env };
-  // A service alone is not there when its stack is deployed.
+  // A standalone service will have been removed by the time its stack is deployed.
   const there = isStack ? swarm : { ...swarm, services: swarm.services.filter((one) => !services.includes(one)) };
   const rehearsed = await rehearse(name, texts, there, ref, run, signal);
   if (!rehearsed.ok && rehearsed.problem === NO_CLIENT) throw new Refusal(`To write stacks, ${NO_CLIENT}`);
@@ -115,11 +120,14 @@ async function describeStack(
   return { name, isStack, services: services.length, ...texts, notes: [...restarts, ...warnings], takeover };
 }
 
-/** Each update begins a job anew, also one of its labels alone (swarmkit, controlapi, UpdateService). One with a schedule has no tasks then. */
+/**
+ * Any update reruns a job, even a label-only update (swarmkit, controlapi, UpdateService). A scheduled job has no tasks
+ * at that point.
+ */
 const runsAgain = ({ Mode, Labels }: ServiceSpec): boolean =>
   Boolean(Mode?.GlobalJob) || (Boolean(Mode?.ReplicatedJob) && !isScheduled(Labels ?? {}));
 
-/** A service that no stack has, with what Docker gives to each service of one: a name, a label and a network. */
+/** Gives a standalone service the name, label and network that Docker gives every service of a stack. */
 function inStack(spec: ServiceSpec, next: ServiceSpec, swarm: LivingSwarm): ServiceSpec {
   const { TaskTemplate: task, Name } = spec;
   const hasAliases = (target: string): boolean =>
@@ -149,7 +157,10 @@ const headOf = ({ name, isStack }: LivingStack, hasValues: boolean): readonly st
   ...(hasValues ? ['Values that may be secret are in secrets.env beside it, which git ignores.'] : []),
 ];
 
-/** Values with these words are no secrets: the files have them anyway. */
+/**
+ * The names of the swarm's resources, and their parts. These are not secret, since the compose files contain them
+ * anyway.
+ */
 function namesIn({ services, networks, secrets, configs }: LivingSwarm): ReadonlySet<string> {
   const names = [
     ...[...services, ...secrets, ...configs].map(({ Spec }) => Spec.Name),

@@ -4,10 +4,10 @@ import type { Fields } from './declarations.ts';
 import { contains, type KnownSecret } from './known-secrets.ts';
 import { beginOf, isSecretLabel, isSecretVariable, secretArguments } from './may-be-secret.ts';
 
-/** What stands in the place of a value that is in the `env` file. */
+/** A placeholder for a value that was moved to the env file. */
 export class Reference {
   readonly name: string;
-  /** What comes before the value, such as `--token=`. */
+  /** The literal prefix before the value, such as `--token=`. */
   readonly begin: string;
   constructor(name: string, begin = '') {
     this.name = name;
@@ -17,7 +17,7 @@ export class Reference {
 
 interface Hidden {
   readonly file: ComposeFile;
-  /** Variable → its value, for the `env` file. */
+  /** The contents of the env file, by variable name. */
   readonly values: Readonly<Record<string, string>>;
 }
 
@@ -34,14 +34,14 @@ export function hideValues(
 ): Hidden {
   const hasSecret = (value: string): boolean => secrets.some((secret) => contains(value, secret));
   const values = new Map<string, string>();
-  /** These get their values from outside, and must not find one. */
+  /** Variables declared without a value. They are resolved externally, so the env file must not define them. */
   const open = new Set(
     Object.values(file.services).flatMap(({ environment = {} }) =>
       Object.entries(environment as Texts).flatMap(([name, value]) => (value === null ? name : [])),
     ),
   );
 
-  /** Services that have the same value under the same name share its variable. */
+  /** Services with the same name and value share one variable. */
   function hide(service: string, name: string, value: string, begin = ''): Reference {
     const own = variable(name);
     const names = [own, `${variable(service)}_${own}`];
@@ -58,7 +58,7 @@ export function hideValues(
     Object.fromEntries(
       Object.entries(all as Texts).map(([name, value]) => [name, value === null ? null : change(name, value)]),
     );
-  /** Of a volume or a network, and of a service's place in one. */
+  /** Extracts secrets from the options and labels of volumes, networks and network attachments. */
   const options = (all: unknown): unknown =>
     map(all, (key, fields) => {
       const hidden = (some: unknown): unknown =>
@@ -109,10 +109,13 @@ export function hideValues(
   };
 }
 
-/** What tells most of a long name, such as `traefik.http.middlewares.admin.basicauth.users`. */
+/**
+ * The last two segments of a dotted name such as `traefik.http.middlewares.admin.basicauth.users`, which are the most
+ * specific.
+ */
 const lastWords = (name: string): string => name.split('.').slice(-2).join('_');
 
-/** As compose files can name it. */
+/** Converts a name to a valid compose variable name. */
 const variable = (name: string): string =>
   name
     .replace(/\W+/g, '_')

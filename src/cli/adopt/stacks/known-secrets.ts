@@ -6,7 +6,7 @@ export interface KnownSecret {
   /** The variable of secrets.env that holds it. */
   readonly variable: string;
   readonly value: string;
-  /** False: it was hidden only because nothing showed it to be harmless. */
+  /** False if the value was extracted only because it could not be shown to be harmless. */
   readonly isPassword: boolean;
 }
 

@@ -6,9 +6,12 @@ import { describeProblem } from '../../../model/problem.ts';
 import type { Provider } from '../../../providers/provider.ts';
 import { Refusal } from '../../exit.ts';
 
-/** What runs in a swarm, as its engine lists it. Fields that skep writes into no compose file are there too. */
+/**
+ * The resources of a running swarm, as the Engine API lists them. The objects also carry fields that skep never writes
+ * to a compose file.
+ */
 export interface LivingSwarm {
-  /** The newest version of the API that its manager speaks. Clients send it less than a newer one. */
+  /** The manager's highest API version. Clients send fewer fields to an older version. */
   readonly apiVersion?: string;
   readonly services: readonly LivingService[];
   readonly networks: readonly LivingNetwork[];
@@ -103,7 +106,7 @@ interface ContainerSpec {
   readonly Configs?: readonly FileReference[] | null;
 }
 
-/** ns, as all times of Docker's API. */
+/** Durations are in nanoseconds, as everywhere in the Docker API. */
 export interface UpdateSpec {
   readonly Parallelism?: number;
   readonly Delay?: number;
@@ -126,7 +129,7 @@ export interface PortSpec {
 }
 
 interface Attachment {
-  /** An id, or for networks that Docker itself has a name. */
+  /** A network ID, or the name of a predefined network. */
   readonly Target: string;
   readonly Aliases?: readonly string[] | null;
   readonly DriverOpts?: Labels | null;
@@ -149,7 +152,7 @@ export interface MountSpec {
   readonly ImageOptions?: { readonly Subpath?: string };
 }
 
-/** How a service uses a secret or a config. */
+/** A service's reference to a secret or a config. */
 export interface FileReference {
   readonly File?: { readonly Name: string; readonly UID: string; readonly GID: string; readonly Mode: number };
   readonly SecretName?: string;
@@ -176,10 +179,10 @@ export interface LivingFile {
   readonly Spec: { readonly Name: string; readonly Labels?: Labels | null };
 }
 
-/** A person waits, also where a manager is busy. Our choice. */
+/** Generous, because an interactive user can wait for a busy manager. */
 const LIMIT_MS = 60_000;
 
-/** Asks a manager of the cluster. */
+/** Reads the swarm's resources from a manager. */
 export async function lookAtLiving(
   cluster: ClusterName,
   provider: Pick<Provider, 'dial'>,
@@ -188,7 +191,7 @@ export async function lookAtLiving(
 ): Promise<LivingSwarm> {
   const engine = createEngine({
     clock,
-    keep: 1, // a second connection takes longer than the answers
+    keep: 1, // opening a second connection takes longer than the requests
     async connect(inner) {
       const dialled = await provider.dial(cluster, inner);
       if (dialled.ok) return dialled.value;
@@ -210,7 +213,9 @@ async function readLiving(engine: Engine, signal: AbortSignal): Promise<LivingSw
   ]);
   return { apiVersion, services, networks: [...(await unlisted(services, networks)), ...networks], secrets, configs };
 
-  /** The swarm's own twins of networks such as `host`, which each engine has under the same name. */
+  /**
+   * Fetches attached networks that the list omits: the swarm-scoped counterparts of predefined networks such as `host`.
+   */
   async function unlisted(
     users: readonly LivingService[],
     known: readonly LivingNetwork[],

@@ -4,20 +4,23 @@ import { plural } from '../../../report/words.ts';
 import { createFile, replaceFile } from '../../edit/replace-file.ts';
 import type { FoundStack } from './find-stacks.ts';
 
-/** Where the files of stacks go: beside the document that names them, and never over files that are there. */
+/** Writes stack files next to the cluster spec that references them. Never overwrites existing files. */
 
 const COMPOSE = 'compose.yaml';
-/** One line in `stacks/.gitignore` keeps all of them out of git. */
+/** The same name for every stack, so that one line in `stacks/.gitignore` covers them all. */
 const ENV = 'secrets.env';
 
 export interface PlacedStack extends FoundStack {
-  /** From the document's folder, with `/`. */
+  /** Relative to the spec file's directory, with `/` separators. */
   readonly folder: string;
-  /** True: all its files are there, as they would be written. */
+  /** True if all files already exist with the same content. */
   readonly isThere: boolean;
 }
 
-/** @param taken folders that others get. Null: all that it may have are taken */
+/**
+ * Chooses a directory for the stack's files. Returns null if every candidate is in use.
+ * @param taken directories assigned to other stacks
+ */
 export async function placeStack(
   document: string,
   cluster: string,
@@ -28,7 +31,7 @@ export async function placeStack(
     if (taken.includes(folder)) continue;
     const files = filesOf(document, { ...stack, folder });
     const there = await Promise.all(files.map(({ path }) => textOf(path)));
-    // The same texts are from a run that was cut off.
+    // Identical files are left over from an interrupted run.
     if (files.every(({ text }, i) => there[i] === null || there[i] === text))
       return { ...stack, folder, isThere: !there.includes(null) };
   }
@@ -43,7 +46,7 @@ function filesOf(document: string, { folder, compose, env }: Omit<PlacedStack, '
   ];
 }
 
-/** As a document names the stack. */
+/** The stack's entry in `spec.stacks`. */
 export const declarationOf = ({ name, folder, env }: PlacedStack): object => ({
   name,
   compose: [`${folder}/${COMPOSE}`],
@@ -53,7 +56,7 @@ export const declarationOf = ({ name, folder, env }: PlacedStack): object => ({
 export const describeFiles = ({ folder, services, env }: PlacedStack): string =>
   `${folder}/${COMPOSE} (${plural(services, 'service')})${env === null ? '' : `, and what may be secret to ${folder}/${ENV}`}`;
 
-/** Git hears of the secrets before they are there. */
+/** Updates `.gitignore` before writing any secrets. */
 export async function writeStacks(document: string, stacks: readonly PlacedStack[]): Promise<void> {
   if (stacks.some(({ env }) => env !== null)) await ignore(join(dirname(document), 'stacks', '.gitignore'));
   for (const { path, text, mode } of stacks.flatMap((stack) => filesOf(document, stack)))
@@ -68,7 +71,7 @@ async function ignore(path: string): Promise<void> {
   await replaceFile(path, `${text}${text === '' || text.endsWith('\n') ? '' : '\n'}${ENV}\n`);
 }
 
-/** Null: there is no such file. */
+/** Null if the file does not exist. */
 const textOf = (path: string): Promise<string | null> =>
   readFile(path, 'utf8').catch((error: NodeJS.ErrnoException) => {
     if (error.code === 'ENOENT') return null;

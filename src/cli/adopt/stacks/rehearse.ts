@@ -10,25 +10,25 @@ import { stacksSchema } from '../../../model/cluster-spec/stacks-schema.ts';
 import type { ClusterRef } from '../../../providers/provider.ts';
 import type { LivingFile, LivingNetwork, LivingService, LivingSwarm, ServiceSpec } from './living.ts';
 
-/** What the docker client would do to a living swarm. */
+/** The changes that the docker client would make to a running swarm. */
 interface Rehearsal {
   /** The hash of the rendered stack. */
   readonly hash: string;
-  /** Service → the spec that it would get. */
+  /** The spec that each service would get, by service name. */
   readonly services: ReadonlyMap<string, ServiceSpec>;
-  /** What it would make besides, e.g. `networks back`. */
+  /** Other resources that would be created, e.g. `networks back`. */
   readonly made: readonly string[];
 }
 
 export interface StackTexts {
   readonly compose: string;
-  /** Null: it needs none. */
+  /** Null if the stack needs no env file. */
   readonly env: string | null;
 }
 
 /**
- * Deploys files of a stack as skep deploys them, with the docker client, to an image of the swarm that agrees to everything and
- * changes nothing. A failure is a sentence for people.
+ * Dry run: deploys a stack's files with the docker client, as the controller would, against a fake copy of the swarm
+ * that accepts every request. Fails with a human-readable message.
  */
 export async function rehearse(
   name: string,
@@ -54,7 +54,7 @@ export async function rehearse(
   }
 }
 
-/** The same for files that are somewhere already. */
+/** Like `rehearse`, for files that already exist on disk. */
 export async function rehearseRendered(
   name: string,
   render: () => Promise<Result<Rendered, string>>,
@@ -63,7 +63,7 @@ export async function rehearseRendered(
   run: RunProgram,
   signal: AbortSignal,
 ): Promise<Result<Rehearsal, string>> {
-  // Neither logins for registries nor the content of a secret change a field.
+  // Neither registry credentials nor the content of a secret affect any field.
   const plain = { ...ref, spec: { ...ref.spec, spec: { ...ref.spec.spec, stacks: [] } } };
   const unseal = async () => Buffer.from('sealed');
   const rendered = await render();
@@ -76,7 +76,7 @@ export async function rehearseRendered(
   return problem === null ? ok({ hash, services: copy.services, made: copy.made }) : fail(problem);
 }
 
-/** Where there is one, a folder in memory: the values are secret. */
+/** Prefers a tmpfs, because the files contain secrets. */
 const memory = (): Promise<string> =>
   access('/dev/shm').then(
     () => '/dev/shm',
@@ -93,7 +93,7 @@ function copyOf(swarm: LivingSwarm): Omit<Rehearsal, 'hash'> & { readonly dial: 
       const spec = body as ServiceSpec;
       if (kind === 'services') services.set(spec.Name, spec);
       else made.push(`${kind} ${spec.Name}`);
-      // The client asks for it again, for the services that use it.
+      // The client looks it up again for the services that use it.
       if (name === 'create' && (kind === 'secrets' || kind === 'configs'))
         all[kind] = [
           ...(all[kind] ?? []),

@@ -3,16 +3,16 @@ import { STACK_IMAGE_LABEL } from '../../../model/stack.ts';
 import { declared } from './compose-service.ts';
 import type { LivingNetwork, ServiceSpec } from './living.ts';
 
-/** In what a service would change if its files were deployed. Pure. */
+/** Computes which fields of a service would change if its compose file were deployed. Pure. */
 
 interface Difference {
-  /** As Docker's API names it, e.g. `TaskTemplate.ContainerSpec.Env`. */
+  /** The field's path in the Docker API, e.g. `TaskTemplate.ContainerSpec.Env`. */
   readonly field: string;
-  /** True: both say the same, in another order or form. Docker starts tasks anew for that, too. */
+  /** True if the values are equivalent and differ only in order or representation. Docker restarts tasks even then. */
   readonly isForm: boolean;
 }
 
-/** What Docker takes when nothing is said, and answers when it is asked. */
+/** The defaults that Docker applies to unset fields and reports on inspection. */
 const DEFAULTS: Readonly<Record<string, unknown>> = {
   Isolation: 'default',
   Runtime: 'container',
@@ -24,15 +24,15 @@ const DEFAULTS: Readonly<Record<string, unknown>> = {
   Condition: 'any',
   Replicas: 1,
 };
-/** A zero here is something else than nothing: Docker would start the tasks anew. */
+/** Fields where a zero value differs from unset: Docker would restart the tasks. */
 const ZERO_COUNTS = ['Init', 'Delay', 'Window', 'StopGracePeriod', 'Replicas'];
-/** Empty ones are nothing. Other empty objects are something: Docker compares them. */
+/** Fields where an empty object equals unset. For other fields, Docker distinguishes the two. */
 const MAPS = ['Labels', 'Options', 'Sysctls', 'DriverOpts'];
 
 /**
- * @param living as the engine lists it
- * @param next as the docker client would send it
- * @param isNew the service is made anew in any case, so that what Docker takes for the same is the same
+ * @param living the spec as the engine lists it
+ * @param next the spec as the docker client would send it
+ * @param isNew the service is recreated anyway, so equivalent representations count as equal
  */
 export function specDifferences(
   living: ServiceSpec,
@@ -44,7 +44,7 @@ export function specDifferences(
   return [...differences(before, after, '')];
 }
 
-/** Without what is written in two ways, and what skep and the registry add. */
+/** Normalizes equivalent notations, and removes what skep and the registry add. */
 function comparable(spec: ServiceSpec, networks: readonly LivingNetwork[], isNew: boolean): unknown {
   const { TaskTemplate: task, EndpointSpec } = spec;
   const { [STACK_IMAGE_LABEL]: _, ...labels } = spec.Labels ?? {};
@@ -63,7 +63,7 @@ function comparable(spec: ServiceSpec, networks: readonly LivingNetwork[], isNew
   });
 }
 
-/** Undefined: it says nothing. */
+/** Strips default and empty values. Undefined if nothing remains. */
 function reduced(isNew: boolean, name: string, value: unknown): unknown {
   if (value === null || value === undefined || value === DEFAULTS[name]) return undefined;
   if (Array.isArray(value)) return value.length > 0 ? value.map((one) => reduced(isNew, '', one) ?? one) : undefined;

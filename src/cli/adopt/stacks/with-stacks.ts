@@ -15,7 +15,7 @@ import { findStacks } from './find-stacks.ts';
 import { lookAtLiving } from './living.ts';
 import { declarationOf, describeFiles, type PlacedStack, placeStack } from './place-stacks.ts';
 
-/** The document of one cluster. */
+/** A cluster spec and its source file. */
 interface AdoptedDocument {
   readonly name: string;
   readonly spec: ClusterSpec;
@@ -24,15 +24,15 @@ interface AdoptedDocument {
   readonly text: string;
 }
 
-/** A document with the stacks that run and that it did not have. */
+/** The text of a cluster spec, extended with the running stacks that it did not declare. */
 export interface WithStacks {
   readonly text: string;
   readonly stacks: readonly PlacedStack[];
-  /** What gets no files, for people. */
+  /** One message for each stack that gets no files. */
   readonly left: readonly string[];
 }
 
-/** Finds what runs in a swarm, and puts it into its document. Writes nothing. */
+/** Discovers the running stacks and adds them to the text of the cluster spec. Writes nothing. */
 export async function withStacks(
   { name, spec, path, text }: AdoptedDocument,
   provider: Pick<Provider, 'dial' | 'learn'>,
@@ -47,7 +47,7 @@ export async function withStacks(
   for (const stack of found.stacks) {
     const taken = stacks.map(({ folder }) => folder);
     const placed = await placeStack(path, name, stack, taken);
-    // No document names the file of a service without a stack, so that would be written each time.
+    // No spec references a standalone service's file, so it would otherwise be written again on every run.
     if (placed && (placed.isStack || !placed.isThere)) stacks.push(placed);
     if (!placed) left.push(`${stack.name}: stacks/${stack.name} has other files already, and skep writes over none`);
   }
@@ -59,14 +59,14 @@ export async function withStacks(
   };
 }
 
-/** Shows what cannot be written, and what people should know of the rest. */
+/** Reports the stacks that get no files, and the warnings for the others. */
 export function sayStacks({ stacks, left }: WithStacks, context: CliContext): void {
   if (left.length > 0) say(context, 'These get no files, since deploying them would change what runs:');
   for (const line of left) say(context, printable(`  ${line}`));
   for (const { name, notes } of stacks) for (const note of notes) say(context, printable(`${name}: ${note}`));
 }
 
-/** The files as they would be written. */
+/** Prints the compose files that would be written. */
 export function showStacks({ stacks }: WithStacks, context: CliContext): void {
   for (const { folder, compose } of stacks) print(context, `\n# ${folder}/compose.yaml\n${compose.trimEnd()}`);
 }
@@ -99,7 +99,7 @@ export async function confirmTakeovers(
   await askController(name, { kind: 'confirm-change', reason, until, takeovers }, paths, context);
 }
 
-/** What is left to do after the files were written. */
+/** Prints the operator's next steps after the files were written. */
 export function sayWhatFollows(name: string, { stacks }: WithStacks, context: CliContext): void {
   const confirmed = withoutRestart(stacks);
   if (confirmed.length > 0)

@@ -22,7 +22,7 @@ export interface ExaminedSwarm {
   readonly tookMs: number;
 }
 
-/** Looks at the swarm of a manager, or of a document, whoever keeps it. Changes nothing. */
+/** Checks a swarm, managed or not, given one of its managers or its cluster spec. Read-only. */
 export async function examineSwarm(
   of: SurveyOptions | ClusterDocument,
   paths: Paths,
@@ -52,7 +52,7 @@ export async function examineSwarm(
   }
 }
 
-/** Where skep cannot look from the servers, their managers still tell much. */
+/** If the provider cannot run checks on the servers, falls back to what the managers report. */
 async function lookAt(
   of: SurveyOptions | ClusterDocument,
   provider: Provider,

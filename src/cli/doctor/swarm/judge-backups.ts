@@ -5,9 +5,10 @@ import { listed } from '../../../model/network/judge.ts';
 import type { SwarmFinding } from './finding.ts';
 
 /**
- * Volumes of which skep makes no backup. Of a store, and of a swarm that a skep elsewhere keeps, only the status knows. Pure.
+ * Warns about volumes without a backup. Reports nothing if a repository is configured or another skep manages the
+ * swarm, since only the status has that information. Pure.
  *
- * @param document null: this skep does not keep the swarm
+ * @param document the cluster spec, or null if this skep does not manage the swarm
  */
 export function judgeBackups({ swarm, keptBy }: CheckUp, document: ClusterSpec | null): readonly SwarmFinding[] {
   const hasNone = document ? lacksStore(document) : keptBy === null;

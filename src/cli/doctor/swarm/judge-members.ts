@@ -7,7 +7,7 @@ import type { Member, SwarmView } from '../../../model/swarm/swarm-view.ts';
 import { plural } from '../../../report/words.ts';
 import type { SwarmFinding } from './finding.ts';
 
-/** Whether all members are there, their managers can lose one, and their engines are alike. */
+/** Checks node availability, manager fault tolerance and engine versions. */
 export const judgeMembers = (swarm: SwarmView): readonly SwarmFinding[] => [
   ...members(swarm),
   ...quorum(swarm),
@@ -18,7 +18,7 @@ const names = (some: readonly Member[]): string => some.map(({ hostname }) => ho
 
 function members({ members: all }: SwarmView): readonly SwarmFinding[] {
   const away = all.filter(({ state }) => state === 'down' || state === 'disconnected');
-  // The swarm has a new leader.
+  // Nodes are `unknown` after a leader election.
   const unsure = all.filter(({ state }) => state === 'unknown').map(({ hostname }) => hostname);
   const waits: SwarmFinding = {
     check: 'members',
@@ -34,7 +34,7 @@ function members({ members: all }: SwarmView): readonly SwarmFinding[] {
       effect: 'Its tasks run elsewhere, where there is room for them. Its data is not there.',
       cures: [
         { to: 'start it, and Docker on it' },
-        // Docker removes no manager.
+        // Docker does not remove a manager until it is demoted.
         ...(manager ? [{ to: 'or, if it is gone for good, take it off the list', type: CURES.demote(id) }] : []),
         { to: manager ? '' : 'or, if it is gone for good, take it off the list', type: CURES.removeMember(id) },
       ],

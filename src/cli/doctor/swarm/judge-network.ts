@@ -8,7 +8,7 @@ import { plural } from '../../../report/words.ts';
 import type { SwarmFinding } from './finding.ts';
 import { homeless } from './judge-services.ts';
 
-/** Whether containers reach each other. Docker shows all green while they do not. */
+/** Checks connectivity between containers. Docker reports everything as healthy even when it is broken. */
 export function judgeNetwork(seen: CheckUp): readonly SwarmFinding[] {
   const { networks, faults, servers: checked } = seen;
   const homes = new Map(homeless(seen).map(({ service, dataOn }) => [service.id, dataOn]));
@@ -37,7 +37,7 @@ export function judgeNetwork(seen: CheckUp): readonly SwarmFinding[] {
   ];
 }
 
-/** Networks that soon have no address for another task. */
+/** Reports networks that are running out of IP addresses. */
 function addresses(swarm: SwarmNetworks): readonly SwarmFinding[] {
   return lowNetworks(swarm).map(({ name, size, isFull }): SwarmFinding => {
     const network = swarm.networks.find((one) => one.name === name);

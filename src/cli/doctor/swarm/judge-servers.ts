@@ -12,7 +12,7 @@ import type { SwarmFinding } from './finding.ts';
 /** `skep doctor` reports these separately. */
 const OWN: readonly string[] = ['HarmfulEngine', 'NoHome', 'VolumeLeft', 'CheckSkipped'];
 
-/** The host checks, with their names in the line that says that they passed. */
+/** The host checks, each with its name in the summary of passed checks. */
 const PASSED = [
   ['disk', 'disks'],
   ['memory', 'memory'],
@@ -52,7 +52,7 @@ function passed(seen: CheckUp): readonly SwarmFinding[] {
 const nameOf = (node: NodeId, { swarm }: CheckUp): string =>
   swarm.members.find(({ id }) => id === node)?.hostname ?? node;
 
-/** What nobody could look at. */
+/** Reports the servers that could not be checked. */
 function unseen(seen: CheckUp): readonly SwarmFinding[] {
   const { servers } = seen;
   const silent = servers.filter(({ trouble }) => trouble !== null);
@@ -69,7 +69,7 @@ function unseen(seen: CheckUp): readonly SwarmFinding[] {
   return [{ check: 'network', level: 'warning', saw }];
 }
 
-/** The world as notices look at it. */
+/** Converts the check results to the `Observed` that notices are computed from. */
 function asObserved(
   { swarm, servers }: CheckUp,
   now: number,

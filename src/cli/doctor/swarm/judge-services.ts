@@ -8,18 +8,18 @@ import type { Member, ServiceView, SwarmView } from '../../../model/swarm/swarm-
 import { plural } from '../../../report/words.ts';
 import type { SwarmFinding } from './finding.ts';
 
-/** Whether services run, and find their data again. */
+/** Checks that services are running and cannot be rescheduled away from their data. */
 export const judgeServices = (seen: CheckUp): readonly SwarmFinding[] => [
   ...services(seen.swarm),
   ...displaced(seen),
   ...data(seen),
 ];
 
-/** States of a task that has a node, on its way to run. */
+/** The states of a task that is assigned to a node and is starting or running. */
 const COMING = ['assigned', 'accepted', 'preparing', 'ready', 'starting', 'running'];
 const ENDED_BADLY = ['failed', 'rejected'];
 
-/** Tasks that should run and do not. Jobs end, and an update is under way for a while. */
+/** Reports services with missing replicas. Skips jobs, which exit, and services that are being updated. */
 function services({ services: all, tasks }: SwarmView): readonly SwarmFinding[] {
   return all.flatMap((service): readonly SwarmFinding[] => {
     const { id, name, replicas, mode, updating } = service;
@@ -56,8 +56,9 @@ interface Homeless {
 }
 
 /**
- * Services whose volumes are on one server, and that may start on another one. Several tasks on several servers have
- * data that is less dear, or that they copy themselves. Docker starts no task where a folder is missing.
+ * Unpinned services whose volumes are on a single node. A service with volumes on several nodes is skipped, since its
+ * data is less critical or self-replicated. So are bind mounts: Docker does not start a task where the directory is
+ * missing.
  */
 export function homeless({ swarm, things }: CheckUp): readonly Homeless[] {
   const found = swarm.members.flatMap((member) =>
@@ -73,7 +74,7 @@ export function homeless({ swarm, things }: CheckUp): readonly Homeless[] {
     .sort((a, b) => (a.service.name < b.service.name ? -1 : 1));
 }
 
-/** Services that run, or may run, on another copy of their volumes than the one with the data. */
+/** Reports services that run, or may be running, on a copy of their volumes that does not hold their data. */
 function displaced(seen: CheckUp): readonly SwarmFinding[] {
   const known = volumeLeft(seen.swarm, 'NAME').map(({ what, cure }): SwarmFinding => {
     const effect = 'The service may be running on an empty volume.';

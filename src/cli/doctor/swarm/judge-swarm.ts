@@ -8,9 +8,10 @@ import { judgeServers } from './judge-servers.ts';
 import { judgeServices } from './judge-services.ts';
 
 /**
- * Judges a swarm, the worst first. Pure.
+ * Runs all swarm checks and sorts the findings by severity. Pure.
  *
- * @param document of a swarm that this skep keeps: it looks after its members itself
+ * @param document the cluster spec if this skep manages the swarm. Remediations for nodes are then omitted, since the
+ *   controller handles those
  */
 export function judgeSwarm(seen: CheckUp, now: number, document: ClusterSpec | null = null): readonly SwarmFinding[] {
   const findings = [

@@ -11,7 +11,7 @@ import type { CliContext } from '../../context.ts';
 export interface RebuildInputs {
   /** Secrets and configs that stacks use but do not create, as `secret NAME` or `config NAME`. */
   readonly external: readonly string[];
-  /** Files that git does not track, relative to the directory of the spec. Null: git could not tell. */
+  /** Files that git does not track, relative to the directory of the spec. Null if git could not be queried. */
   readonly untracked: readonly string[] | null;
   /** For each stack that could not be read, the reason. */
   readonly unread: readonly string[];

@@ -4,9 +4,9 @@ import type { SwarmView } from '../../../model/swarm/swarm-view.ts';
 import type { SwarmFinding } from './finding.ts';
 
 /**
- * Says where each command for a single server is typed.
+ * Adds the target server to each remediation command that must run on a specific server.
  *
- * @param typedFor the same command as people type it where skep runs. Null: they log in to the server
+ * @param typedFor the equivalent command to run on skep's host, or null if the operator must log in to the server
  */
 export function withPlaces(
   finding: SwarmFinding,

@@ -19,13 +19,13 @@ import { planSurge } from './surge.ts';
 import { unplaceable } from './unplaceable.ts';
 
 /**
- * Drains (safety.md 5). skep names what a drain would stop for good before it begins. Jobs, services under an update
- * and services that move start-first leave the node first, while it is paused. Then it is drained. The drain is over
- * when every service is as strong as it was.
+ * Node drains (safety.md 5). Before starting, skep reports any service that the drain would stop permanently. The node
+ * is paused until jobs, updating services and start-first services have left it, and is then drained. The drain
+ * completes when every service is back to its previous number of running tasks.
  */
 
 export type Drain =
-  /** The next step of the drain, or of the preparation for it. */
+  /** The next step of the drain or its preparation. */
   | { readonly kind: 'begin'; readonly step: Step }
   | { readonly kind: 'running'; readonly wait: Wait }
   | { readonly kind: 'over' }
@@ -39,18 +39,18 @@ interface Drained {
   readonly now: number;
   readonly term: number;
   readonly why: string;
-  /** What becomes of the node. A label on the node says it, so that the next controller can go on with the drain. */
+  /** Persisted in a node label, so that the next controller can continue the drain. */
   readonly intent: 'remove' | 'replace';
-  /** Other nodes that leave at the same time: tasks cannot move to them. */
+  /** Other nodes that are leaving at the same time and cannot receive tasks. */
   readonly leaving?: readonly Member[];
   /**
-   * True: the provider takes the node within minutes, whatever runs there. skep drains it at once, without questions
-   * and without moving services first.
+   * True if the provider will reclaim the node within minutes. The node is drained immediately, without safety checks
+   * or moving services first.
    */
   readonly isUrgent?: boolean;
-  /** True: the node keeps its disk and takes tasks again. */
+  /** True if the node retains its disk and returns to service. */
   readonly comesBack?: true;
-  /** True: the document allows that services which fit nowhere else are away until then. */
+  /** True if the spec accepts downtime, until the node returns, for services that fit nowhere else. */
   readonly maySpare?: true;
 }
 export type DrainPolicy = Pick<DesiredPool, 'localData' | 'rollout'>;
@@ -79,7 +79,7 @@ export function planDrain(ask: Drained): Drain {
   };
 }
 
-/** Jobs that nobody waits for any more would start elsewhere, too. */
+/** Jobs that are no longer awaited would also restart on another node, so their data is checked too. */
 function drainNow(ask: Drained, strength?: string): Drain {
   const { member, swarm, pool, intent, comesBack } = ask;
   const isKept = comesBack && pool.localData === 'Protect';
@@ -87,7 +87,7 @@ function drainNow(ask: Drained, strength?: string): Drain {
   return hold ? { kind: 'held', hold } : { kind: 'begin', step: drainStep(ask, 'drain', strength) };
 }
 
-/** A task that moves during an update gets the new spec, which may not work. */
+/** A task that moves during an update gets the new spec, which may be broken. */
 const goesFirst = (service: ServiceView): boolean =>
   isJob(service) || service.updating || drainManner(service) === 'surge';
 
@@ -99,8 +99,8 @@ interface Awaited {
 const stillThere = ({ name }: ServiceView): string => `tasks of ${name} still run there`;
 
 /**
- * What the drain still waits for before it begins: jobs and updates that have not ended, and services that have not
- * moved or are weaker elsewhere.
+ * What must finish before the drain starts: jobs, updates, and surge services that have not moved or not recovered
+ * their task count.
  */
 function stillFirst({ member, swarm }: Drained, first: readonly ServiceView[]): readonly Awaited[] {
   const weaker = weakerThanNoted(member, swarm).filter(({ service }) => drainManner(service) === 'surge');
@@ -109,7 +109,7 @@ function stillFirst({ member, swarm }: Drained, first: readonly ServiceView[]): 
   return [...first.map((service) => ({ service, what: whatOf(service) })), ...weaker];
 }
 
-/** Waits for these services as long as the pool's policy and each service's label say, and then goes on with `next`. */
+/** Waits for these services as long as the pool's policy and each service's label require, then returns `next`. */
 function inTime({ machine, member, pool, now }: Drained, awaited: readonly Awaited[], next: Drain): Drain {
   if (awaited.length === 0) return next;
   const say = (some: readonly Awaited[]): string => some.map(({ what }) => what).join(', ');
@@ -133,7 +133,7 @@ function inTime({ machine, member, pool, now }: Drained, awaited: readonly Await
   };
 }
 
-/** Most drains end by themselves within this time. Only longer ones are shown with what ends them. Our choice. */
+/** Most drains finish within this time. Only slower ones show the command that ends the wait. */
 const SHORT_MS = 30_000;
 
 const endOfWait = (awaited: readonly Awaited[], until: number): string =>
@@ -144,13 +144,13 @@ function mayForce(service: ServiceView, pool: DrainPolicy): boolean {
   return manner === 'force' || (manner !== 'wait' && pool.rollout.onDrainTimeout === 'Force');
 }
 
-/** When the drain began. A label that is no number counts as now. */
+/** When the drain started. Defaults to now if the label is not a number. */
 function sinceOf(member: Member, now: number): number {
   const since = Number(member.labels[LABEL.since] || Number.NaN);
   return Number.isFinite(since) ? since : now;
 }
 
-/** Returns why the node may not be drained at all. */
+/** Returns the hold that forbids draining the node, or null. */
 export function drainObjection({
   machine,
   member,

@@ -9,18 +9,19 @@ import { isKeeper, isNamed } from './local-data.ts';
 import { isJob, isThere, tasksOn } from './placement.ts';
 
 /**
- * Data that stays on a node while the task that uses it moves. The node keeps its disk and takes tasks again, but by
- * then Docker has started the task elsewhere with an empty volume, and leaves it there.
+ * Data that stays on a node when its task moves. The node retains its disk and returns to service, but by then Docker
+ * has started the task elsewhere with an empty volume, and does not move it back.
  */
 export interface LeftBehind {
   readonly service: ServiceView;
-  /** Volumes and folders, by name. */
+  /** Names of volumes and host directories. */
   readonly data: readonly string[];
 }
 
 /**
- * What services would leave behind if their tasks had to leave this node. A service that is bound to it just waits.
- * @param desired `complete`: asks for jobs, which otherwise end before they have to leave
+ * The data that services would leave behind if their tasks left this node. A service pinned to the node waits for it
+ * instead.
+ * @param desired `complete` checks jobs, which normally finish before they have to leave
  */
 export function leftBehind(
   { machine, member }: { readonly machine: Machine | null; readonly member: Member },
@@ -39,23 +40,23 @@ export function leftBehind(
 }
 
 /**
- * Whether no other node may ever run the task. Nodes that are down, drained or full count too: they may be free before
- * this one is back.
+ * Whether no other node can ever run the task. Down, drained and full nodes count as candidates, because they may
+ * become available before this one returns.
  */
 function isBound(service: ServiceView, member: Member, swarm: SwarmView): boolean {
   const { id, maxReplicasPerNode: most } = service;
   const { constraints } = withoutPin(service);
   const isFull = (other: Member): boolean =>
     most > 0 && tasksOn(other.id, swarm).filter((task) => task.serviceId === id && isThere(task)).length >= most;
-  // A server that joined anew is still listed as the member that it was.
+  // A server that rejoined is also still listed under its previous member.
   const isOther = (other: Member): boolean =>
     other.id !== member.id && !(other.state === 'down' && other.hostname === member.hostname);
   return !swarm.members.some((other) => isOther(other) && meetsConstraints(constraints, other) && !isFull(other));
 }
 
 /**
- * Only volumes with names and folders of the host are found again. Docker removes a volume without a name together with
- * its task, wherever the next one starts; such a volume is known by its path in the container.
+ * Only named volumes and bind mounts outlive a task. Docker removes an anonymous volume with its task, wherever the
+ * next one starts. Anonymous volumes are identified by their container path.
  */
 function dataOn(machine: Machine | null, { localData, pluginData = [] }: ServiceView): readonly string[] {
   const things = machine?.things;
@@ -69,7 +70,7 @@ function dataOn(machine: Machine | null, { localData, pluginData = [] }: Service
   ];
 }
 
-/** Returns why tasks must not leave this node. Null: they may. */
+/** Returns the hold that keeps tasks on this node, or null if they may leave. */
 export function leftBehindHold(
   node: { readonly machine: Machine | null; readonly member: Member },
   swarm: SwarmView,
@@ -92,7 +93,10 @@ export function leftBehindHold(
   };
 }
 
-/** The next deployment of a stack would take out what was changed on its living service. */
+/**
+ * For a stack's service, suggests editing the compose file, because the next deployment would revert a change to the
+ * live service.
+ */
 function releaseOf(service: ServiceView, { id, hostname }: Member, swarm: SwarmView): string {
   const { name, deployment, displaced } = service;
   const isAlone = swarm.tasks.every((task) => task.serviceId !== service.id || !isThere(task) || task.nodeId === id);

@@ -11,14 +11,14 @@ import type { Situation } from '../situation.ts';
 import { tasksOn } from './placement.ts';
 
 /**
- * A local volume stays on its machine: a task that moves begins with an empty one. So skep does not remove a node with
- * data by itself.
+ * A local volume stays on its machine, and a task that moves starts with an empty one. skep therefore never removes a
+ * node with data automatically.
  */
 
-/** How many items a sentence lists at most. */
+/** Maximum number of items listed in a message. */
 const MOST_SAID = 5;
 
-/** @param recoveredAt from the record. A node that is older may have data though the swarm does not list it. */
+/** @param recoveredAt from the record. An older node may have data even if the swarm does not list it. */
 export function localDataHold(
   { machine, member }: Pick<Node, 'machine' | 'member'>,
   swarm: Pick<SwarmView, 'services' | 'tasks'> | null,
@@ -50,8 +50,8 @@ export function localDataHold(
 }
 
 /**
- * Removes the disks of machines that were removed by hand. This comes last in healing, since the disks of managers have
- * the swarm's state too.
+ * Removes the disks of manually removed machines. This is the last step of healing, because manager disks also hold the
+ * swarm state.
  */
 export function planLeftDisks({ desired, infrastructure, swarm }: Situation): readonly Step[] {
   if (swarm === null) return [];
@@ -63,7 +63,7 @@ export function planLeftDisks({ desired, infrastructure, swarm }: Situation): re
 export const unusedDisks = ({ leftDisks = [] }: Pick<InfrastructureView, 'leftDisks'>): readonly LeftDisk[] =>
   leftDisks.filter(({ isUsed }) => !isUsed);
 
-/** Returns why such a disk is kept. Null: it may be removed. */
+/** Returns why a leftover disk is retained, or null if it may be removed. */
 export function whyLeft(
   { pool, things }: LeftDisk,
   { pools }: Desired,
@@ -76,11 +76,14 @@ export function whyLeft(
 }
 
 interface ServiceData extends LocalThing {
-  /** The service that uses the data. Left out: no service names it. */
+  /** The service that uses the data. Undefined if no service references it. */
   readonly service?: string;
 }
 
-/** What the disk holds, and what the tasks on the node use: a task may have begun after its engine was asked. */
+/**
+ * The data on the disk, plus the data used by the node's tasks, because a task may have started after the engine was
+ * queried.
+ */
 function keptOn(
   { things }: Machine,
   member: Member | null,
@@ -99,8 +102,8 @@ function keptOn(
 }
 
 /**
- * The data on a disk that no operator has released. Data that no service names is kept too, since its stack may be
- * deployed again.
+ * The data on a disk that no operator has marked as discardable. Unreferenced data is protected too, because its stack
+ * may be redeployed.
  */
 function keptOf(things: readonly LocalThing[], services: readonly ServiceView[]): readonly ServiceData[] {
   return things.flatMap((thing): readonly ServiceData[] => {
@@ -114,11 +117,11 @@ function keptOf(things: readonly LocalThing[], services: readonly ServiceView[])
   });
 }
 
-/** Whether the data of a service has to be kept. Global services have their data on every node. */
+/** Whether a service's data must be protected. Global services have data on every node. */
 export const isKeeper = ({ mode, labels }: ServiceView): boolean =>
   !isDiscarded(labels) && mode !== 'global' && mode !== 'global-job';
 
-/** Docker fills in templates, so `db-{{.Task.Slot}}` also names `db-1`. */
+/** Docker expands templates, so `db-{{.Task.Slot}}` also matches `db-1`. */
 export function isNamed(name: string, data: string): boolean {
   if (!data.includes('{{')) return name === data;
   const literal = data.split(/\{\{.*?\}\}/).map((part) => part.replace(/[.*+?^${}()|[\]\\]/g, '\\$&'));

@@ -5,10 +5,10 @@ import { DRAIN_MODES } from '../../../model/swarm/label-table.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import type { Member, Resources, ServiceView, SwarmView, TaskView } from '../../../model/swarm/swarm-view.ts';
 
-/** Tasks by node, kept for each view. A view never changes, and one plan asks for many nodes. */
+/** Tasks by node, cached per view. Views are immutable, and one plan queries many nodes. */
 const known = new WeakMap<readonly TaskView[], ReadonlyMap<NodeId, readonly TaskView[]>>();
 
-/** All tasks that were placed on a node, ended ones too, in order of id. */
+/** All tasks assigned to a node, including terminated ones, sorted by ID. */
 export function tasksOn(node: NodeId, { tasks }: Pick<SwarmView, 'tasks'>): readonly TaskView[] {
   let byNode = known.get(tasks);
   if (!byNode) {
@@ -35,50 +35,53 @@ function group(tasks: readonly TaskView[]): ReadonlyMap<NodeId, readonly TaskVie
 export const isJob = ({ mode }: ServiceView): boolean => mode === 'replicated-job' || mode === 'global-job';
 
 /**
- * Docker paused a failed update of this service before it reached every task. Any further update of the service begins
- * that one again, and a task that moves is made from the spec that failed.
+ * Docker paused a failed update before it reached every task. Any further update of the service resumes it, and a task
+ * that moves is created from the failed spec.
  */
 export const isUpdatePaused = ({ id }: ServiceView, { tasks }: SwarmView): boolean =>
   tasks.some((task) => task.serviceId === id && task.spared);
 
-/** What ends such a pause, as the release of a hold. */
+/** The release text for a hold caused by a paused update. */
 export const endOfPause = ({ name }: ServiceView): string => `${CURES.rollBack(name)}, or update it to what works`;
 
 /**
- * How a service wants to be drained, by its label `skep.drain`. `wait`: never forced. `skip`: neither waited for nor checked.
- * `force`: goes on without it being well. `surge`: moved start-first before the drain. Null: none of these.
+ * The service's drain mode, from the label `skep.drain`, or null. `wait`: never forced. `skip`: neither awaited nor
+ * checked. `force`: the drain proceeds even if the service is unhealthy. `surge`: moved start-first before the drain.
  */
 export function drainManner({ labels }: ServiceView): 'wait' | 'skip' | 'force' | 'surge' | null {
   return DRAIN_MODES.find((manner) => manner === labels[LABEL.drain]) ?? null;
 }
 
-/** Services with a lower number move first. A label that is no number counts as 0. */
+/** Services with a lower number move first. A non-numeric label counts as 0. */
 export function drainOrder({ labels }: ServiceView): number {
   const order = Number(labels[LABEL.drainOrder] || 0);
   return Number.isFinite(order) ? order : 0;
 }
 
-/** What a node has left for more tasks. */
+/** A node's remaining capacity for tasks. */
 export interface Room {
   readonly member: Member;
-  /** Null: the engine does not say what it has, so resources do not keep tasks away. */
+  /** Null if the engine does not report its resources, which then do not limit placement. */
   readonly free: Resources | null;
   readonly hostPorts: ReadonlySet<string>;
-  /** How many tasks run there, by service id. */
+  /** Task count by service ID. */
   readonly tasks: ReadonlyMap<string, number>;
 }
 
-/** Whether the node takes new tasks. The state `unknown` is normal after a leader change and never counts as bad. */
+/**
+ * Whether the node accepts new tasks. The state `unknown` is normal after a leader change and never counts as
+ * unhealthy.
+ */
 export const takesTasks = ({ availability, state }: Member): boolean =>
   availability === 'active' && (state === 'ready' || state === 'unknown');
 
-/** Whether a task still uses resources and ports of its node, as swarmkit counts them (scheduler/nodeinfo.go). */
+/** Whether a task still occupies its node's resources and ports, as swarmkit counts them (scheduler/nodeinfo.go). */
 export const isThere = ({ state }: TaskView): boolean => !ENDED.has(state);
 const ENDED = new Set(['complete', 'shutdown', 'failed', 'rejected', 'remove', 'orphaned']);
 
 /**
- * What nodes have left. Each task counts with what its service reserves now, though an older task may reserve what its
- * service did then.
+ * The remaining capacity of each node. Tasks count with their service's current reservations, although an older task
+ * may still have the previous ones.
  */
 export function roomsOf(candidates: readonly Member[], swarm: SwarmView): readonly Room[] {
   const before = knownRooms.get(swarm.tasks);
@@ -96,7 +99,7 @@ interface Rooms {
   readonly services: ById;
   readonly rooms: WeakMap<Member, Room>;
 }
-/** The rooms that were computed for each view. Views never change, so each room is computed once. */
+/** Capacity cache per view. Views are immutable, so each node is computed once. */
 const knownRooms = new WeakMap<readonly TaskView[], Rooms>();
 
 function roomsAnew({ services, tasks }: SwarmView): Rooms {
@@ -122,7 +125,7 @@ function roomBeside(member: Member, services: readonly ServiceView[]): Room {
   };
 }
 
-/** The room that is left once a task of this service is there. */
+/** The capacity that remains after placing a task of this service. */
 export function taken(room: Room, { id, reservations, hostPorts }: ServiceView): Room {
   return {
     member: room.member,
@@ -137,11 +140,11 @@ export function taken(room: Room, { id, reservations, hostPorts }: ServiceView):
 
 interface Demand {
   readonly isMet: (room: Room, service: ServiceView) => boolean;
-  /** Why no node is left, when none meets the demand. */
+  /** The explanation if no node passes the filter. */
   readonly why: (service: ServiceView) => string;
 }
 
-/** What a task needs from a node (swarmkit, scheduler/filter.go). The reason that explains most comes first. */
+/** The scheduler's node filters (swarmkit, scheduler/filter.go), most informative first. */
 const DEMANDS: readonly Demand[] = [
   {
     isMet: ({ member }, { constraints }) => meetsConstraints(constraints, member),
@@ -167,7 +170,7 @@ const DEMANDS: readonly Demand[] = [
 export const canHold = (room: Room, service: ServiceView): boolean =>
   DEMANDS.every(({ isMet }) => isMet(room, service));
 
-/** Returns why none of these nodes can hold a task of this service. Null: one can. */
+/** Returns why none of these nodes can run a task of this service, or null if one can. */
 export function whyNowhere(service: ServiceView, rooms: readonly Room[]): string | null {
   if (rooms.length === 0) return 'no other node takes tasks';
   let left = rooms;
@@ -184,7 +187,7 @@ function describe({ nanoCpus, memoryBytes }: Resources): string {
   return [...cpus, ...memory].join(' and ');
 }
 
-/** The nodes that could now hold another task of this service. */
+/** The nodes that can currently run another task of this service. */
 export function nodesFor(service: ServiceView, swarm: SwarmView): readonly Member[] {
   return roomsOf(swarm.members.filter(takesTasks), swarm)
     .filter((room) => canHold(room, service))
@@ -198,10 +201,11 @@ export interface Displaced {
 }
 
 /**
- * Finds a node for each displaced task, by task id. Null: no node has room.
- * The search is greedy: tasks with the fewest possible nodes come first, then those that reserve most, and each goes to
- * the node with the least room left. A better order may find room where this finds none. Docker, which spreads tasks,
- * may find none where this does. Both are rare, and then the operator is asked.
+ * Assigns a node to each displaced task, by task ID, or null if no node has capacity.
+ *
+ * This is a greedy best fit: tasks with the fewest candidate nodes go first, then those with the largest reservations,
+ * each to the node with the least free capacity. It can miss a valid placement, and Docker's spread strategy can fail
+ * where it succeeds. Both cases are rare, and are left to the operator.
  */
 export function whereTo(displaced: readonly Displaced[], rooms: readonly Room[]): ReadonlyMap<string, NodeId | null> {
   const tightestFirst = [...rooms].sort(byFree);
@@ -217,7 +221,7 @@ export function whereTo(displaced: readonly Displaced[], rooms: readonly Room[])
       b.service.reservations.nanoCpus - a.service.reservations.nanoCpus ||
       (a.task.id < b.task.id ? -1 : 1),
   );
-  /** The rooms that already got a task here, as they are now. */
+  /** The updated capacity of nodes that have already been assigned a task. */
   const changed = new Map<NodeId, Room>();
   return new Map(
     order.map((one) => {

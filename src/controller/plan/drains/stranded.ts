@@ -15,8 +15,8 @@ interface Stranding {
 const NONE: Stranding = { held: new Set(), holds: [] };
 
 /**
- * Docker ends a task at once when its node is drained, or loses a label that the service asks for. Finds the steps that
- * would leave a running service without any node, or without its data.
+ * Docker stops a task immediately when its node is drained or loses a label that the service requires. Finds the steps
+ * that would leave a running service without an eligible node or without its data.
  */
 export function stranding(steps: readonly Step[], swarm: SwarmView | null, nodes: readonly Node[] = []): Stranding {
   const changes = new Map(steps.flatMap((step) => (step.kind === 'set-node' ? [[step.node, step] as const] : [])));
@@ -33,7 +33,7 @@ export function stranding(steps: readonly Step[], swarm: SwarmView | null, nodes
 type After = (member: Member) => Member;
 type Changes = ReadonlyMap<string, SetNode>;
 
-/** The steps after which a service would run elsewhere with an empty volume. */
+/** The steps that would restart a service on another node with an empty volume. */
 function emptying(swarm: SwarmView, after: After, changes: Changes, nodes: readonly Node[]): Stranding {
   const members = swarm.members.map(after);
   const found = swarm.members.flatMap((member) => {
@@ -47,7 +47,7 @@ function emptying(swarm: SwarmView, after: After, changes: Changes, nodes: reado
     const view = { ...swarm, members, services: swarm.services.filter(leaves) };
     const what = `${isDrained ? 'drain' : 'change the labels of'} ${step.hostname}`;
     const node = { machine, member };
-    // This waits for no job to end.
+    // These steps do not wait for jobs to finish, so jobs are checked too.
     const hold = leftBehindHold(node, view, what) ?? leftBehindHold(node, view, what, 'complete');
     return hold ? [{ step, hold }] : [];
   });

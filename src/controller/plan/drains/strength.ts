@@ -5,12 +5,11 @@ import { intentOf } from '../nodes.ts';
 import { drainManner, isJob, isThere, nodesFor, tasksOn } from './placement.ts';
 import { unplaceable } from './unplaceable.ts';
 
-/** How many tasks of a service run, and which services still have tasks on a node that skep drains. */
+/** Counts a service's running tasks, and finds the services that still have tasks on a draining node. */
 
 /**
- * Services with a task on this node that a drain waits for, by name. Global services are left out, since they follow
- * their nodes, and so are services labelled `skep.drain=skip`. A node that is down has none: Docker lists its tasks as
- * running for a day.
+ * The services on this node that a drain waits for, sorted by name. Excludes global services, which follow their nodes,
+ * and services labelled `skep.drain=skip`. Empty for a down node, whose tasks Docker lists as running for a day.
  */
 export function awaitedOn(member: Member, swarm: SwarmView): readonly ServiceView[] {
   if (member.state === 'down') return [];
@@ -21,8 +20,8 @@ export function awaitedOn(member: Member, swarm: SwarmView): readonly ServiceVie
 }
 
 /**
- * How many tasks of a service run and are to run, on Ready nodes that are not drained. Docker's `RunningTasks` counts
- * Down nodes too.
+ * Counts a service's tasks whose actual and desired state is running, on Ready nodes that are not drained. Docker's
+ * `RunningTasks` also counts Down nodes.
  */
 function strengthOf(serviceId: string, swarm: SwarmView): number {
   const serving = new Set<NodeId | null>(
@@ -33,7 +32,7 @@ function strengthOf(serviceId: string, swarm: SwarmView): number {
   ).length;
 }
 
-/** The note that skep puts on a node before its drain: `<service id>:<running> …`. */
+/** The label value that records task counts before a drain: `<service id>:<running> …`. */
 export function strengthNote(member: Member, swarm: SwarmView): string {
   return awaitedOn(member, swarm)
     .filter((service) => !isJob(service))
@@ -42,8 +41,8 @@ export function strengthNote(member: Member, swarm: SwarmView): string {
 }
 
 /**
- * Services that run fewer tasks than the node's note says, though their declared replicas did not go down. One that may
- * be stopped (`skep.drain=force`) and fits nowhere is left out: it comes back with a node, and no wait brings it one.
+ * Services that run fewer tasks than recorded in the node's label, without having been scaled down. Excludes a service
+ * that may be stopped (`skep.drain=force`) and fits nowhere, because it needs a node and waiting would not help.
  */
 export function weakerThanNoted(
   member: Member,
@@ -61,25 +60,22 @@ export function weakerThanNoted(
   });
 }
 
-/** Whether skep may stop the service though no other node takes it. */
+/** Whether skep may stop the service even if no other node can run it. */
 export const mayBeAway = (service: ServiceView, maySpare: boolean): boolean => {
   const manner = drainManner(service);
   return manner === 'force' || (maySpare && manner !== 'wait');
 };
 
-/** The services with tasks that wait until the node is back, since they fit nowhere else. */
+/** The services that fit nowhere else, whose tasks stay pending until the node returns. */
 export const awayMeanwhile = (member: Member, swarm: SwarmView): readonly string[] =>
   unplaceable(member, withHeldBack(swarm)).map(({ service }) => service.name);
 
-/** No node takes another task of the service, and none is on its way to one. */
+/** No node can run another task of the service, and no task is starting. */
 const isStranded = (service: ServiceView, swarm: SwarmView): boolean =>
   nodesFor(service, withHeldBack(swarm)).length === 0 &&
   swarm.tasks.every((t) => t.serviceId !== service.id || t.nodeId === null || t.state === 'running' || !isThere(t));
 
-/**
- * A rollout puts nodes that are held back into service again when tasks find no other place. So they count as room
- * here.
- */
+/** Treats held-back nodes as available, because a rollout reactivates them when tasks fit nowhere else. */
 export function withHeldBack(swarm: SwarmView): SwarmView {
   const members = swarm.members.map(
     (m): Member => (intentOf(m) === 'hold-back' ? { ...m, availability: 'active' } : m),

@@ -8,11 +8,12 @@ import { drainManner, drainOrder, endOfPause, isJob, isThere, isUpdatePaused } f
 import { awaitedOn, weakerThanNoted } from './strength.ts';
 
 /**
- * The next service that skep moves off this node start-first. A constraint of skep moves it, under the service's own
- * update policy. Services move one after the other: the next one when the one before is off the node and as strong as
- * it was. Null: none begins now.
- * The node is already paused. On an active node Docker itself would stop tasks that no longer meet a constraint
- * (swarmkit, constraintenforcer). On a paused node it leaves them to the update.
+ * Returns the step that moves the next service off this node start-first, or null if none can start now. skep adds a
+ * constraint, which triggers the service's own update policy. Services move one at a time, each after the previous one
+ * has left the node and recovered its task count.
+ *
+ * The node is already paused. On an active node Docker would stop tasks that violate a constraint (swarmkit,
+ * constraintenforcer). On a paused node it leaves them to the update.
  */
 export function planSurge(member: Member, swarm: SwarmView): Step | null {
   const here = awaitedOn(member, swarm)
@@ -34,7 +35,7 @@ function constrain({ id, name, version }: ServiceView, node: Named, on: boolean,
   return { kind: 'constrain-service', service: id, name, version, ...where, on, why };
 }
 
-/** How often skep looks whether an update has ended. Our choice: an update takes seconds. */
+/** Polling interval for a service update, which takes seconds. */
 const RECHECK_MS = 500;
 
 interface Loosened {
@@ -44,10 +45,10 @@ interface Loosened {
 }
 
 /**
- * Removes constraints of skep that are no longer needed, since the node is drained, gone, or stays after all. So
- * constraints that a crash left behind go too.
- * The steps in `changes` that let a node take tasks again wait until no constraint names it: on an active node Docker
- * ends tasks that do not meet a constraint (swarmkit, constraintenforcer).
+ * Removes surge constraints whose node is drained, gone or no longer leaving, including those left behind by a crash.
+ *
+ * Steps in `changes` that reactivate a node are deferred until no constraint excludes it, because on an active node
+ * Docker stops tasks that violate a constraint (swarmkit, constraintenforcer).
  */
 export function planLooseSurges(changes: readonly Step[], swarm: SwarmView): Loosened {
   const returns = changes.flatMap((s) => (s.kind === 'set-node' && s.availability === 'active' ? [s] : []));
@@ -89,15 +90,15 @@ export function planLooseSurges(changes: readonly Step[], swarm: SwarmView): Loo
   };
 }
 
-/** skep paused the node so that some services leave it before its drain. */
+/** skep paused the node so that some services can leave before the drain. */
 function isPreparing(member: Member): boolean {
   const intent = intentOf(member);
   return member.availability === 'pause' && member.state !== 'down' && (intent === 'remove' || intent === 'replace');
 }
 
 /**
- * When an update begins while a task comes up beside an older one of the same replica, Docker ends either of the two
- * (swarmkit, orchestrator/update, worker), maybe the one that serves.
+ * If an update starts while a new task is starting next to an older one in the same slot, Docker stops either of them
+ * (swarmkit, orchestrator/update, worker), possibly the one that is serving.
  */
 const isMoving = ({ id, updating }: ServiceView, { tasks }: SwarmView): boolean =>
   updating && tasks.some((t) => t.serviceId === id && t.nodeId !== null && isThere(t) && t.state !== 'running');

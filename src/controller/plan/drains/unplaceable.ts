@@ -19,20 +19,20 @@ export interface Unplaceable extends Loss {
   readonly service: ServiceView;
 }
 
-/** Why no other task would run in place of a stopped one. */
+/** Why a stopped task would not be replaced. */
 interface Loss {
   readonly why: string;
-  /** What the operator can do so that another task runs. */
+  /** What the operator can do to get a replacement task. */
   readonly release: string;
-  /** True: it starts again as soon as a node has room for it. */
+  /** True if the task restarts as soon as a node has capacity. */
   readonly isOnlyRoom?: true;
 }
 
 const ELSEWHERE = 'make room for it elsewhere or change the service';
 
 /**
- * Replicated services with a task on this node that would run nowhere after its drain, each with the reason. Services
- * labelled `skep.drain=skip` are left out. A node that is down has no task that a drain could stop.
+ * Replicated services with a task on this node that could not be rescheduled after a drain, each with the reason.
+ * Excludes services labelled `skep.drain=skip`. A down node has no tasks that a drain could stop.
  * @param leaving members that are drained together with this one
  */
 export function unplaceable(member: Member, swarm: SwarmView, leaving: readonly Member[] = []): readonly Unplaceable[] {
@@ -52,7 +52,7 @@ export function unplaceable(member: Member, swarm: SwarmView, leaving: readonly 
   for (const { task, service } of here) {
     const loss = whyOver(task, service, swarm) ?? (places.get(task.id) === null ? noRoom(service, rooms) : null);
     const first = found.get(service.id);
-    // One task may start again once there is room, and another one never.
+    // Prefer a permanent reason: one task may only lack capacity while another can never restart.
     if (loss !== null && (!first || first.isOnlyRoom)) found.set(service.id, { service, ...loss });
   }
   return [...found.values()];
@@ -65,8 +65,8 @@ const noRoom = (service: ServiceView, rooms: readonly Room[]): Loss => ({
 });
 
 /**
- * The first replicated service here with a task that would not run again after a drain, whatever room there is
- * elsewhere. Null: there is none.
+ * The first replicated service on the node with a task that would not restart after a drain, regardless of capacity, or
+ * null.
  */
 export function endedBy(member: Member, swarm: SwarmView): Unplaceable | null {
   for (const { task, service } of displacedFrom(new Set([member.id]), swarm)) {
@@ -89,7 +89,8 @@ function displacedFrom(nodes: ReadonlySet<NodeId>, swarm: SwarmView): readonly D
 }
 
 /**
- * Returns why Docker would make no working task in place of this one. Null: it would (swarmkit, orchestrator/restart).
+ * Returns why Docker would not create a working replacement for this task, or null if it would (swarmkit,
+ * orchestrator/restart).
  */
 function whyOver({ restarts, spared }: TaskView, service: ServiceView, swarm: SwarmView): Loss | null {
   const { name, restart, restartMaxAttempts } = service;

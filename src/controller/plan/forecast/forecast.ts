@@ -19,32 +19,27 @@ import type { PlanFacts } from '../situation.ts';
 import { imagine, machinesIn } from './imagine.ts';
 
 /**
- * How long steps take until they have their effect, in ms. Durations seen in this cluster go before these. They were
- * measured on two cores with Docker 20.10 and 28.5, where nothing else is said. A startup lasts until the node has
- * joined and is admitted.
+ * Default step durations in ms. Durations observed in the cluster take precedence. Measured on two cores with Docker
+ * 20.10 and 28.5 unless stated otherwise. Startup lasts until the node has joined and is admitted.
  */
 const DEFAULT_MS = {
-  /** One local node beside others: 1.3–2.5 s. */
+  /** 1.3–2.5 s for one local node added to others. */
   startup: 2_000,
   /**
-   * 2–3 s when tasks end on SIGTERM. Docker kills other tasks after 10 s, unless their service sets
-   * `stop-grace-period`.
+   * 2–3 s if tasks exit on SIGTERM. Docker kills other tasks after 10 s, unless their service sets `stop-grace-period`.
    */
   drain: 5_000,
   /**
-   * Steps that take about a second: a promotion 0.6–1.0 s until the others reach the manager; a demotion of a follower
-   * 0.1 s, of the leader 1.2 s; five containers removed at once 0.7 s; a network, a forwarder, or a swarm of one node,
-   * new or forced, 1 s each.
+   * Steps that take about a second. Promotion: 0.6–1.0 s until the manager is reachable. Demotion: 0.1 s for a
+   * follower, 1.2 s for the leader. Removing five containers at once: 0.7 s. Creating a network, a forwarder or a
+   * single-node swarm (new or forced): 1 s each.
    */
   brief: 1_000,
-  /**
-   * From the end of a machine until the swarm calls its member Down and it leaves the list: 10–15 s. Other steps go on
-   * in this time.
-   */
+  /** 10–15 s from a machine's removal until its member is marked Down and removed. Other steps continue meanwhile. */
   leave: 12_500,
 } as const;
 
-/** How long one step takes by itself. The steps of a batch run at the same time. */
+/** The duration of a single step. The steps of a batch run concurrently. */
 export function stepMs(step: Step, before: Observed, durations: Durations): number {
   switch (step.kind) {
     case 'grow-pool':
@@ -76,8 +71,8 @@ const hasTasks = (node: NodeId, { swarm }: Observed): boolean =>
   swarm.ok && swarm.value !== null && tasksOn(node, swarm.value).some((t) => t.state === 'running');
 
 /**
- * Estimates the whole forecast: its batches run one after the other, each takes as long as its longest step, and the end is
- * when the last member has left.
+ * Estimates the total duration. Batches run sequentially, each as long as its slowest step, until the last member has
+ * been removed.
  */
 export function estimateOf(
   batches: readonly (readonly ForecastStep[])[],
@@ -105,15 +100,15 @@ export function estimateOf(
 
 export interface NotedBatch {
   readonly steps: readonly Step[];
-  /** What was seen before this batch, and what is imagined after it. */
+  /** The state before this batch, and the predicted state after it. */
   readonly before: Observed;
   readonly after: Observed;
-  /** How long skep waits before this batch, for a rollout to settle or a window to open. */
+  /** The delay before this batch, while a rollout settles or until a maintenance window opens. */
   readonly waitMs: number;
   readonly durations: Durations;
 }
 
-/** The batch with notes for people: what each step does to the cluster, and how long it takes. */
+/** Annotates each step with its impact on the cluster and its duration. */
 export function withNotes({ steps, before, after, waitMs, durations }: NotedBatch): readonly ForecastStep[] {
   const marginAfter = marginOf(after);
   return steps.map((step): ForecastStep => {
@@ -123,7 +118,7 @@ export function withNotes({ steps, before, after, waitMs, durations }: NotedBatc
   });
 }
 
-/** Null: there is no swarm. */
+/** Manager fault tolerance, or null if there is no swarm. */
 function marginOf(observed: Observed): number | null {
   const swarm = swarmOf(observed);
   return swarm === null ? null : raftOf(swarm.members).margin;
@@ -132,7 +127,7 @@ function marginOf(observed: Observed): number | null {
 const swarmOf = ({ swarm }: Observed): SwarmView | null => (swarm.ok ? swarm.value : null);
 
 /**
- * The names of services that blink: a drain stops their tasks before others run in their place. Services labelled
+ * The services with a brief outage, because the drain stops their tasks before replacements run. Services labelled
  * `skep.drain=surge` start the new tasks first.
  */
 function blinksAt(step: Step, swarm: SwarmView | null): readonly string[] {
@@ -142,19 +137,18 @@ function blinksAt(step: Step, swarm: SwarmView | null): readonly string[] {
   return moved.filter((s) => drainManner(s) !== 'surge').map((s) => s.name);
 }
 
-/** How many plans a forecast takes at most. An operator would not read a longer forecast. */
+/** Maximum number of plans in a forecast. An operator would not read more. */
 const MAX_PLANS = 500;
 /**
- * How far a forecast is planned, counted in machines planned over, batch by batch. Our choice. Each pass of the loop plans
- * only a `glance`: the beginning of a large rollout, which costs about as much as five plans for 1,000 machines. `skep
- * plan` looks to the end.
+ * The work budget of a forecast, as the machine count summed over all batches. Each reconciliation uses `glance`, which
+ * covers the start of a large rollout and costs about five plans for 1,000 machines. `skep plan` uses `whole`.
  */
 export const FORECAST_WORK = { glance: 5_000, whole: 100_000 } as const;
 
 /**
- * Plans the whole forecast. It imagines that each batch succeeds, and that the time passes in which a rollout settles or a
- * maintenance window stays closed. The loop takes only the first batch and then looks again. Backups and jobs change no node,
- * so it leaves them out.
+ * Predicts all batches, assuming that each succeeds and skipping over rollout settle times and closed maintenance
+ * windows. The controller executes only the first batch and then observes again. Backups and jobs are omitted because
+ * they change no nodes.
  */
 export function makeForecast(
   declared: Declared,
@@ -194,7 +188,7 @@ export function makeForecast(
     batches,
     isCut: plan.batch.length > 0 || passingMs(plan, world, declared) !== null,
     estimate: estimateOf(batches, durations, marginOf(observed)),
-    // Holds that appear later are part of the forecast too. Those of the first plan come first.
+    // Include holds that appear later, after those of the first plan.
     holds: unique([...held, ...plan.holds]),
     differences: first.differences,
     meanwhile: [
@@ -205,7 +199,7 @@ export function makeForecast(
   };
 }
 
-/** Returns after how many ms skep goes on when nothing but time passes. Null: skep cannot foresee that. */
+/** The time in ms until skep can continue without any other change. Null if unpredictable. */
 function passingMs(plan: Plan, world: Observed, declared: Declared): number | null {
   if (plan.holds.some((h) => h.reason === 'OutsideWindow')) {
     const { changesAt } = windowAt(desiredOf(declared, world).maintenance, world.now);
@@ -213,12 +207,12 @@ function passingMs(plan: Plan, world: Observed, declared: Declared): number | nu
   }
   const rollout = wellRollout(world);
   if (rollout === null || plan.waits.length === 0) return null;
-  // After this time the next node of any pool may go. What is still waited for then does not come with time alone.
+  // After this time, the next node of any pool may leave. Any remaining wait needs more than time.
   const settledAt = rollout.since + Math.max(...desiredOf(declared, world).pools.map((p) => p.rollout.settleMs));
   return world.now < settledAt ? Math.max(...plan.waits.map((w) => w.recheckMs)) : null;
 }
 
-/** Returns the rollout while all is well in it. Null: there is no rollout, or something is not well. */
+/** Returns the rollout if it is in the healthy state, otherwise null. */
 function wellRollout({ record }: Observed): Rollout | null {
   const rollout = record.ok ? record.value?.rollout : null;
   return rollout?.state === 'well' ? rollout : null;

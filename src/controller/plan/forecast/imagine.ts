@@ -9,7 +9,7 @@ import type { Member, NewSwarmOptions, ServiceView, SwarmView, TaskView } from '
 import { isJob } from '../drains/placement.ts';
 import { labelsFor, type Node, nodesOf } from '../nodes.ts';
 
-/** These helpers change what was seen. A part that could not be looked at stays as it is. */
+/** These helpers modify the observed state. A part that could not be observed is left unchanged. */
 
 function withInfrastructure(o: Observed, change: (seen: InfrastructureView) => Partial<InfrastructureView>): Observed {
   if (!o.infrastructure.ok) return o;
@@ -55,7 +55,7 @@ function newMachine({ id, pool, zone, hash }: MachineRequest, now: number): Mach
   };
 }
 
-/** An engine that answers and is in no swarm. */
+/** A reachable engine that is not in a swarm. */
 const NEW_ENGINE: EngineView = { version: '', swarm: 'inactive', nodeId: null, isManager: false, error: null };
 
 function newSwarm(id: SwarmId, through: MachineId, options: NewSwarmOptions, members: readonly Member[]): SwarmView {
@@ -63,7 +63,7 @@ function newSwarm(id: SwarmId, through: MachineId, options: NewSwarmOptions, mem
   return { ...nothing, id, version: 1, through, members, init: options, options };
 }
 
-/** A new member: paused and without labels. A new manager is the first of its swarm and leads it. */
+/** A new member is paused and has no labels. A new manager is the first of its swarm, and so the leader. */
 function newMember(machine: Machine, id: NodeId, isManager: boolean): Member {
   return {
     id,
@@ -84,7 +84,7 @@ function newMember(machine: Machine, id: NodeId, isManager: boolean): Member {
 
 const imaginedId = (machine: MachineId): NodeId => `imagined-${machine}` as NodeId;
 
-/** The machine joined the swarm or founded it. */
+/** The machine has joined or initialized the swarm. */
 function inSwarm(o: Observed, id: MachineId, isFounder: boolean): Observed {
   const nodeId = imaginedId(id);
   const news = machinesIn(o).flatMap((m) => (m.id === id ? newMember(m, nodeId, isFounder) : []));
@@ -95,7 +95,7 @@ function inSwarm(o: Observed, id: MachineId, isFounder: boolean): Observed {
 const withService = (o: Observed, id: string, change: (service: ServiceView) => Partial<ServiceView>): Observed =>
   withSwarm(o, ({ services }) => ({ services: withOne(services, id, change) }));
 
-/** skep pauses a node to wait for jobs and updates on it. This imagines that they have ended. */
+/** skep pauses a node to wait for its jobs and updates. This predicts that they have finished. */
 function withAllEnded(o: Observed, node: NodeId): Observed {
   return withSwarm(o, ({ services, tasks }) => {
     const jobs = new Set(services.filter(isJob).map((s) => s.id));
@@ -106,15 +106,13 @@ function withAllEnded(o: Observed, node: NodeId): Observed {
   });
 }
 
-/**
- * The tasks of a drained node, or of one service on a paused node, run elsewhere: on the first node that takes tasks.
- */
+/** Moves the tasks of a drained node, or of one service on a paused node, to the first node that accepts tasks. */
 function withoutTasks(o: Observed, node: NodeId, service?: string): Observed {
   return withSwarm(o, ({ members, services, tasks }) => {
     const other = members.find((m) => m.state === 'ready' && m.availability === 'active');
     const global = new Set(services.filter((s) => s.mode === 'global').map((s) => s.id));
     const limited = new Set(services.filter((s) => s.restartMaxAttempts > 0).map((s) => s.id));
-    // An update makes tasks from a new spec, and Docker counts their attempts anew.
+    // An update creates tasks from a new spec, which resets Docker's restart count.
     const restartsOf = (t: TaskView): number =>
       service === undefined && limited.has(t.serviceId) ? t.restarts + 1 : 0;
     const moved = (t: TaskView): readonly TaskView[] =>
@@ -125,8 +123,8 @@ function withoutTasks(o: Observed, node: NodeId, service?: string): Observed {
 }
 
 /**
- * The engine of a machine that starts again while its swarm does not answer. Its member id is not known, so this one is
- * made up.
+ * The engine of a machine that restarts while its swarm is unreachable. Its node ID is unknown, so a placeholder is
+ * used.
  */
 const silentMember = ({ id, pool }: Machine): EngineView => ({
   ...NEW_ENGINE,
@@ -135,10 +133,7 @@ const silentMember = ({ id, pool }: Machine): EngineView => ({
   isManager: pool === MANAGERS,
 });
 
-/**
- * The survivor answers as the only manager of the new swarm. The other machines that say they are members are its
- * workers.
- */
+/** The survivor becomes the only manager of the new swarm. Other machines that report membership become its workers. */
 function imagineForced(o: Observed, survivor: MachineId, desired: Desired): Observed {
   const record = o.record.ok ? o.record.value : null;
   if (!record?.swarmId) return o;
@@ -153,8 +148,8 @@ function imagineForced(o: Observed, survivor: MachineId, desired: Desired): Obse
 }
 
 /**
- * Sets what a manager is now that was given up as lost and is back. Null: it has left, and skep can take it like any
- * other machine.
+ * Sets the state of a manager that returned after being declared lost. Null means that it has left its old swarm and
+ * can be reused like any other machine.
  */
 function withReturned(o: Observed, id: MachineId, as: 'stopped' | null): Observed {
   return withInfrastructure(o, ({ returned = [], benched = [], machines }) => {
@@ -170,15 +165,15 @@ function withReturned(o: Observed, id: MachineId, as: 'stopped' | null): Observe
   });
 }
 
-/** A swarm that did not answer is gone once the last machine has left it. */
+/** An unreachable swarm ceases to exist once the last machine has left it. */
 function imagineDeserted(o: Observed): Observed {
   const isLeft = machinesIn(o).every((m) => !m.engine?.nodeId);
   return !o.swarm.ok && isLeft ? { ...o, swarm: { ok: true, value: null } } : o;
 }
 
 /**
- * Everything that was under way has ended: engines answer, those of members under their old ids; members are ready;
- * promoted members are reachable.
+ * Completes everything in progress: engines respond (members under their existing IDs), members are ready, and promoted
+ * members are reachable.
  */
 function arrive(o: Observed, desired: Desired): Observed {
   if (!o.infrastructure.ok) return o;
@@ -192,10 +187,7 @@ function arrive(o: Observed, desired: Desired): Observed {
 
 const isComing = ({ engine, state }: Machine): boolean => engine === null && state !== 'stopped';
 
-/**
- * An engine knows its role in the swarm. Its list of raft peers changes with every change of the managers, and is not
- * imagined.
- */
+/** An engine reports its swarm role. Its Raft peer list changes with every manager change and is not predicted. */
 function settledMachine({ machine, member }: Node, images: readonly string[]): Machine {
   if (machine.state === 'stopped') return machine;
   const { peers: _, ...engine } = machine.engine ?? newEngine(member, images);
@@ -216,8 +208,8 @@ function settledMember(m: Member, isBack: boolean): Member {
 }
 
 /**
- * Returns what would be seen if these steps succeeded and everything under way had ended. Only the forecast is planned from
- * this, never a batch.
+ * Predicts the observed state after these steps succeed and everything in progress completes. Used only for forecasts,
+ * never to plan a real batch.
  */
 export function imagine(observed: Observed, steps: readonly Step[], desired: Desired): Observed {
   return arrive(
@@ -226,7 +218,7 @@ export function imagine(observed: Observed, steps: readonly Step[], desired: Des
   );
 }
 
-/** A provider that finds the nodes itself tells no addresses. */
+/** A provider that discovers the nodes itself reports no addresses. */
 const opened = (
   { at, forwardTo }: PortsView,
   step: { readonly ports: readonly string[]; readonly forwardTo: readonly string[] },
@@ -300,7 +292,7 @@ function imagineStep(o: Observed, step: Step, desired: Desired): Observed {
       const after = withInfrastructure(o, ({ machines, shared, leftDisks }) => ({
         machines: machines.filter((m) => m.id !== step.machine),
         ...(leftDisks && { leftDisks: leftDisks.filter(({ machine }) => machine !== step.machine) }),
-        // The infrastructure is still there.
+        // The shared infrastructure remains.
         shared: { ...shared, leftovers: 1 },
       }));
       return withSwarm(after, ({ members }) => ({
@@ -343,7 +335,7 @@ function imagineStep(o: Observed, step: Step, desired: Desired): Observed {
     case 'renew-login':
     case 'remove-deployment':
       return { ...o, stacks: (o.stacks ?? []).filter(({ name }) => name !== step.stack) };
-    // A forecast begins none.
+    // A forecast never starts these steps.
     case 'run-job':
     case 'begin-data-work':
     case 'prepare-data-work':

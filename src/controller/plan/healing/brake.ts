@@ -8,8 +8,8 @@ export interface Checked {
 }
 
 /**
- * The brake (safety.md 4): why skep does not remove a machine that looks bad. Null: it may. When many nodes look bad at
- * once, the cause is rarely in each of them.
+ * The circuit breaker for self-healing (safety.md 4). Returns why an unhealthy machine must not be removed, or null if
+ * it may be. When many nodes are unhealthy at once, they usually share an external cause.
  */
 export function brakeOn(
   { machine }: { readonly machine: Pick<Machine, 'zone'> },
@@ -23,8 +23,8 @@ export function brakeOn(
   if (bad > maxUnhealthy) {
     return `${bad} of ${pool.count} nodes of ${pool.name} look bad or are being replaced, and maxUnhealthy allows ${maxUnhealthy}`;
   }
-  // Ignore replacements that are still joining. Counted as unhealthy they would trigger the brake, be removed as surplus, and be
-  // created again.
+  // Ignore replacements that are still joining. Counted as unhealthy, they would trip the circuit breaker, be removed
+  // as surplus, and be created again.
   const isReplaced = all.filter((c) => c.node.machine.pool === pool.name).length > pool.count;
   const isReplacement = ({ node, looksBad }: Checked): boolean =>
     isReplaced && node.machine.pool === pool.name && !looksBad && !isAdmitted(node);

@@ -2,16 +2,20 @@ import type { Member } from '../../../model/swarm/swarm-view.ts';
 import type { Node } from '../nodes.ts';
 
 /*
- * What people read about a node that answers skep, and that its swarm does not hear. Mostly the network is at fault. But a
- * node that returns just as its old heartbeat runs out stays Down until Docker restarts there (swarmkit,
- * `Dispatcher.register`; 1 of 97 restarts that aimed at it). Only of a manager does the swarm say which of the two it is.
+ * Messages for a node that skep can reach but its swarm cannot. The usual cause is the network. However, a node that
+ * returns just as its old heartbeat expires stays Down until Docker is restarted on it (swarmkit,
+ * `Dispatcher.register`; reproduced in 1 of 97 targeted restarts). The swarm distinguishes the two cases only for
+ * managers.
  */
 const RESTART = 'restart Docker there';
 
 const isMissed = (member: Member | null): boolean =>
   member?.state === 'down' && member.manager?.reachability === 'reachable';
 
-/** Its own engine only says that there is no leader where it is. Null: something else is the matter. */
+/**
+ * Describes a partitioned node, whose own engine reports only that there is no leader. Null if the node has a different
+ * problem.
+ */
 export function describeCut({ machine: { engine }, member, stage }: Node): string | null {
   if ((stage !== 'down' && stage !== 'unreachable') || engine?.swarm !== 'active') return null;
   if (isMissed(member)) return `its engine runs, and the other managers reach it: if it stays down, ${RESTART}`;
@@ -20,7 +24,7 @@ export function describeCut({ machine: { engine }, member, stage }: Node): strin
   return member?.manager ? cut : `${cut}; if that is open, ${RESTART}`;
 }
 
-/** What brings it back into a swarm of these members. */
+/** The remediation that reconnects the node to a swarm with these members. */
 export function reconnecting({ machine: { id }, member }: Node, members: readonly Member[]): string {
   if (isMissed(member)) return `the swarm hears of ${id} again: ${RESTART}`;
   const managers = member?.manager ? [member] : members.filter(({ manager }) => manager !== null);

@@ -17,15 +17,15 @@ import { badSince, failedStartups, nextNotes } from './health-notes.ts';
 import { comingBack, withStandIns } from './stand-ins.ts';
 import { STARTS_WITHIN_MS, type Symptom, startsOf, symptomOf } from './symptoms.ts';
 
-/** How many times skep starts a machine within `STARTS_WITHIN_MS` before it replaces the machine (safety.md 4). */
+/** Maximum number of starts within `STARTS_WITHIN_MS` before a machine is replaced (safety.md 4). */
 const MAX_STARTS = 3;
 /**
- * How long a machine that is found overdue may still take to join. A controller that was away finds all new machines
- * overdue. Our choice: a join takes 1 s.
+ * Extra time for an overdue machine to join, which takes 1 s. After controller downtime, all new machines appear
+ * overdue.
  */
 const OVERDUE_GRACE_MS = 30_000;
 
-/** A node that looks bad, of a pool that is declared. */
+/** An unhealthy node in a declared pool. */
 interface Patient {
   readonly node: Node;
   readonly pool: DesiredPool;
@@ -34,13 +34,13 @@ interface Patient {
   readonly since: number;
 }
 
-/** The machine never became a member: its engine never answered, it did not join, or it stopped after each start. */
+/** The machine never became a member: its engine never responded, it did not join, or it stopped after every start. */
 const neverCame = ({ node, symptom }: Patient): boolean =>
   symptom.kind === 'startup' || (symptom.kind === 'stopped' && node.member === null);
 
 /**
- * Returns why a patient whose time is over is not replaced. Null: it may be. For managers the quorum decides, not the
- * brake.
+ * Returns the hold that prevents replacing a node whose grace period has expired, or null. Managers are protected by
+ * the quorum rules instead of the circuit breaker.
  */
 function replacementHold(
   patient: Patient,
@@ -55,7 +55,7 @@ function replacementHold(
     why,
     release,
   });
-  // A server of the user's own is not removed for that: its line goes instead.
+  // The operator removes a user-provided server from the spec instead of deleting the machine.
   const line = areTheirs(desired.spec.spec.provider)
     ? `take the line of ${machine.id} out of spec.hosts.machines`
     : null;
@@ -76,33 +76,30 @@ function replacementHold(
     const release = `the nodes recover, or raise health.maxUnhealthy, or ${line ?? `remove ${machine.id} by hand`}`;
     return held('Braked', `${symptom.what}; ${brake}`, release);
   }
-  // A dead manager costs quorum margin as long as it is in raft, and leaving raft touches no disk. So only the removal
-  // of its machine is held (removal.ts).
+  // A dead manager reduces fault tolerance while it is in Raft, and leaving Raft does not touch its disk. So only the
+  // removal of its machine is held (removal.ts).
   if (pool.localData !== 'Protect' || pool.name === MANAGERS) return null;
   const hold = localDataHold(node, swarm, 'replace', record.recoveredAt);
   return hold && { ...hold, release: `the node comes back; or ${hold.release}` };
 }
 
-/** The nodes that look bad, and what each needs: a start, a replacement, a hold, or more time (safety.md 4). */
+/** The unhealthy nodes and the action for each: start, replace, hold or wait (safety.md 4). */
 export interface Triage {
   readonly patients: readonly Patient[];
   readonly checked: readonly Checked[];
-  /** Nodes that their provider takes away. */
+  /** Nodes with a termination notice from their provider. */
   readonly announced: readonly Node[];
-  /** Stopped machines that were not started too often yet. */
+  /** Stopped machines that have not reached the start limit. */
   readonly startable: readonly Patient[];
-  /** Patients that the brake has just released. */
+  /** Nodes for which the circuit breaker has just closed. */
   readonly eased: readonly Patient[];
-  /** Nodes to be replaced. They no longer count as nodes of their pools. */
+  /** Nodes to replace. They no longer count toward their pool's size. */
   readonly condemned: readonly Leaver[];
   readonly holds: readonly Hold[];
   readonly waits: readonly Wait[];
 }
 
-/**
- * How often skep looks at a node that looks bad, without a hint, in ms. Our choice: as often as a swarm's states
- * change.
- */
+/** Polling interval for an unhealthy node. Matches the rate at which swarm states change. */
 const SICK_RECHECK_MS = 1_000;
 
 export function triage(at: Situation): Triage {
@@ -111,8 +108,8 @@ export function triage(at: Situation): Triage {
   const announced = announcedIn(at);
   const all = nodes.map((node): Checked => {
     const { pool } = node;
-    // A node of a pool that is no longer declared is no patient, but it does count for the brake on its zone. A worker
-    // that its provider takes away is no patient either.
+    // A node of an undeclared pool is not healed, but counts toward its zone's circuit breaker. A worker with a
+    // termination notice is not healed either.
     const symptom = symptomOf(node, at);
     if (pool && symptom && (pool.name === MANAGERS || !announced.includes(node)))
       patients.push({ node, pool, symptom, since: badSince(node.machine, record.health, now) });
@@ -147,7 +144,7 @@ export function triage(at: Situation): Triage {
   };
 }
 
-/** Starts the stopped machines that stay, and says which notes the record needs now. */
+/** Starts the stopped machines that are staying, and returns the updated health notes for the record. */
 export function planStarts(
   { patients, checked, startable, condemned, eased }: Triage,
   staying: readonly Node[],
@@ -156,7 +153,7 @@ export function planStarts(
   const there = startable.filter((p) => staying.includes(p.node));
   const refused = there.filter((p) => p.node.machine.isRefused);
   const stopped = there.filter((p) => !refused.includes(p));
-  // Managers start first: a worker that starts before them has no manager to report to.
+  // Start managers first, because workers need a manager to report to.
   const managers = stopped.filter((p) => p.pool.role === 'manager');
   const started = managers.length > 0 ? managers : stopped;
   const bad = patients.filter((p) => p.symptom.kind === 'sick' || p.symptom.kind === 'startup');
@@ -189,24 +186,27 @@ export function planStarts(
   };
 }
 
-/** What was never made is asked for until there is room: another one in its place would be refused as well. */
+/**
+ * A machine that the provider refused to create is retried until there is capacity, because a replacement would be
+ * refused too.
+ */
 const mayStart = ({ node: { machine }, symptom }: Patient, { record, now }: Situation): boolean =>
   symptom.kind === 'stopped' && (machine.isRefused || startsOf(machine, record.health, now).length < MAX_STARTS);
 
 /**
- * Whether the patient's time is over. While the swarm does not answer, skep cannot tell how much a node is needed, so
- * it only starts machines.
+ * Whether the node's grace period has expired. While the swarm is unreachable, skep cannot tell how critical a node is,
+ * so it only starts machines.
  */
 function isDue({ node, symptom, pool, since }: Patient, { record, swarm, now }: Situation): boolean {
-  // A machine that its provider calls unhealthy will not come back.
+  // A machine that its provider reports as unhealthy will not recover.
   if (symptom.kind === 'sick') return node.machine.unhealthy || now - since >= pool.health.unhealthyAfterMs;
   if (symptom.kind === 'startup') return now - since >= OVERDUE_GRACE_MS;
   return swarm !== null || record.swarmId === null;
 }
 
 /**
- * True when, by the notes on the record, too many nodes of the pool looked bad. When the first of them are back, the
- * others may follow, so their time begins anew.
+ * Whether the persisted health notes show that the pool's circuit breaker was open. Once the first nodes recover the
+ * others may follow, so their grace periods restart.
  */
 function wasBraked({ pool, symptom }: Patient, all: readonly Checked[], { health }: ClusterRecord): boolean {
   if (symptom.kind !== 'sick' || pool.name === MANAGERS) return false;
@@ -219,8 +219,9 @@ const keptHold = ({ node: { machine, member } }: Patient): Hold =>
   labelHold(`heal ${machine.id}`, machine.id, keptByLabel(member) ?? '');
 
 /**
- * What skep waits for before it acts on a node that looks bad.
- * @param isReplaced as things are, another node takes its place after that time. Otherwise a hold tells what people can do
+ * The wait that precedes any action on an unhealthy node.
+ * @param isReplaced whether the node would currently be replaced after the wait. If not, a hold will tell the operator
+ *   what to do
  */
 function waitFor(
   { node: { machine }, symptom, pool, since }: Patient,

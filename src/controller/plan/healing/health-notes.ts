@@ -6,36 +6,30 @@ import type { Situation } from '../situation.ts';
 import type { Checked } from './brake.ts';
 import { STARTS_WITHIN_MS } from './symptoms.ts';
 
-/** Since when the node has looked bad. Now, when the record does not have that yet. */
+/** When the node became unhealthy. Defaults to now if that is not persisted yet. */
 export const badSince = ({ id }: Machine, notes: readonly HealthNote[], now: number): number =>
   notes.find((n) => n.kind === 'bad' && n.machine === id)?.at ?? now;
 
-/**
- * A machine that was just started is down for a moment. A note on the record is not worth a write. Our choice: a start
- * takes 1–2 s (measured).
- */
+/** A machine is briefly down after a start (1–2 s, measured), which does not justify a record write. */
 const JUST_STARTED_MS = 30_000;
-/**
- * How many notes are kept at most, so that the record stays small. With so many bad nodes the brake is on anyway. Our
- * choice.
- */
+/** Limits the size of the record. With this many unhealthy nodes, the circuit breaker is open anyway. */
 const MAX_NOTES = 200;
 
 interface Findings {
   readonly nodes: readonly Node[];
-  /** Nodes that look bad and have a limited time to recover. */
+  /** Unhealthy nodes that are in their grace period. */
   readonly bad: readonly Node[];
   readonly started: readonly Node[];
-  /** Nodes that are replaced, since they never became members. */
+  /** Nodes that are being replaced because they never joined. */
   readonly givenUp: readonly Node[];
-  /** Nodes whose time to recover begins anew. */
+  /** Nodes whose grace period restarts. */
   readonly eased: readonly Node[];
   readonly at: Situation;
 }
 
 /**
- * Returns the notes as they are after this look. When only old notes would be left out, it returns the same list, which
- * saves a write.
+ * Returns the updated health notes. If the only change would be dropping old notes, returns the same list to save a
+ * write.
  */
 export function nextNotes(notes: readonly HealthNote[], findings: Findings): readonly HealthNote[] {
   const { nodes, bad, started, givenUp, eased, at } = findings;
@@ -67,13 +61,13 @@ export function nextNotes(notes: readonly HealthNote[], findings: Findings): rea
   return [...renewed, ...added].slice(-MAX_NOTES);
 }
 
-/** False: the node's state is unknown, or its swarm does not answer. Then its time to recover runs on. */
+/** False if the node's state is unknown or the swarm is unreachable. Its grace period then keeps running. */
 const isSeen = ({ machine, member }: Node, { swarm, record }: Situation): boolean =>
   machine.state !== 'unknown' && member?.state !== 'unknown' && (swarm !== null || record.swarmId === null);
 
 /**
- * How many startups of its pool failed in a row before this one: since the last node of the pool was admitted, and
- * since the last `retry`.
+ * Counts consecutive failed startups in the pool before this one, since the last admitted node and the last `skep
+ * retry`.
  */
 export function failedStartups({ machine }: Node, all: readonly Checked[], { health, intents }: ClusterRecord): number {
   const successes = all.filter((c) => c.node.machine.pool === machine.pool && isAdmitted(c.node));

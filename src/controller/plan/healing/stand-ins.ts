@@ -12,8 +12,8 @@ interface Judged {
 }
 
 /**
- * When the document lists the machines, skep takes a bad one out only if another one can take its place. The bad one may
- * come back by itself, and skep cannot make a new one. So no more machines go than other machines stand by.
+ * When the spec lists the machines, an unhealthy one is removed only if a standby can replace it, because it may still
+ * recover and skep cannot create another. Holds the replacements that exceed the number of standbys.
  */
 export function withStandIns<J extends Judged>(judged: readonly J[], at: Situation): readonly J[] {
   if (!areTheirs(at.desired.spec.spec.provider)) return judged;
@@ -29,10 +29,7 @@ export function withStandIns<J extends Judged>(judged: readonly J[], at: Situati
   });
 }
 
-/**
- * What the operator can do so that a member comes back without skep. Docker keeps the addresses with which a manager
- * joined.
- */
+/** How the operator can bring a member back manually. Docker retains the addresses with which a manager joined. */
 export function comingBack(node: Node, swarm: Situation['swarm']): string {
   const { id, engine } = node.machine;
   return engine === null
@@ -41,8 +38,8 @@ export function comingBack(node: Node, swarm: Situation['swarm']): string {
 }
 
 /**
- * Returns a function that takes one stand-in for a pool, and says whether there was one. A stand-in is a machine above
- * the pool's count, or a free one of the document. A spare serves only one pool, and first the pools that lack machines.
+ * Returns a function that claims one standby for a pool and reports success. A standby is a machine above the pool's
+ * count, or an unused one from the spec. Each serves only one pool, and pools that lack machines are served first.
  */
 function standIns({ desired: { pools }, infrastructure, nodes }: Situation): (pool: DesiredPool) => boolean {
   const { benched = [], refused = [] } = infrastructure;

@@ -8,20 +8,19 @@ import type { SwarmView } from '../../../model/swarm/swarm-view.ts';
 import { isBeingUpgraded, isJoining, type Node } from '../nodes.ts';
 import { type Situation, SLOW_RECHECK_MS } from '../situation.ts';
 
-/** An earlier start of a machine no longer counts. */
+/** The sliding window in which machine starts are counted. */
 export const STARTS_WITHIN_MS = 600_000;
 
-/** How a node looks bad. `startup`: it did not become a member in time. */
+/** How a node is unhealthy. `startup` means that it did not join in time. */
 export interface Symptom {
   readonly kind: 'stopped' | 'sick' | 'startup';
-  /** What is wrong, for people, e.g. `the swarm calls it down`. */
+  /** The user-facing description of the problem. */
   readonly what: string;
 }
 
 /**
- * Null: the node looks well, or skep cannot tell. The state `unknown`, of a machine or a member, never counts as bad,
- * and neither does a node that skep brings up to date. In a pool that is not declared no startup is overdue, since no
- * timeout is declared for it.
+ * Returns null if the node is healthy or its health is unknown. A machine or member in state `unknown` never counts as
+ * unhealthy, nor does a node that is being upgraded. An undeclared pool has no startup timeout.
  */
 export function symptomOf(node: Node, at: Situation): Symptom | null {
   const { machine, member, pool } = node;
@@ -50,8 +49,8 @@ export function symptomOf(node: Node, at: Situation): Symptom | null {
 }
 
 /**
- * Whether skep waits for the node to come back from its restart. It looks bad meanwhile, and big servers take ten
- * minutes.
+ * Whether skep is waiting for the node to return from a reboot. It appears unhealthy meanwhile, and large servers take
+ * ten minutes.
  */
 export const isRestarting = (node: Pick<Node, 'machine' | 'pool'>, at: Situation): boolean =>
   restartOf(node, at) !== null;
@@ -61,7 +60,7 @@ function restartOf({ machine, pool }: Pick<Node, 'machine' | 'pool'>, { record, 
   return open && pool !== null && now - open.at < pool.health.startupTimeoutMs ? open : null;
 }
 
-/** What skep waits for while servers that it restarted are silent. Null: none is. */
+/** The wait for rebooted servers that are still unreachable, or null if there are none. */
 export function restartWait(nodes: readonly Node[], at: Situation): Wait | null {
   const silent = nodes.filter(({ machine }) => machine.engine === null);
   const restart = silent.map((node) => restartOf(node, at)).find((each) => each !== null);
@@ -73,7 +72,7 @@ export const waitFor = ({ machine, at }: Restart): Wait => ({
   recheckMs: SLOW_RECHECK_MS,
 });
 
-/** Whether the startup took too long, measured from when the machine was asked for or last started. */
+/** Whether startup has timed out, measured from the machine's creation request or its latest start. */
 export function isOverdue(machine: Machine, pool: DesiredPool, { record, now }: Situation): boolean {
   const starts = startsOf(machine, record.health, now).map((note) => note.at);
   return now - Math.max(machine.createdAt, ...starts) >= pool.health.startupTimeoutMs;
@@ -89,8 +88,8 @@ function startupText({ engine, detail }: Machine, member: string | undefined, sw
 const REFUSES_MANAGERS =
   'Docker 28 and later needs a setting to join older managers: docs/guides/rollouts.md says it under "Between engine versions"';
 /**
- * Whether this may be why an engine does not join. The engine does not say so: it tries for 20 s, longer than skep waits for
- * an answer, and then forgets the reason (seen with 28.5 and 20.10).
+ * Whether this incompatibility may explain a failed join. The engine does not report it: it retries for 20 s, longer
+ * than skep's request timeout, and then discards the reason (observed with 28.5 and 20.10).
  */
 function mayRefuseManagers({ version }: EngineView, swarm: SwarmView | null): boolean {
   const majorOf = (engine: string): number => Number.parseInt(engine, 10);

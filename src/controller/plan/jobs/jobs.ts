@@ -13,36 +13,38 @@ import { stateOf } from './state.ts';
 import { keptTimes } from './times.ts';
 import { cronjobService, nextCronjobRun } from './who-starts.ts';
 
-/** What is to be done about services that run at set times, and how each fares. */
+/** The steps and states of scheduled jobs. */
 export interface JobsPlan {
   readonly steps: readonly Step[];
-  /** As the record should have them, by service. */
+  /** The state to persist, by service. */
   readonly notes: Readonly<Record<string, JobNote>>;
   readonly states: readonly JobState[];
-  /** When skep looks again without a hint, in ms. Null: nothing will be due. */
+  /** Delay until the next reconciliation. Null if nothing will be due. */
   readonly lookAgainMs: number | null;
 }
 
 /**
- * swarm-cronjob may run where skep does not see it: as a program on a server. So skep begins its jobs this much later, if
- * nobody else has. Our choice.
+ * swarm-cronjob may run outside the swarm, as a host process that skep cannot see. skep therefore starts its jobs this
+ * much later, and only if nothing else has.
  */
 const GRACE_MS = 10_000;
-/** So long after nodes got another login for the registry, Docker may start runs again by itself that had no image. */
+/**
+ * For this long after the nodes get new registry credentials, Docker may itself restart runs that lacked their image.
+ */
 const LOGIN_MS = 10_000;
-/** While something else seems to start a job. */
+/** Polling interval while another scheduler appears to be starting a job. */
 const UNDECIDED_MS = 1_000;
-/** After a run was noted. */
+/** Requeue delay after a run is persisted. */
 const SOON_MS = 50;
-/** The end of a run gives no hint. It is noticed late by at most a tenth of its duration. */
+/** The end of a run produces no hint. Polling detects it late by at most a tenth of its duration. */
 const RECHECK_MS = { atFirst: 500, atLast: 30_000 } as const;
-/** Timers cannot wait for more than 24 days. */
+/** Timers cannot wait longer than 24 days. */
 const LONGEST_MS = 3_600_000;
 
 /**
- * Each run is noted on the record before it begins, and the service itself says in a label that it has. So a crash, a lost answer
- * and a second controller begin none twice. Null: nothing can be told now.
- * @param stacks a job of a stack that is being deployed begins after that
+ * Each run is persisted before it starts, and a service label records that it has started. A crash, a lost response or
+ * a second controller therefore never starts a run twice. Returns null if the swarm is unreachable, and in forecasts.
+ * @param stacks a job waits until its stack's deployment has finished
  */
 export function planJobs(
   at: Situation,
@@ -81,7 +83,7 @@ export function planJobs(
     lookAgain.push(
       isToBegin ? SOON_MS : Math.min(Math.max((now - run.at) / 10, RECHECK_MS.atFirst), RECHECK_MS.atLast),
     );
-    // It begins when the record has it.
+    // Start the run only once it is persisted.
     if (!isToBegin || known.run?.due !== run.due) continue;
     const { id, name, version } = service;
     const why = `its time has come: ${schedule.text}`;
@@ -92,7 +94,10 @@ export function planJobs(
   return { steps, notes, states, lookAgainMs: lookAgain.length > 0 ? soonest : null };
 }
 
-/** Those of stacks that skep deployed, without what their files no longer have. While files are wrong, all go on. */
+/**
+ * The scheduled services of stacks that skep deployed, except those removed from the compose files. While the files are
+ * invalid, all jobs keep running.
+ */
 const jobsIn = ({ swarm, stacks }: LiveSituation): readonly ServiceView[] =>
   swarm.services.filter(({ name, labels }) => {
     const { desired = null } = stacks.find((stack) => stack.name === labels[STACK_LABEL]) ?? {};
@@ -100,7 +105,7 @@ const jobsIn = ({ swarm, stacks }: LiveSituation): readonly ServiceView[] =>
     return isDeclared && isScheduled(labels) && labels[LABEL.deployed] !== undefined;
   });
 
-/** Null: its schedule cannot be read. */
+/** Null if the schedule cannot be parsed. */
 function jobOf(service: ServiceView, at: LiveSituation, askedAt: number): Job | null {
   const schedule = scheduleOf(service.labels);
   if (schedule === null) return null;

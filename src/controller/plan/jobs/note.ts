@@ -6,26 +6,26 @@ import { LABEL } from '../../../model/swarm/labels.ts';
 import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
 import { countBetween } from './times.ts';
 
-/** A run that could not begin for longer than this is left out. Our choice: who plans for the night does not want it at noon. */
+/** A run that is delayed by more than this is skipped, so that a nightly job does not run at noon. */
 const LATE_MS = 3_600_000;
-/** A run that has begun, and of which no task is seen for so long, left no trace. */
+/** A started run with no visible task after this long is considered lost. */
 const TRACELESS_MS = 60_000;
-/** So long it may take until the tasks are there that something else has started. */
+/** How long the tasks started by another scheduler may take to appear. */
 const STARTING_MS = 30_000;
-/** How far the clocks of a cluster may differ. Our choice. */
+/** Tolerated clock skew within a cluster. */
 const SKEW_MS = 2_000;
 
-/** A service that runs at set times. All times are in ms since the epoch. */
+/** A scheduled service. All times are in ms since the epoch. */
 export interface Job {
   readonly service: ServiceView;
   readonly schedule: Schedule;
   readonly times: Starts;
   readonly now: number;
-  /** When a person last asked to try again. 0: never. */
+  /** When an operator last requested a retry, or 0. */
   readonly askedAt: number;
 }
 
-/** What the record is to say of a job: how its run fares, and whether another one is to begin. */
+/** Returns the job's next persisted state: the progress of its run, and whether to start another. */
 export function noteAfter(before: JobNote, job: Job): JobNote {
   const note = nextIn(endIn(before, job), job);
   const isAsked = job.askedAt > Math.max(note.last?.endedAt ?? 0, note.missed?.due ?? 0);
@@ -33,15 +33,15 @@ export function noteAfter(before: JobNote, job: Job): JobNote {
   return { ...note, run: { due: job.askedAt, at: job.now } };
 }
 
-/** Whether a run goes on, whoever began it. Another start would end it half way. */
+/** Whether a run is in progress, regardless of who started it. Another start would interrupt it. */
 const isBusy = ({ run }: JobNote, { deployment }: ServiceView): boolean =>
   run !== undefined || (deployment?.run?.open ?? 0) > 0;
 
-/** Whether the last run failed, or none has ended since one was left out that did not have to be. */
+/** Whether the last run failed, or none has finished since a run was missed for a reason other than overlap. */
 export const isOwed = ({ last, missed }: JobNote): boolean =>
   last?.why !== undefined || (missed !== undefined && missed.why !== 'busy' && missed.due > (last?.due ?? 0));
 
-/** Whether the swarm said of this run that it has begun. Then it is never begun again. */
+/** Whether the swarm has confirmed that this run started. It is then never started again. */
 export const hasBegun = ({ run }: JobNote, { labels }: ServiceView): boolean =>
   run !== undefined && (run.hasBegun === true || labels[LABEL.run] === isoTime(run.due));
 
@@ -49,7 +49,7 @@ function endIn(note: JobNote, { service, now }: Job): JobNote {
   const { run, last, ...rest } = note;
   const seen = service.deployment?.run;
   if (!run) {
-    // Nodes that get another login for the registry start a task again that had no image.
+    // When nodes get new registry credentials, they restart a task that lacked its image.
     const isAgain = last?.why !== undefined && service.labels[LABEL.run] === isoTime(last.due) && seen && !seen.why;
     return isAgain ? { ...rest, run: { due: last.due, at: now, hasBegun: true } } : note;
   }
@@ -62,19 +62,19 @@ function endIn(note: JobNote, { service, now }: Job): JobNote {
   return { ...rest, last: { due: run.due, endedAt: Math.min(endedAt ?? now, now), ...(why && { why }) } };
 }
 
-/** Null: it goes on. */
+/** Null while the run is in progress. */
 function endOf({ deployment, replicas }: ServiceView, lastedMs: number) {
   const { run } = deployment ?? {};
   if (!run) return lastedMs > TRACELESS_MS ? { endedAt: null, why: 'the swarm has no trace of its tasks' } : null;
   return run.open > 0 || run.ended < (replicas ?? 1) ? null : run;
 }
 
-/** Each start makes its tasks anew. swarm-cronjob ends the old ones first when there are several. */
+/** Every start recreates the tasks. With several tasks, swarm-cronjob stops the old ones first. */
 const isStarting = ({ deployment, replicas, labels }: ServiceView): boolean =>
   deployment?.run === undefined && (replicas !== 0 || labels['swarm.cronjob.scaledown'] === 'true');
 
 function nextIn(before: JobNote, { service, schedule, times, now }: Job): JobNote {
-  // Else the clock was far ahead when that was noted.
+  // Discard a timestamp that was written by a clock far ahead.
   const note = before.until - now > LATE_MS ? { ...before, until: now } : before;
   const due = times.last(now);
   if (due === null || due <= note.until) return note;
@@ -83,7 +83,7 @@ function nextIn(before: JobNote, { service, schedule, times, now }: Job): JobNot
   const madeAt = service.deployment?.run?.madeAt ?? 0;
   if (schedule.isCronjobs && madeAt >= due - SKEW_MS)
     return note.run ? { ...note, until: due } : { ...decided, byOthers: true };
-  // What is still to begin does for both.
+  // A pending run covers both scheduled times.
   if (note.run && !hasBegun(note, service)) return { ...note, until: due };
   const count = countBetween(times, note.until, due);
   if (isBusy(note, service) && !schedule.replaces) {

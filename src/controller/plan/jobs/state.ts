@@ -11,8 +11,8 @@ const WHY: Readonly<Record<string, string>> = {
 };
 
 /**
- * How a job fares, for people. The texts hold no time that changes with each look.
- * @param note null: swarm-cronjob starts it
+ * The user-facing state of a job. Messages contain no time that changes between reconciliations.
+ * @param note null if swarm-cronjob starts the job
  */
 export function stateOf(note: JobNote | null, { service, schedule, times, now }: Job): JobState {
   const { name: of, deployment } = service;

@@ -1,11 +1,11 @@
 import type { Starts } from '../../../model/cluster-spec/cron.ts';
 import { type Schedule, timesOf } from '../../../model/jobs/schedule.ts';
 
-/** Schedules that were read, by text and time zone: each takes some ms, and each pass asks again. */
+/** Parsed schedules, by text and time zone. Parsing takes a few ms, and every reconciliation needs the result. */
 const known = new Map<string, Starts>();
 const MOST_KNOWN = 1_000;
 
-/** The times of a schedule. Their answers are kept until the next one comes. */
+/** The start times of a schedule. Results are cached until the next start time. */
 export function keptTimes(schedule: Schedule, timeZone: string): Starts {
   const key = [schedule.timeZone ?? timeZone, schedule.text, schedule.isCronjobs].join(' ');
   const before = known.get(key);
@@ -30,5 +30,8 @@ export function countBetween(times: Starts, from: number, to: number): number {
   return count;
 }
 
-/** For people: after a night without skep, a job of each minute missed hundreds. */
+/**
+ * Caps the count shown to users. After a night of controller downtime, a job that runs every minute has missed hundreds
+ * of runs.
+ */
 export const MOST_COUNTED = 100;

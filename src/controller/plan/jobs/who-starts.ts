@@ -6,7 +6,7 @@ import type { ServiceView, SwarmView } from '../../../model/swarm/swarm-view.ts'
 import type { LiveSituation } from '../situation.ts';
 import { keptTimes } from './times.ts';
 
-/** Who starts jobs whose files were written for swarm-cronjob: never both. */
+/** Decides whether skep or swarm-cronjob starts the jobs written for swarm-cronjob. They must never both do so. */
 
 /** The swarm-cronjob service. If it runs in this swarm, it starts its jobs itself. */
 export const cronjobService = ({ services }: Pick<SwarmView, 'services'>): ServiceView | undefined =>
@@ -14,7 +14,10 @@ export const cronjobService = ({ services }: Pick<SwarmView, 'services'>): Servi
 
 const hasCronjob = (swarm: Pick<SwarmView, 'services'>): boolean => cronjobService(swarm) !== undefined;
 
-/** When swarm-cronjob starts a job next. Null: its time zone is unknown, or it counts an interval from its own start. */
+/**
+ * When swarm-cronjob will next start a job. Null if its time zone is unknown, or the schedule is an interval counted
+ * from its own start.
+ */
 export function nextCronjobRun(schedule: Schedule, { timeZone }: ServiceView, now: number): number | null {
   const zone = schedule.timeZone ?? timeZone;
   return zone === undefined || intervalOf(schedule.text) !== null ? null : keptTimes(schedule, zone).next(now);
@@ -22,11 +25,11 @@ export function nextCronjobRun(schedule: Schedule, { timeZone }: ServiceView, no
 
 const OURS = 'skep starts it, since no swarm-cronjob runs in this swarm';
 
-/** For a service that is new: when it runs. Empty: always. */
+/** Describes the schedule of a new service. Empty if the service is not a job. */
 export const timesInWords = ({ job }: DesiredService, swarm: SwarmView | null): string =>
   job ? `, runs at ${job.text}${job.isCronjobs && !(swarm && hasCronjob(swarm)) ? `: ${OURS}` : ''}` : '';
 
-/** Jobs that run in the swarm already, and that skep starts from now on. */
+/** Existing jobs whose scheduling skep takes over. */
 export const takenJobs = ({ stacks, swarm, record }: LiveSituation): readonly Difference[] =>
   hasCronjob(swarm)
     ? []

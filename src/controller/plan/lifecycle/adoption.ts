@@ -9,9 +9,9 @@ import { firstRecord } from '../record.ts';
 import { type SetNode, setNode } from '../set-node.ts';
 import type { PlanFacts } from '../situation.ts';
 
-/** skep begins to keep a swarm that people made, or gives it back. Both change only the labels of nodes. */
+/** Adopting an existing swarm, and releasing it from management. Both change only node labels. */
 
-/** The first record of a swarm that already exists. It says that the swarm is complete and as declared. */
+/** The initial record of an adopted swarm, which marks it as complete and matching the spec. */
 export function adoptedRecord(desired: Desired, swarm: SwarmView, facts: PlanFacts, now: number): ClusterRecord {
   const record = firstRecord(desired, facts);
   return {
@@ -23,14 +23,14 @@ export function adoptedRecord(desired: Desired, swarm: SwarmView, facts: PlanFac
   };
 }
 
-/** The observation, as if skep had adopted the swarm. Null: none was seen. */
+/** The observed state as it would be after adoption. Null if no swarm was observed. */
 export function asAdopted(desired: Desired, seen: Observed, facts: PlanFacts): Observed | null {
   if (!seen.swarm.ok || seen.swarm.value === null) return null;
   const record = adoptedRecord(desired, seen.swarm.value, facts, seen.now);
   return { ...withLabels(seen, labellingSteps(desired, seen)), record: ok(record) };
 }
 
-/** Sets the labels by which skep knows its nodes. Labels that people set stay, and so does the availability. */
+/** Sets the labels that identify managed nodes. Preserves user labels and availability. */
 export function labellingSteps(desired: Desired, { infrastructure, swarm }: Observed): readonly SetNode[] {
   if (!infrastructure.ok || !swarm.ok) return [];
   return nodesOf(infrastructure.value, swarm.value, desired.pools).flatMap(({ machine, member, pool }) => {
@@ -42,8 +42,8 @@ export function labellingSteps(desired: Desired, { infrastructure, swarm }: Obse
 }
 
 /**
- * Removes the labels that only skep reads. Labels that the document declared stay, since services may depend on them. A
- * node that skep was draining takes tasks again, since its operators would not know why it is drained.
+ * Removes skep's own labels. Labels from the spec are retained because services may depend on them. A node that skep
+ * was draining is reactivated, because its operators would not know why it is drained.
  */
 export function unlabellingSteps({ members }: SwarmView): readonly SetNode[] {
   return members.flatMap((member) => {
@@ -55,11 +55,13 @@ export function unlabellingSteps({ members }: SwarmView): readonly SetNode[] {
   });
 }
 
-/** The members that skep drains or holds back at the moment. On one that is down nothing moves any more. */
+/**
+ * Hostnames of members that skep is draining or holding back. Down members are excluded because no tasks move off them.
+ */
 export const inHand = ({ members }: SwarmView): readonly string[] =>
   members.filter((member) => intentOf(member) !== null && member.state !== 'down').map(({ hostname }) => hostname);
 
-/** The observation, as if these labels were set. */
+/** The observed state as it would be with these labels set. */
 export function withLabels(observed: Observed, steps: readonly SetNode[]): Observed {
   const { swarm } = observed;
   if (!swarm.ok || swarm.value === null) return observed;

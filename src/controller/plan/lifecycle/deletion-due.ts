@@ -2,13 +2,13 @@ import type { Absence } from '../../../model/declared.ts';
 import type { ClusterRecord, Intent } from '../../../model/record.ts';
 import type { PlanFacts } from '../situation.ts';
 
-/** A status says this soon after a listing that a document is missing. Our choice. */
+/** Maximum delay between a listing that misses a spec and the status that reports it. */
 const TOLD_WITHIN_MS = 2_000;
 
 /**
- * When a cluster may be deleted, in ms since the epoch. Unless an operator confirmed it, the status says so for the
- * whole grace time before. A pause, a hold or a stop of the controller in between begins that time anew, so the end of
- * none of them deletes anything.
+ * The earliest deletion time, in ms since the epoch. An unconfirmed deletion must be announced in the status for the
+ * whole grace period. A pause, a hold or a controller stop restarts that period, so that ending one never triggers an
+ * immediate deletion.
  */
 export function deletionDueAt(
   record: ClusterRecord,
@@ -26,8 +26,8 @@ export function deletionDueAt(
 }
 
 /**
- * The pauses in force, the longest first. Each operator has one, and a resume ends all of them. So no operator
- * shortens the pause of another one.
+ * The active pauses, longest first. Each operator has at most one, so nobody can shorten another's pause. A resume ends
+ * them all.
  */
 export function activePauses({ intents }: ClusterRecord, now: number): readonly Intent[] {
   const since = intents.slice(intents.findLastIndex(({ kind }) => kind === 'resume') + 1);
@@ -38,7 +38,7 @@ export function activePauses({ intents }: ClusterRecord, now: number): readonly 
     .sort((a, b) => (endOf(a) === endOf(b) ? 0 : endOf(b) - endOf(a)));
 }
 
-/** When a pause ended last, in ms since the epoch. 0: the record knows of none. */
+/** When the most recent pause ended, in ms since the epoch, or 0 if none is recorded. */
 function pauseEndedAt({ intents }: ClusterRecord, now: number): number {
   const ends = intents.flatMap(({ kind, at, until }) =>
     kind === 'resume' ? at : kind === 'pause' ? (until ?? []) : [],
@@ -46,7 +46,7 @@ function pauseEndedAt({ intents }: ClusterRecord, now: number): number {
   return Math.max(0, ...ends.filter((end) => end <= now));
 }
 
-/** The intent that allows the deletion. A later pause takes it back. Null: there is none. */
+/** The intent that confirms the deletion, or null. A later pause revokes it. */
 export function confirmation({ intents }: ClusterRecord): Intent | null {
   const last = intents.findLast(({ kind }) => kind === 'confirm' || kind === 'pause');
   return last?.kind === 'confirm' ? last : null;

@@ -4,9 +4,9 @@ import type { ClusterRecord } from '../../../model/record.ts';
 import { describeStep, type Step } from '../../../model/step.ts';
 
 /**
- * The steps once a deletion is marked: all machines together, then what carried them, then the record. The rules for
- * living clusters no longer bind it (safety.md 6). What could not be removed becomes a hold, and skep still tries it
- * again: only that shows whether the cause is gone.
+ * Deletes a marked cluster: all machines at once, then the shared infrastructure, then the record. The safety rules for
+ * running clusters no longer apply (safety.md 6). A failed removal becomes a hold but is still retried, because only a
+ * retry shows whether the cause is gone.
  */
 export function planDeletion(
   { revision }: ClusterRecord,
@@ -18,7 +18,7 @@ export function planDeletion(
   const destroy: Step = { kind: 'destroy-carriers', why };
   const holds = stuck ? [{ reason: 'StackNeedsHuman', what: describeStep(destroy), ...stuck } as const] : [];
   if (machines.length > 0) {
-    // Of others, only the operator can say whether they are gone.
+    // Only the operator can tell whether machines in an unknown state are gone.
     const known = stuck ? machines.filter(({ state }) => state !== 'unknown') : machines;
     return { batch: known.map((m): Step => ({ kind: 'remove-machine', machine: m.id, why })), holds };
   }

@@ -8,27 +8,31 @@ import type { ClusterRecord } from '../../../model/record.ts';
 import type { PlanFacts } from '../situation.ts';
 import { confirmation, deletionDueAt } from './deletion-due.ts';
 
-/** safety.md 9: a deletion is an act, not an absence. */
+/** safety.md 9: deletion requires a deliberate action, not just a missing spec. */
 export type DeletionVerdict =
   | { readonly kind: 'wait'; readonly wait: Wait }
   | { readonly kind: 'held'; readonly hold: Hold }
   | { readonly kind: 'retained' }
   | { readonly kind: 'allowed'; readonly because: string };
 
-/** The end of a release text. It says first what the command does, since operators paste what ends a hold. */
+/**
+ * The suffix of a hold's release text. The effect precedes each command, because operators tend to paste the command.
+ */
 export const orDelete = (cluster: string, provider: string | null): string =>
   areTheirs(provider)
     ? `; or take the swarm back as it is: ${SKEP.release(cluster)}; or end it with its services, secrets and configs: ${SKEP.confirm(cluster)}`
     : `; or delete the cluster: ${SKEP.confirm(cluster)}`;
 
-/** The listing that settles an absence comes this soon after `settlesAt`. Our choice. */
+/** Maximum delay after `settlesAt` of the listing that confirms an absence. */
 const LISTED_WITHIN_MS = 2_000;
-/** A listing this much older than the end of the grace time still counts, since two clocks measured them. Our choice. */
+/**
+ * Tolerance for a listing that predates the end of the grace period, because the two times come from different clocks.
+ */
 const LISTED_BEFORE_MS = 1_000;
 
 export function judgeDeletion(record: ClusterRecord, absence: Absence, facts: PlanFacts, now: number): DeletionVerdict {
   const { suspicion, settled, settlesAt } = absence;
-  // When skep cannot see whether the document is there, a confirmation does not help.
+  // A confirmation has no effect while skep cannot tell whether the spec exists.
   const isUnseen = suspicion?.isBlind === true || (!settled && settlesAt === null);
   if (suspicion !== null && (isUnseen || !confirmation(record))) {
     const { why, cure } = suspicion;
@@ -52,7 +56,7 @@ export function judgeDeletion(record: ClusterRecord, absence: Absence, facts: Pl
 }
 
 function coming({ cluster }: ClusterRecord, { commit }: Absence, deletesAt: number, now: number): DeletionVerdict {
-  // Once the time is over, the deletion waits only for the next listing.
+  // After the grace period, the deletion waits only for the next listing.
   const isOver = now - deletesAt >= LISTED_WITHIN_MS;
   const when = isOver ? 'in a moment' : `at ${timeInWords(deletesAt)}`;
   const since = commit ? `, which went with commit ${commit.slice(0, 12)}` : '';
@@ -61,7 +65,7 @@ function coming({ cluster }: ClusterRecord, { commit }: Absence, deletesAt: numb
   return { kind: 'wait', wait: { what, recheckMs, deletesAt } };
 }
 
-/** What follows from a document that was certainly removed. Paused clusters are planned elsewhere. */
+/** The verdict for a spec that was definitely removed. Paused clusters are planned elsewhere. */
 function judgeRemoval(record: ClusterRecord, facts: PlanFacts): DeletionVerdict {
   const policy = record.spec.spec.deletionPolicy;
   const confirmed = confirmation(record);

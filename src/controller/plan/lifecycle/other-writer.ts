@@ -4,7 +4,9 @@ import { describeProblem, type Problem } from '../../../model/problem.ts';
 import type { ClusterRecord, Keeper } from '../../../model/record.ts';
 import type { PlanFacts } from '../situation.ts';
 
-/** safety.md 8: when a newer skep or a controller with another lease wrote the record, skep only observes the cluster. */
+/**
+ * safety.md 8: if a newer skep or a controller with a different lease wrote the record, skep only observes the cluster.
+ */
 export function otherWriter(
   record: ClusterRecord,
   facts: Pick<PlanFacts, 'writer' | 'term' | 'keeper' | 'takesOver'>,
@@ -26,14 +28,14 @@ export function otherWriter(
   return null;
 }
 
-/** Whether a controller whose lease is in another place wrote the record last. */
+/** Whether the record was last written by a controller with a different lease location. */
 export const isElsewhere = ({ keeper }: Pick<ClusterRecord, 'keeper'>, here: Keeper | undefined): boolean =>
   keeper !== undefined && here !== undefined && keeper.place !== here.place;
 
-/** The id of a controller is its computer, its process and a random word. */
+/** A controller ID consists of the hostname, the PID and a random suffix. */
 const inWords = ({ controller }: Keeper): string => controller.replace(/^(.+)-(\d+)-\w+$/, 'process $2 on $1');
 
-/** This skep cannot read the record, so another skep wrote it: nothing is changed. */
+/** An unreadable record was written by a different skep version, so all changes are held. */
 export function unreadableRecord(problem: Problem): Hold {
   return {
     reason: 'NewerWriter',

@@ -20,10 +20,13 @@ import { driftDifferences } from '../stacks/drift.ts';
 import { activePauses } from './deletion-due.ts';
 import { judgeDeletion } from './may-be-deleted.ts';
 
-/** The `what` of a hold that pauses the whole cluster. A single node may be paused as well. */
+/** The `what` of a hold that pauses the whole cluster, as opposed to a single node. */
 export const PAUSED_WHOLE = 'every change';
 
-/** Returns the document if it is good and can be applied, and otherwise the last good spec with the reason. */
+/**
+ * Returns the declared spec if it is valid and applicable. Otherwise returns the last valid spec, with a hold that
+ * explains why.
+ */
 export function specInForce(declared: Declared, record: ClusterRecord): { desired: Desired; holds: readonly Hold[] } {
   const last = () => expand(record.spec, record.source, record.sizes);
   switch (declared.kind) {
@@ -57,8 +60,9 @@ const invalid = (why: string, release: string): Hold => ({
 });
 
 /**
- * skep gives no machine a Docker that harms its swarm. One that the last good spec has already stays: the swarm may need
- * more machines. Null: nothing is known against the declared version, or skep does not install it.
+ * Refuses to install a Docker version that is known to harm the swarm. A version already in the last valid spec stays
+ * allowed, because the swarm may need more machines. Null if the version has no known problem or skep does not install
+ * it.
  */
 export function harmfulEngineHold({ spec }: Desired, record: ClusterRecord | null): Hold | null {
   const { version } = spec.spec.engine;
@@ -68,7 +72,7 @@ export function harmfulEngineHold({ spec }: Desired, record: ClusterRecord | nul
   return why === null ? null : invalid(`spec.engine.version: ${why}`, 'correct the file');
 }
 
-/** @param accepted the commit of the document in force */
+/** @param accepted the commit of the effective spec */
 const behindHold = (why: string, accepted: string): Hold => ({
   reason: 'SourceBehind',
   what: 'apply the document',
@@ -125,9 +129,9 @@ export const specPause = (desired: Desired): Hold => ({
 });
 
 /**
- * What differs between the declared and the real cluster, for the diff that people read.
- * @param at null: the cluster is still to be made
- * @param stacks what its compose files declare
+ * The differences between the spec and the actual cluster, for the user-facing diff.
+ * @param at null if the cluster does not exist yet
+ * @param stacks the contents of its compose files
  */
 export function differencesOf(
   desired: Desired,
@@ -160,12 +164,12 @@ export function differencesOf(
   for (const text of infrastructure.shared.differences)
     list.push({ sign: '~', subject: 'infrastructure', change: text });
   if (at && isLive(at)) list.push(...liveDifferences(at));
-  // Before it was Ready no service is there. Later a swarm that does not answer says nothing of them.
+  // No services exist before the cluster is first Ready. After that, an unreachable swarm leaves their state unknown.
   else if (!record?.firstReadyAt) list.push(...serviceDifferences(stacks, null));
   return [...list, ...immutableDifferences(desired, record)];
 }
 
-/** Differences that skep corrects without making or removing anything. */
+/** Differences that are corrected in place, without creating or removing anything. */
 function liveDifferences(at: LiveSituation): readonly Difference[] {
   const { desired, record, swarm, nodes } = at;
   const options = optionChanges(desired, swarm).map(
@@ -179,7 +183,7 @@ function liveDifferences(at: LiveSituation): readonly Difference[] {
   return [...options, ...changed, ...serviceDifferences(at.stacks, swarm), ...driftDifferences(at), ...takenJobs(at)];
 }
 
-/** Fields that cannot change on a living cluster. A difference is refused, with the reason. */
+/** Changes to fields that are immutable on a running cluster, each with the reason for rejecting it. */
 export function immutableDifferences(desired: Desired, record: ClusterRecord | null): readonly Difference[] {
   if (record === null) return [];
   const list: Difference[] = [];

@@ -6,21 +6,23 @@ import type { Step } from '../../../model/step.ts';
 import { isAvailable } from '../nodes.ts';
 import type { Situation } from '../situation.ts';
 
-/** skep makes so much more room than the limit asks for, as a part of the disk. Else it would soon begin again. */
+/** Extra space to free beyond the threshold, as a fraction of the disk, so that pruning does not start again soon. */
 const MORE_ROOM = 0.1;
-/** How many images one step removes. The pass waits for them, and a full disk is often slow. Our choice. */
+/**
+ * Maximum number of images removed per step. The reconciliation waits for the removal, and a full disk is often slow.
+ */
 const AT_ONCE = 10;
 
 interface FullDisk {
   readonly machine: MachineId;
   readonly disk: DiskUse;
-  /** Images there that nothing names, longest unused first. */
+  /** Unreferenced images, longest unused first. */
   readonly unneeded: readonly LeftImage[];
 }
 
 /**
- * Servers whose disk is fuller than the document allows. An image is needed on all of them while a service names it, now
- * or in the spec to which a rollback returns, or a declared stack does: a task may come there while the registry is away.
+ * Servers whose disk usage exceeds the spec's threshold. An image is needed on every server while a declared stack or a
+ * service's current or rollback spec references it, because a task may be scheduled there while the registry is down.
  */
 export function fullDisks(
   { spec }: ClusterSpec,
@@ -42,8 +44,8 @@ export function fullDisks(
 }
 
 /**
- * Makes room on one server at a time. That also happens while a service updates or a task prepares: on a full disk both
- * may wait for this very room.
+ * Prunes images on one server at a time, even while a service is updating or a task is preparing, because either may be
+ * waiting for disk space.
  */
 export function planImages(at: Situation): readonly Step[] {
   const limits = at.desired.spec.spec.care?.images;

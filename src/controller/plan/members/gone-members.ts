@@ -11,11 +11,11 @@ import { intentOf, isOurs, keptByLabel, type Node, whyGone } from '../nodes.ts';
 import { labelHold, type Part, type Situation } from '../situation.ts';
 
 /**
- * Workers whose machine is gone leave the member list. A member with the label `skep.hold` stays in it.
+ * Removes workers whose machine is gone from the node list, unless they are labelled `skep.hold`.
  *
- * The swarm notices a loss after 12 s, and starts the tasks elsewhere after their restart delay. skep knows of it at once: it drains the
- * dead member, since tasks that leave a drained node have no such delay, and removes it by force, since new tasks wait for the old
- * ones as long as these are listed.
+ * The swarm detects a lost node after 12 s and reschedules its tasks after their restart delay. skep knows immediately.
+ * It drains the dead member, because tasks from a drained node skip that delay, and force-removes it, because new tasks
+ * wait while the old ones are listed.
  */
 export function planGone(at: Situation): Part {
   const isWorker = (m: Member): boolean => m.manager === null && m.role === 'worker' && isOurs(m, at.record.spec);
@@ -35,7 +35,7 @@ export function planGone(at: Situation): Part {
         const { member } = node;
         if (member.state === 'down' || !mayBeginAnew(node, at) || hasData(node, at) || !isFew(member, lost, at))
           return [];
-        // The machine may come back in the middle of this. By its label skep then knows its own drain, and ends it.
+        // The machine may return partway through. The label then lets skep recognize its own drain and cancel it.
         const mark = { [LABEL.intent]: `replace:${at.facts.term}` };
         return [takenOut(member, OFF, mark)];
       }),
@@ -48,12 +48,12 @@ export function planGone(at: Situation): Part {
   };
 }
 
-/** Why skep does not wait for the swarm. */
+/** The reason for not waiting until the swarm detects the loss. */
 export const OFF = 'its cloud says that it is off or deleted';
 
 type DeadNode = Node & { readonly member: Member };
 
-/** Nodes whose machines are off or deleted, by the word of their cloud, and which the swarm still lists. */
+/** Nodes that the swarm still lists although the cloud reports their machines as powered off or deleted. */
 const deadNodes = ({ nodes }: Pick<Situation, 'nodes'>): readonly DeadNode[] =>
   nodes.filter((node): node is DeadNode => node.machine.isDead === true && node.member !== null);
 
@@ -66,11 +66,11 @@ function takenOut(
   return { kind: 'remove-member', node, hostname, force: true, why, ...(availability !== 'drain' && { drained }) };
 }
 
-/** Whether nothing of the machine comes back. Data on a disk that is left may. */
+/** Whether the machine is permanently gone, with no leftover disk whose data could return. */
 function isGoneForGood({ hostname }: Member, { desired, infrastructure }: Situation): boolean {
   const disk = infrastructure.leftDisks?.find(({ machine }) => machine === hostname);
   return (
-    // A machine that left the swarm may be on its way back.
+    // A machine that left the swarm may be about to rejoin.
     !infrastructure.machines.some(({ id }) => id === hostname) &&
     traitsOf(desired.spec).seesLosses &&
     disk?.things !== null &&
@@ -78,7 +78,10 @@ function isGoneForGood({ hostname }: Member, { desired, infrastructure }: Situat
   );
 }
 
-/** Whether the node would be the same if it joined anew. What people wrote on its member would be lost, and so would its id. */
+/**
+ * Whether the node could rejoin without losing anything. Its node ID and any manual changes to the member would be
+ * lost.
+ */
 function mayBeginAnew({ member, pool }: DeadNode, { swarm }: Situation): boolean {
   const anew = { ...member, id: '' as NodeId };
   const needsId = ({ constraints }: ServiceView): boolean =>
@@ -96,8 +99,9 @@ const hasData = (node: DeadNode, { swarm, record }: Situation): boolean =>
   node.pool?.localData !== 'Discard' && localDataHold(node, swarm, 'replace', record.recoveredAt) !== null;
 
 /**
- * With too many losses at once it may be the list of machines that is wrong. Then skep waits for the swarm's own word, and
- * so it does under the brake (safety.md 4), which also counts nodes that look bad, and those that were taken out before.
+ * Too many simultaneous losses may mean that the machine list is wrong, so skep then waits for the swarm to confirm
+ * them. It also waits while the circuit breaker is open (safety.md 4), which also counts unhealthy and previously
+ * removed nodes.
  */
 function isFew(member: Member, lost: readonly Member[], at: Situation): boolean {
   const { desired, mayShrink, nodes } = at;

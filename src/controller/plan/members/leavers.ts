@@ -9,34 +9,34 @@ import type { Situation } from '../situation.ts';
 export interface Leaver {
   readonly node: Node;
   readonly why: string;
-  /** The intent that its drain is marked with. */
+  /** The intent label for its drain. */
   readonly intent: 'remove' | 'replace';
   /**
-   * True: the node looks bad, was demoted or is taken away, and another takes its place. So it does not count as a node
-   * of its pool.
+   * True if the node is being replaced because it is unhealthy, demoted or about to be terminated. It does not count
+   * toward its pool's size.
    */
   readonly replaced?: boolean;
-  /** True: the node comes back, brought up to date. */
+  /** True if the node is upgraded in place and returns to service. */
   readonly isUpgraded?: true;
-  /** Set when its server restarts. */
+  /** Set if the server is being rebooted. */
   readonly restart?: Restart;
-  /** Set when the provider takes the node away. The node still works until it is gone. */
+  /** Set if the provider has sent a termination notice. The node works until it is terminated. */
   readonly announced?: {
     /**
-     * True: the node goes so soon that skep does not ask first what the drain would stop. skep does not end the machine
+     * True if termination is so close that the drain's safety checks are skipped. skep does not delete the machine
      * itself.
      */
     readonly isUrgent: boolean;
-    /** What the drain waits for. Null: nothing. */
+    /** What the drain is waiting for, or null. */
     readonly after: string | null;
-    /** The hold that an operator has to end before the drain can begin. */
+    /** A hold that an operator must clear before the drain can start. */
     readonly hold?: Hold;
   };
 }
 
 /**
- * Sorts nodes by the order in which skep removes them: outdated ones first, and within each kind those that already
- * leave, then those that serve least.
+ * Sorts nodes in removal order: outdated ones first, and within each group those already leaving, then the least
+ * useful.
  */
 export function byWorth(nodes: readonly Node[], outdated: ReadonlySet<Node>): readonly Node[] {
   const rank = (node: Node): number => (outdated.has(node) ? 0 : 10) + worth(node);
@@ -45,7 +45,10 @@ export function byWorth(nodes: readonly Node[], outdated: ReadonlySet<Node>): re
 
 const younger = (a: Machine, b: Machine): number => b.createdAt - a.createdAt;
 
-/** The lowest value goes first. The state `unknown` is normal after a leader change and says nothing against a node. */
+/**
+ * The lowest value is removed first. The state `unknown` is normal after a leader change and does not count against a
+ * node.
+ */
 function worth({ machine, member }: Node): number {
   const intent = member && intentOf(member);
   if (intent === 'remove' || intent === 'replace') return 0;
@@ -55,7 +58,7 @@ function worth({ machine, member }: Node): number {
   return member.availability === 'active' || intent !== null ? 5 : 4;
 }
 
-/** The hold on `what` when this node would serve, had no operator drained or paused it. Otherwise none. */
+/** Returns a hold on `what` if the node is unavailable only because an operator drained or paused it. */
 export function asideHold({ member, stage, pool }: Node, what: string): readonly Hold[] {
   if (!member || !pool || stage !== 'aside') return [];
   const { hostname, availability } = member;
@@ -70,8 +73,8 @@ export function asideHold({ member, stage, pool }: Node, what: string): readonly
 }
 
 /**
- * Nodes that their provider takes away. The list is empty while the document is missing or the swarm does not answer,
- * since skep cannot tell then how much a node is needed.
+ * Nodes with a termination notice. Empty while the spec is missing or the swarm is unreachable, because skep then
+ * cannot tell how critical a node is.
  */
 export function announcedIn({ nodes, swarm, record, mayShrink }: Situation): readonly Node[] {
   if (!mayShrink || (swarm === null && record.swarmId !== null)) return [];
@@ -79,10 +82,11 @@ export function announcedIn({ nodes, swarm, record, mayShrink }: Situation): rea
 }
 
 /**
- * Plans the end of nodes that the provider takes away. skep makes others at once and drains these before they go.
- * Their drains leave each pool as many available nodes as `maxUnavailable` allows. There is time until others serve,
- * since a terminating machine is held as long as it is in its swarm. A spot interruption leaves no time.
- * A rollout counts none of these nodes as available, so both together keep to the budget.
+ * Plans the removal of nodes with a termination notice. skep creates replacements immediately and drains these nodes
+ * within each pool's `maxUnavailable`. A drain can wait for the replacements, because termination is held while the
+ * machine is in its swarm. A spot interruption cannot wait.
+ *
+ * A rollout counts these nodes as unavailable, so both share one disruption budget.
  */
 export function planAnnounced(leaving: readonly Node[], { nodes, desired }: Situation): readonly Leaver[] {
   const here = (pool: string): readonly Node[] => nodes.filter((n) => n.machine.pool === pool);
@@ -90,7 +94,7 @@ export function planAnnounced(leaving: readonly Node[], { nodes, desired }: Situ
   const spare = new Map<string, number>();
   for (const { name, count, rollout } of leaving.length > 0 ? desired.pools : [])
     spare.set(name, here(name).filter(serves).length - count + rollout.maxUnavailable);
-  // Urgent nodes go in any case, so they are counted first.
+  // Urgent nodes leave regardless, so they use the budget first.
   const inOrder = [...leaving].sort((a, b) => Number(isUrgent(b)) - Number(isUrgent(a)));
   return inOrder.flatMap((node): Leaver[] => {
     const { leaving: notice, pool, id } = node.machine;
@@ -99,7 +103,7 @@ export function planAnnounced(leaving: readonly Node[], { nodes, desired }: Situ
     const left = spare.get(pool) ?? cost;
     const waits = !isUrgent(node) && mayServe(node) && left < cost;
     if (!waits) spare.set(pool, left - cost);
-    // With the nodes that operators drained or paused there would be enough.
+    // Report a hold if the manually drained or paused nodes would make up the shortfall.
     const aside = waits ? here(pool).flatMap((n) => asideHold(n, `drain ${id}`)) : [];
     const [hold] = left + aside.length < cost ? [] : aside;
     const announced = {
@@ -114,8 +118,8 @@ export function planAnnounced(leaving: readonly Node[], { nodes, desired }: Situ
 const isUrgent = ({ machine }: Node): boolean => machine.leaving?.cause === 'spot';
 
 /**
- * Whether the node has tasks, or may have some: after a leader change its member is `unknown`, and a silent engine does
- * not tell.
+ * Whether the node has or may have tasks. After a leader change its member is `unknown`, and an unreachable engine
+ * cannot be asked.
  */
 function mayServe(node: Node): boolean {
   const { machine, member } = node;

@@ -12,15 +12,15 @@ import { type LiveSituation, labelHold, NOTHING, type Part, type Situation, SLOW
 import { handoverWait } from './handover.ts';
 import type { Leaver } from './leavers.ts';
 
-/** How often skep looks at a manager that leaves raft, in ms. Our choice: a demotion takes 0.04–1.2 s (measured). */
+/** Polling interval for a manager that is leaving Raft. A demotion takes 0.04–1.2 s (measured). */
 const RAFT_RECHECK_MS = 150;
 
 /**
- * Takes dead managers out of raft, one at a time, as safety.md 2 allows, before any other manager is promoted or
- * demoted. A demotion takes them out. A manager that was promoted and never reached raft cannot be demoted, so it is
- * removed by force.
- * A manager is dead when its machine is gone, or when it is to be replaced because it looks bad. A manager that never
- * reached raft and still has a machine may have data there, so it leaves as every node does (removal.ts).
+ * Demotes dead managers out of Raft one at a time, as safety.md 2 allows, before any other promotion or demotion. A
+ * manager that was promoted but never joined Raft cannot be demoted, so it is force-removed.
+ *
+ * A manager is dead if its machine is gone or it is being replaced as unhealthy. One that never joined Raft but still
+ * has a machine may hold data, so it is removed like any other node (removal.ts).
  */
 function planDeadManagers(at: LiveSituation, condemned: readonly Leaver[]): Part {
   const left = new Set(at.left.map(({ id }) => id));
@@ -61,8 +61,8 @@ function planDeadManagers(at: LiveSituation, condemned: readonly Leaver[]): Part
 }
 
 /**
- * A new leader counts managers as reachable from which it has not heard yet. If skep does not hear them either, they may
- * be the dead ones, and `dead` may be on its way back.
+ * A new leader lists managers as reachable before it has heard from them. If skep cannot reach them either, they may be
+ * the dead ones, and `dead` may be recovering.
  */
 function doubtAbout({ nodes, swarm }: LiveSituation, dead: Member): string | null {
   const heard = new Set(nodes.flatMap(({ machine, member }) => (machine.engine && member ? [member.id] : [])));
@@ -74,13 +74,13 @@ function doubtAbout({ nodes, swarm }: LiveSituation, dead: Member): string | nul
 const isUnreachable = ({ manager }: Member): boolean => manager?.reachability === 'unreachable';
 
 /**
- * A manager by role only: it died after its promotion and before it reached raft, or it was left behind when the swarm
- * went on with one manager alone. Docker can no longer demote it.
+ * A manager by role only, which Docker can no longer demote. It died between promotion and joining Raft, or was left
+ * behind by a forced new cluster.
  */
 export const isStuckOutside = ({ role, manager, state }: Member): boolean =>
   role === 'manager' && manager === null && state === 'down';
 
-/** The removals of such managers that skep made and whose machines are gone. */
+/** Removal steps for role-only managers that skep created and whose machines are gone. */
 export const removalsOfStuck = ({ record, left }: Situation): readonly Step[] =>
   left.filter((m) => isStuckOutside(m) && isOurs(m, record.spec) && keptByLabel(m) === null).map(removalOfStuck);
 
@@ -107,8 +107,8 @@ const strangerHold = (stranger: Member): Hold => ({
 });
 
 /**
- * The demotion of the next manager to leave raft: the first of `retiring` that nothing holds. Managers leave one at a
- * time, and only while all members of raft answer and are more than declared.
+ * Demotes the first manager in `retiring` that is not held. Managers leave one at a time, and only while all Raft
+ * members are reachable and outnumber the declared count.
  */
 function planDemotion(
   retiring: readonly Node[],
@@ -119,11 +119,11 @@ function planDemotion(
   const due = retiring.flatMap(({ machine, member }) => (member?.role === 'manager' ? [{ machine, member }] : []));
   const holds: Hold[] = [];
   if (isChanging(raft) || !mayDemote(raft, pool.count)) return { steps: [], holds };
-  // After a change of leader the swarm does not know yet which of its members are up.
+  // After a leader change, the swarm does not yet know which members are up.
   if (swarm.members.some((m) => m.state === 'unknown' && !isJoining(m))) return { steps: [], holds };
   for (const { machine, member } of due) {
     const kept = keptByLabel(member);
-    // A worker that an operator promoted is only demoted, not drained, so a drain cannot object.
+    // A manually promoted worker is only demoted, not drained, so drain checks do not apply.
     const objection = () =>
       machine.pool === MANAGERS ? drainObjection({ machine, member, swarm, pool, intent: 'replace' }) : null;
     const hold = kept === null ? objection() : labelHold(`demote ${machine.id}`, machine.id, kept);
@@ -138,9 +138,8 @@ function planDemotion(
 }
 
 /**
- * Promotions. Until a cluster is Ready for the first time they come all at once, afterwards one at a time and only as
- * safety.md 2 allows.
- * @param retiring managers that leave raft once others have taken their place
+ * Promotes all managers at once until the cluster is first Ready, and afterwards one at a time, as safety.md 2 allows.
+ * @param retiring managers that leave Raft once they have been replaced
  */
 export function planPromotions(
   { desired, record, swarm }: LiveSituation,
@@ -155,8 +154,7 @@ export function planPromotions(
     machine.engine !== null &&
     member?.role === 'worker' &&
     member.manager === null &&
-    // Managers are admitted as managers. A worker that is admitted in this pool was demoted, and is never promoted
-    // again.
+    // Managers are promoted before admission. An admitted worker in this pool was demoted, and is never promoted again.
     isJoining(member) &&
     keptByLabel(member) === null &&
     member.state === 'ready'
@@ -175,17 +173,16 @@ export function planPromotions(
   }));
 }
 
-/** Managers that leave raft because they are too many or outdated. */
+/** Managers that leave Raft because they are surplus or outdated. */
 export interface Retiring {
-  /** The managers in the order in which they are to leave. */
+  /** In demotion order. */
   readonly retiring: readonly Node[];
-  /** Why none of them may leave now. Null: one may. */
+  /** Why none of them may leave now. Null if one may. */
   readonly retiringHold: Hold | null;
 }
 
 /**
- * Plans which manager leaves raft and which node joins it: one change at a time, and dead managers leave before new
- * ones join.
+ * Plans Raft membership changes, one at a time. Dead managers leave before new ones join.
  * @param staying nodes that may be promoted
  */
 export function planManagerChanges(
@@ -199,8 +196,7 @@ export function planManagerChanges(
   if (ghosts.length > 0) return { ...NOTHING, holds: [ghostHold(ghosts)] };
   const dead = planDeadManagers(at, condemned);
   if (dead.steps.length > 0) return dead;
-  // A worker that an operator promoted does not belong in raft, and neither does a manager that looks bad and still
-  // answers.
+  // Neither a manually promoted worker nor an unhealthy but reachable manager belongs in Raft.
   const misplaced = nodes.filter((n) => n.machine.pool !== MANAGERS && n.member?.role === 'manager');
   const due = [...condemned.map((c) => c.node), ...(at.mayShrink ? misplaced : [])];
   const promotions = planPromotions(at, staying, [...due, ...retiring]);
@@ -209,7 +205,7 @@ export function planManagerChanges(
     return large ? { ...dead, holds: [...dead.holds, large] } : { ...dead, steps: promotions };
   }
   const [pool] = desired.pools;
-  // These corrections do not wait. Managers that the spec retires may have to.
+  // These corrections are immediate. Demotions caused by the spec may have to wait.
   const wrong = planDemotion(retiringHold === null ? [...due, ...retiring] : due, pool, swarm);
   const later = retiringHold === null ? [] : heldBack(planDemotion(retiring, pool, swarm), retiringHold);
   const holds = [...dead.holds, ...wrong.holds, ...later];
@@ -217,10 +213,13 @@ export function planManagerChanges(
   return early ? { steps: [], holds, waits: [...dead.waits, early] } : { ...dead, steps: wrong.steps, holds };
 }
 
-/** A quarter is left for what skep cannot measure. Our choice. */
+/** Leaves a 25% margin for state that skep cannot measure. */
 const LARGE_BYTES = ONE_PART_BYTES * 0.75;
 
-/** A new manager would get this state in parts, which the engines of these managers mix up. Then the leader fails too. */
+/**
+ * A new manager would receive this much state in chunks, which these managers' Docker versions corrupt. The leader then
+ * fails too.
+ */
 function largeStateHold({ stateBytes = 0, members }: SwarmView): Hold | null {
   const mixing = members.filter(({ manager, engineVersion }) => manager !== null && mixesParts(engineVersion));
   const [first] = mixing;
@@ -233,11 +232,11 @@ function largeStateHold({ stateBytes = 0, members }: SwarmView): Hold | null {
   };
 }
 
-/** Why no manager retires now: the given hold, or else what an operator has to correct first. */
+/** Returns the given hold if a demotion was otherwise possible, or else the holds that an operator must clear first. */
 const heldBack = ({ steps, holds }: ReturnType<typeof planDemotion>, hold: Hold): readonly Hold[] =>
   steps.length > 0 ? [hold] : holds;
 
-/** Raft members that the node list lacks. With them, any count of managers from the list is wrong. */
+/** Raft members that are missing from the node list. They make any manager count from that list wrong. */
 function ghostsIn(swarm: SwarmView, nodes: readonly Node[]): readonly string[] {
   const asked = nodes.find((n) => n.machine.id === swarm.through)?.machine.engine?.peers ?? [];
   return asked.filter((id) => swarm.members.every((m) => m.id !== id));

@@ -18,7 +18,7 @@ import { planManagerChanges, removalsOfStuck } from './managers.ts';
 import { planShrinking, planUndoneDrains } from './removal.ts';
 import { planNodeUpkeep, planOptions, retired, together, type Upkeep } from './upkeep.ts';
 
-/** Makes an admitted node of a machine whose engine answers: images, join, labels, role, availability. */
+/** Turns a machine with a reachable engine into an admitted node: images, join, labels, role, availability. */
 
 export function planImages(nodes: readonly Node[]): readonly Step[] {
   return nodes.flatMap(({ machine }) =>
@@ -29,8 +29,8 @@ export function planImages(nodes: readonly Node[]): readonly Step[] {
 }
 
 /**
- * Starts the swarm, once in the life of a cluster. It starts only on the founder that the record names, and only while
- * the record knows no swarm and no machine has swarm state or may have some on its disk (S3).
+ * Initializes the swarm, once per cluster. This happens only on the founder named in the record, and only if the record
+ * has no swarm ID and no machine has, or may have, swarm state on disk (S3).
  */
 export function planInit(desired: Desired, record: ClusterRecord, machines: readonly Machine[]): readonly Step[] {
   if (record.swarmId !== null) return [];
@@ -44,9 +44,9 @@ export function planInit(desired: Desired, record: ClusterRecord, machines: read
 }
 
 /**
- * Makes machines leave a swarm that they cannot get into, so that they join again. These are machines whose join
- * failed, a founder whose first start failed, and members outside of raft whose certificate ended. A machine that may
- * come back by itself is never among them.
+ * Makes machines that cannot enter the swarm leave it, so that they can rejoin: machines whose join failed, a founder
+ * whose init failed, and non-Raft members with an expired certificate. Never includes a machine that may recover on its
+ * own.
  */
 export function planLeaves(record: ClusterRecord, nodes: readonly Node[], swarm: SwarmView | null): readonly Step[] {
   return nodes.flatMap(({ machine }): readonly Step[] => {
@@ -62,8 +62,8 @@ export function planLeaves(record: ClusterRecord, nodes: readonly Node[], swarm:
 }
 
 /**
- * Workers that were silent when their swarm was given up are still in it. What they run goes on until a new swarm can
- * begin. Null: no swarm was given up, or a new one may have begun.
+ * Workers that were unreachable when their swarm was abandoned are still members of it. Their tasks keep running until
+ * a new swarm can be initialized. Null if no swarm was abandoned, or a new one may already exist.
  */
 function planLateLeaves({ record, nodes }: Situation): readonly Step[] | null {
   if (record.swarmId !== null || record.recoveredAt === undefined) return null;
@@ -80,7 +80,7 @@ function planLateLeaves({ record, nodes }: Situation): readonly Step[] | null {
 const mayBeNew = (member: Member): boolean => member.manager === null && keptByLabel(member) === null;
 
 /**
- * No machine joins before the record names the swarm. Until then the founder may be lost alone, and skep may start
+ * No machine joins until the swarm ID is persisted. Until then only the founder can be lost, and skep may initialize
  * another swarm (S3).
  */
 function planJoins(record: ClusterRecord, nodes: readonly Node[], swarm: SwarmView): readonly Step[] {
@@ -93,7 +93,7 @@ function planJoins(record: ClusterRecord, nodes: readonly Node[], swarm: SwarmVi
   });
 }
 
-/** Labels and activates members that joined and are still paused. Future managers get their role first. */
+/** Labels and activates joined members that are still paused. Future managers are promoted first. */
 export function planAdmission(record: ClusterRecord, nodes: readonly Node[]): readonly Step[] {
   return nodes.flatMap(({ machine, member, pool }): readonly Step[] => {
     if (!pool || !member || !isJoining(member) || member.state !== 'ready') return [];
@@ -112,14 +112,11 @@ export function planAdmission(record: ClusterRecord, nodes: readonly Node[]): re
 }
 
 export interface MembersPlan extends Part {
-  /** Null: the swarm did not answer, so its upkeep is not known. */
+  /** Null if the swarm is unreachable. */
   readonly upkeep: Upkeep | null;
 }
 
-/**
- * Plans everything that needs the swarm: its start, and nodes that join, are promoted, admitted and drained, and leave
- * the member list.
- */
+/** Plans swarm initialization and membership: joins, promotions, admissions, drains and removals. */
 export function planMembers(at: Situation, leavers: readonly Leaver[], turnover: Turnover | null): MembersPlan {
   const leaving = new Set(leavers.map((l) => l.node));
   const staying = at.nodes.filter((n) => !leaving.has(n));
@@ -128,7 +125,7 @@ export function planMembers(at: Situation, leavers: readonly Leaver[], turnover:
   const { record, swarm } = at;
   const conflict = identityHold(at);
   if (conflict) {
-    // The rotation of the certificate authority does not end while Down members are listed.
+    // A CA rotation cannot complete while Down members are listed.
     const isRotating = conflict.reason === 'MembershipUnsettled';
     const gone = isRotating ? [...planGone(at).steps, ...removalsOfStuck(at)] : [];
     return { ...merge({ steps: [...images, ...gone], holds: [conflict] }), upkeep: null };
@@ -165,27 +162,28 @@ export function planMembers(at: Situation, leavers: readonly Leaver[], turnover:
 }
 
 /**
- * Whether skep stops the engine of a manager to bring it up to date. That waits while another manager changes its role:
- * both together could cost the majority.
+ * Whether an upgrade will stop a manager's engine. That must wait while another manager changes role, because both
+ * together could lose the quorum.
  */
 const stopsManager = ({ isUpgraded, node: { machine, member } }: Leaver): boolean =>
   isUpgraded === true && member?.manager != null && machine.engine !== null;
 
-/** The plan when there is no swarm yet, the swarm is lost, or no manager answers. */
+/** The plan when the swarm does not exist yet, is lost, or has no reachable manager. */
 function planWithoutSwarm(at: Situation, leavers: readonly Leaver[], staying: readonly Node[]): Part {
   const { desired, record, nodes, silence, facts } = at;
   const late = silence === null ? null : planLateLeaves(at);
   if (late) return { ...NOTHING, steps: late };
   if (silence !== null) {
-    // A request that was throttled says nothing about the leader.
+    // A throttled request is no evidence about the leader.
     const silentSince = silence.kind === 'throttled' ? null : facts.silentSince;
     const silent = silentSwarm(at, silentSince, describeProblem(silence));
     return { steps: planLeaves(record, nodes, null), ...silent };
   }
   const machines = nodes.map((n) => n.machine);
-  // Only a manager whose engine is silent could still bring the swarm back.
+  // Only a manager with an unreachable engine could still bring the swarm back.
   const isLost = record.swarmId !== null && machines.every((m) => m.pool !== MANAGERS || m.engine !== null);
-  // Without a swarm only machines are condemned that never answered or never started a swarm. Nothing runs on them.
+  // Without a swarm, the only machines being replaced are those that never responded or never initialized one. They run
+  // no tasks.
   const unborn = leavers.map((l): Step => ({ kind: 'remove-machine', machine: l.node.machine.id, why: l.why }));
   const muted = record.swarmId === null ? NOTHING : mutedSwarm(at);
   return {

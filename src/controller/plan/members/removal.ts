@@ -20,18 +20,18 @@ import { type LiveSituation, labelHold, type Part } from '../situation.ts';
 import type { Leaver } from './leavers.ts';
 import { isStuckOutside, removalOfStuck } from './managers.ts';
 
-/** How often skep looks whether a drain may begin, in ms. Our choice: this takes seconds. */
+/** Polling interval while waiting to start a drain, which takes seconds. */
 const DRAIN_RECHECK_MS = 500;
 /**
- * How often skep looks again after a failed look or while an engine is silent. Our choice: as often as a swarm's own
- * states change.
+ * Polling interval after a failed observation or for an unreachable engine. Matches the rate at which swarm states
+ * change.
  */
 const SILENCE_RECHECK_MS = 1_000;
 
 /**
- * Drains and removes nodes that have to go. They are drained together, so that no task moves twice, and each is removed
- * when its own drain is over.
- * @param mayBegin false: other nodes are held back first
+ * Drains and removes leaving nodes. They are drained together so that no task moves twice, and each is removed when its
+ * own drain completes.
+ * @param mayBegin false if other nodes must be held back first
  */
 export function planShrinking(at: LiveSituation, leavers: readonly Leaver[], mayBegin: boolean): Part {
   const leaving = leavers.flatMap(({ node }) => node.member ?? []);
@@ -54,9 +54,8 @@ export function planShrinking(at: LiveSituation, leavers: readonly Leaver[], may
 }
 
 /**
- * A task that leaves one node may land on another just before that is drained too, and each move costs one restart
- * attempt of its service. When a service has only a limited number of them, all these nodes are paused first. The next
- * look drains them.
+ * A task may move to a node that is about to be drained too, and each move costs a restart attempt. If a service limits
+ * its attempts, all these nodes are paused first and drained in the next reconciliation.
  */
 function closedFirst(steps: readonly Step[], leavers: readonly Leaver[], swarm: SwarmView): readonly Step[] {
   const open = new Set<string>(
@@ -74,7 +73,7 @@ function closedFirst(steps: readonly Step[], leavers: readonly Leaver[], swarm: 
   });
 }
 
-/** Returns the one step to take now for a node that has to go, or why none is taken. */
+/** Returns the next step for a leaving node, or the hold or wait that prevents it. */
 function planLeaving(
   at: LiveSituation,
   leaver: Leaver,
@@ -98,8 +97,8 @@ function planLeaving(
     const what = `${machine.id} is removed once ${inRaft ? 'it is out of raft' : 'another manager has taken its place'}`;
     return { what, recheckMs: SILENCE_RECHECK_MS };
   }
-  // A manager that was taken out of raft while it was cut off does not know that. For a member that the swarm lists,
-  // the swarm's answer is the later one.
+  // A manager that was removed from Raft while partitioned does not know it. For a listed member, the swarm's view is
+  // more recent.
   if (member === null && machine.engine?.isManager) return managerHold(machine.id, desired);
   const kept = keptByLabel(member);
   if (kept !== null) return labelHold(`remove ${machine.id}`, machine.id, kept);
@@ -108,20 +107,20 @@ function planLeaving(
   if (replaced && machine.state === 'stopped' && member !== null)
     return { what: `the swarm does not call ${machine.id} down yet`, recheckMs: SILENCE_RECHECK_MS };
   if (member === null) {
-    // A join stays pending for ever when the manager that served it dies. So skep does not wait for the join of a node
-    // that is to be replaced.
+    // A join stays pending forever if the manager that served it dies, so skep does not wait for the join of a node
+    // that is being replaced.
     const { engine, createdAt } = machine;
     if (engine?.swarm === 'pending' && !replaced && at.now - createdAt < startupMs(desired, machine.pool))
       return { what: `${machine.id} is still joining`, recheckMs: DRAIN_RECHECK_MS };
-    // The machine cannot say which of several members of its name it is, or it has just left. One of these members may
-    // have tasks.
+    // The machine has just left, or cannot tell which of several members with its hostname it is. One of them may have
+    // tasks.
     const namesakes = swarm.members.filter((m) => m.hostname === machine.id);
     if (namesakes.some((m) => m.manager !== null)) return managerHold(machine.id, desired);
     const isNamed = namesakes.some((m) => m.state !== 'down');
     const notDown: Wait = { what: `a member named ${machine.id} is not down yet`, recheckMs: SILENCE_RECHECK_MS };
     return !isNamed ? remove(why) : machine.engine === null ? silent : notDown;
   }
-  // If its line is gone from the document, only the label of a drain tells later whose member it was.
+  // Once the server is removed from the spec, only the drain label identifies its member as managed.
   const isEmpty = isJoining(member) && member.availability === 'pause' && !hasTasks(member, swarm);
   if (isEmpty && isOurs(member, at.record.spec)) return remove(why);
   if (announced?.hold) return announced.hold;
@@ -144,8 +143,7 @@ function planLeaving(
   });
   switch (drain.kind) {
     case 'begin': {
-      // A new leader does not know yet how many tasks of a service run. That matters only when services run on this
-      // node.
+      // A new leader does not yet know the running task counts. That matters only if services run on this node.
       const isUnsure =
         swarm.members.some((m) => m.state === 'unknown' && !isJoining(m)) && awaitedOn(member, swarm).length > 0;
       const what = `the swarm does not know all its members yet; then ${machine.id} is drained`;
@@ -163,11 +161,11 @@ function planLeaving(
   }
 }
 
-/** Ends drains of skep that are no longer wanted, e.g. because the declared count rose again. */
+/** Cancels drains that skep started and no longer needs, e.g. because the declared count was raised again. */
 export function planUndoneDrains(staying: readonly Node[]): readonly Step[] {
   return staying.flatMap(({ machine, member, pool }): readonly Step[] => {
     if (!pool || !member || !isLeaving({ member }) || keptByLabel(member) !== null) return [];
-    // Its engine may be away because it is being brought up to date.
+    // Its engine may be down for an upgrade.
     if (pool.listed.length > 0 && machine.engine === null) return [];
     const { [LABEL.intent]: _i, [LABEL.since]: _s, [LABEL.strength]: _t, ...labels } = member.labels;
     return [
@@ -181,19 +179,20 @@ export function planUndoneDrains(staying: readonly Node[]): readonly Step[] {
 }
 
 /**
- * A replaced manager is removed only after another one has taken its place. A machine that was never a member has no
- * place to fill, and neither has a worker whose server is to become a manager.
+ * A replaced manager is removed only after its replacement is in place. This does not apply to a machine that never
+ * joined, or to a worker whose server is to become a manager.
  */
 function isPlaceFree(at: LiveSituation, { machine, member }: Node, leaving: readonly Member[]): boolean {
   const { desired, swarm } = at;
   if (machine.pool !== MANAGERS || !isOfManagers(member)) return false;
   const { n, reachable } = raftOf(swarm.members);
-  // When more wait than places are free, some are filled: the last server that could fill another may be among them.
+  // If more managers are waiting than seats are vacant, some seats are already filled. The last server that could fill
+  // another may be among those waiting.
   const waiting = leaving.filter((each) => isOfManagers(each) && each.role !== 'manager' && !each.manager).length;
   return reachable < n || (desired.pools[0].count - n >= waiting && mayCome(at));
 }
 
-/** Whether another machine can become a manager. All servers of a document may be there already. */
+/** Whether another machine can become a manager. All servers listed in the spec may already be in use. */
 function mayCome({ desired, infrastructure: { machines, benched = [], refused = [] } }: LiveSituation): boolean {
   const others = new Set<string>([...[...machines, ...refused].map(({ id }) => id), ...benched]);
   return desired.namedBy !== 'document' || desired.pools[0].listed.some(({ id }) => !others.has(id));
@@ -204,11 +203,11 @@ const isOfManagers = (member: Member | null): boolean => member?.labels[LABEL.po
 const hasTasks = (member: Member, swarm: SwarmView): boolean =>
   tasksOn(member.id, swarm).some((t) => t.state === 'running');
 
-/** How long a startup may take. In a pool that is no longer declared it may take as long as a manager's. */
+/** The startup timeout. An undeclared pool uses that of the managers. */
 const startupMs = ({ pools }: Desired, name: string): number =>
   (pools.find((p) => p.name === name) ?? pools[0]).health.startupTimeoutMs;
 
-/** The policy for a pool that is no longer declared: the rollout of the spec, and protected local data to be safe. */
+/** The policy for an undeclared pool: the spec's rollout settings, with local data protected as a precaution. */
 const undeclaredPolicy = ({ spec }: Desired): DrainPolicy => ({
   localData: 'Protect',
   rollout: rolloutPolicy(spec.spec.rollout, {}, 0),

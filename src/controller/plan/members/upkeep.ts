@@ -14,20 +14,18 @@ import { setNode } from '../set-node.ts';
 import { labelHold, NOTHING, type Part, type Situation } from '../situation.ts';
 
 /**
- * When skep corrects the same thing again and again, another program or person changes it back. skep waits twice as long each time, so that
- * the two do not keep each other busy. Our choice: a first mistake is corrected within a second.
+ * Exponential backoff for drift that keeps recurring because another process or person reverts the correction. The
+ * first drift is corrected within a second.
  */
 const FIRST_MS = 1_000;
 const LONGEST_MS = 5 * 60_000;
-/**
- * After a difference has stayed away for this long, skep corrects the next one at once again. Twice the longest wait.
- */
+/** The backoff resets after this long without the difference recurring. */
 const FORGET_MS = 2 * LONGEST_MS;
 
-/** What living swarm options and nodes need to be as declared. */
+/** The changes that bring swarm options and nodes in line with the spec. */
 export interface Upkeep extends Part {
   readonly drift: readonly Drift[];
-  /** The subjects that the steps correct. They are noted on the record. */
+  /** The subjects that the steps correct. Persisted on the record. */
   readonly corrected: readonly string[];
 }
 
@@ -41,16 +39,16 @@ export interface Difference {
   readonly step: Step;
 }
 
-/** When something may be corrected again, after the last time. */
+/** When the backoff after the last correction expires. */
 export function dueAt(last: ClusterRecord['corrections'][string] | undefined, now: number): number {
-  // A clock that is ahead of this one noted a time in the future. skep does not wait for it.
+  // Ignore a future timestamp written by a controller whose clock is ahead.
   if (!last || last.at > now) return now;
   return last.at + Math.min(FIRST_MS * 2 ** (last.count - 1), LONGEST_MS);
 }
 
 /**
- * Corrects a difference now, or when its pause is over. It is drift when everything was once as this same spec
- * declares.
+ * Corrects a difference now, or when its backoff expires. The difference counts as drift if this spec was once fully
+ * applied.
  */
 export function putRight(difference: Difference, { desired, record, now }: Situation): Upkeep {
   const { subject, changes, step } = difference;
@@ -65,7 +63,7 @@ export function putRight(difference: Difference, { desired, record, now }: Situa
   return { ...NO_UPKEEP, waits: [wait], drift };
 }
 
-/** Labels, availability and options were once all as this same spec declares. */
+/** Whether labels, availability and options have all matched this spec at some point. */
 export const isApplied = ({ applied }: ClusterRecord, { specHash }: Desired): boolean => applied.specHash === specHash;
 
 export function together(parts: readonly Upkeep[]): Upkeep {
@@ -78,7 +76,7 @@ export function together(parts: readonly Upkeep[]): Upkeep {
   };
 }
 
-/** Returns the corrections as the record counts them after these. Old ones are forgotten. */
+/** Returns the correction counters with these corrections added and expired entries dropped. */
 export function correctionsAfter(
   before: ClusterRecord['corrections'],
   corrected: readonly string[],
@@ -96,7 +94,7 @@ export interface OptionChange {
   readonly to: string;
 }
 
-/** Options of the living swarm that are not as declared. */
+/** Swarm options that differ from the spec. */
 export function optionChanges({ swarmOptions }: Desired, { options }: SwarmView): readonly OptionChange[] {
   const all: readonly (readonly [string, keyof LiveSwarmOptions, (value: number) => string])[] = [
     ['taskHistoryLimit', 'taskHistoryLimit', String],
@@ -108,7 +106,7 @@ export function optionChanges({ swarmOptions }: Desired, { options }: SwarmView)
   );
 }
 
-/** Sets all options in one update, at the version that was seen. */
+/** Sets all options in one update, at the observed version. */
 export function planOptions(at: Situation, swarm: SwarmView): Upkeep {
   const { desired } = at;
   const changes = optionChanges(desired, swarm).map(({ name, from, to }) => `${name} is ${from}, declared ${to}`);
@@ -122,7 +120,7 @@ export function planOptions(at: Situation, swarm: SwarmView): Upkeep {
   return putRight({ subject: 'swarm options', changes, step }, at);
 }
 
-/** Sets labels and availability of admitted nodes as declared, whoever changed them. */
+/** Reconciles the labels and availability of admitted nodes, regardless of who changed them. */
 export function planNodeUpkeep(at: Situation, staying: readonly Node[]): Upkeep {
   const parts = staying.map(({ machine, member, pool }) =>
     pool && member && isSettled(pool, member) ? upkeepOf(pool, machine, member, at) : NO_UPKEEP,
@@ -151,7 +149,7 @@ function upkeepOf(pool: DesiredPool, machine: Machine, member: Member, at: Situa
   return together([shown, putRight({ subject: `node ${member.hostname}`, changes, step }, at)]);
 }
 
-/** How a node differs from what is declared, for people; empty when it does not. */
+/** User-facing descriptions of how a node differs from the spec. */
 export function nodeChanges(
   pool: DesiredPool,
   machine: Machine,
@@ -171,8 +169,8 @@ export function nodeChanges(
 }
 
 /**
- * True: the node is Ready, does not leave, and was admitted before. A node that lost its pool label but is not paused
- * was admitted too. For managers this holds only while they are managers.
+ * Whether the node is Ready, admitted and not leaving. An unpaused node that lost its pool label counts as admitted,
+ * but in a manager pool only while it has the manager role.
  */
 export function isSettled(pool: DesiredPool, member: Member): boolean {
   if (member.state !== 'ready' || intentOf(member) !== null) return false;
@@ -180,7 +178,10 @@ export function isSettled(pool: DesiredPool, member: Member): boolean {
   return member.availability !== 'pause' && (pool.role !== 'manager' || member.role === 'manager');
 }
 
-/** An availability that neither the spec nor skep set is an operator's decision: skep keeps it, unless the spec says otherwise. */
+/**
+ * An availability that neither the spec nor skep set is an operator's decision, and is preserved unless the spec says
+ * otherwise.
+ */
 function availabilityFor(pool: DesiredPool, member: Member): Availability {
   if (pool.availability === 'drain') return 'drain';
   const isOurs = member.labels[LABEL.availability] !== undefined;
@@ -188,14 +189,13 @@ function availabilityFor(pool: DesiredPool, member: Member): Availability {
 }
 
 /**
- * The label keys that skep set on nodes of this pool and that are no longer declared. Labels that people set are not
- * among them.
+ * Label keys that skep set on this pool's nodes and that have been removed from the spec. Excludes manually set labels.
  */
 export function retired(pool: DesiredPool, { applied }: ClusterRecord): readonly string[] {
   return (applied.labels[pool.name] ?? []).filter((key) => !Object.hasOwn(pool.nodeLabels, key));
 }
 
-/** Reports a drain or pause that an operator set and that skep keeps. */
+/** Reports a manual drain or pause that skep preserves. */
 function byHand(pool: DesiredPool, member: Member, wanted: Availability): Upkeep {
   if (pool.availability === 'drain' || wanted === 'active') return NO_UPKEEP;
   const { hostname, availability } = member;

@@ -4,24 +4,24 @@ import type { InfrastructureView } from '../../../model/observed.ts';
 import type { Unreached } from '../../../model/plan.ts';
 import type { Situation } from '../situation.ts';
 
-/** Faults that count, the oldest first. */
+/** Faults that have lasted long enough to count, oldest first. */
 export const lastingFaults = ({ network }: Pick<InfrastructureView, 'network'>, now: number): readonly SeenFault[] =>
   (network?.faults ?? []).filter((fault) => isLasting(fault, now)).sort((a, b) => a.since - b.since);
 
-/** Large packets alone make no service unreachable: that is a notice. */
+/** An MTU mismatch alone does not make a service unreachable, so it is only a notice. */
 export const isOutage = ({ kind }: SeenFault): boolean => kind !== 'PacketsTooLarge';
 
-/** While a fault is young, or skep is to end one, it looks more often. Null: there is none. */
+/** A shorter polling interval while a fault is new or being repaired, otherwise null. */
 export function soonerFor({ infrastructure, now }: Situation, lost: readonly Unreached[]): number | null {
   const isYoung = infrastructure.network?.faults.some((fault) => !isLasting(fault, now));
   return isYoung || lost.some(({ isByHand }) => !isByHand) ? SOON_MS : null;
 }
 
-/** Packets get lost between servers, so that what looks lost may only be cut off. */
+/** Whether packets are being dropped between servers. Entries that appear lost may then only be a symptom of that. */
 export const isOfWays = ({ kind }: SeenFault): boolean =>
   kind === 'PacketsLost' || kind === 'EncryptedLost' || kind === 'ConnectionsLost';
 
-/** What ends a fault, when a person has to do it. */
+/** The manual remediation for a fault. */
 export function answerTo({ kind, service }: SeenFault): string {
   switch (kind) {
     case 'PacketsLost':

@@ -12,33 +12,33 @@ import { isLive, type LiveSituation, type Situation } from '../situation.ts';
 import { isOfWays, lastingFaults } from './faults.ts';
 
 /**
- * With `care.network: Mend` skep does the smallest act that ends a fault, and only that: it writes an entry of a table, which
- * costs nobody anything, or restarts the tasks of a service whose name is lost. It never restarts an engine, and drains
- * no node.
+ * With `care.network: Mend`, skep applies the smallest repair that fixes a fault: it writes the missing FDB or neighbor
+ * entry, which causes no disruption, or restarts the tasks of a service whose DNS record is missing. It never restarts
+ * an engine or drains a node.
  */
 
 export interface Mending {
   readonly steps: readonly Step[];
   /** Subjects that the steps correct, for the record. */
   readonly corrected: readonly string[];
-  /** The restarts of services that the record has to know from now on. */
+  /** The service restarts to persist on the record. */
   readonly renewals: readonly Renewal[];
-  /** When to look again, in ms. Null: there is nothing to wait for. */
+  /** Delay until the next reconciliation. Null if there is nothing to wait for. */
   readonly lookAgainMs: number | null;
 }
 
 const HOUR_MS = 3_600_000;
-/** So many services are restarted within an hour, all together. Our choice: the cause is elsewhere then. */
+/** Maximum service restarts per hour, across all services. Needing more indicates a different cause. */
 const MOST_RENEWALS = 3;
-/** When so many services have lost their names, the cause is elsewhere too. Our choice. */
+/** If this many services lack DNS records, the cause is not in the services. */
 const MOST_CONCERNED = 4;
-/** A restart that did not happen within this time after its note is given up. It counts all the same. */
+/** A persisted restart that has not started within this time is abandoned, but still counts toward the limit. */
 const BEGINS_WITHIN_MS = 60_000;
 const NEXT_MS = 50;
-/** What was put right is looked at so soon. */
+/** Delay before a repair is verified. */
 const CHECK_MS = 1_000;
 
-/** @param isCalm every node is there, and nothing else is to be done */
+/** @param isCalm all nodes are present and no other work is pending */
 export function planMending(at: Situation, isCalm: boolean): Mending {
   const renewals = recentIn(at);
   const nothing = { steps: [], corrected: [], renewals, lookAgainMs: null };
@@ -58,7 +58,7 @@ export function planMending(at: Situation, isCalm: boolean): Mending {
       steps: [...ways.steps, { kind: 'restart-service', service: id, name, version, why }],
     };
   }
-  // Docker calls a service updating only a moment after it was changed.
+  // Docker reports a service as updating only shortly after the change.
   const isBusy = renewals.some((one) => at.now - one.at < BEGINS_WITHIN_MS || serviceOf(one.service, at)?.updating);
   const next =
     isCalm && !isStorm(at, renewals) && !isBusy ? lost.find((fault) => isNext(fault, at, renewals)) : undefined;
@@ -68,7 +68,10 @@ export function planMending(at: Situation, isCalm: boolean): Mending {
   return { ...ways, renewals: [...renewals, note], lookAgainMs: NEXT_MS };
 }
 
-/** The cause is not the services. Nothing is restarted for it. Young faults count too: a storm does not reach all in one look. */
+/**
+ * Whether the fault is too widespread for service restarts to help. New faults count too, because a widespread fault
+ * does not appear everywhere in one probe.
+ */
 function isStorm({ infrastructure }: Situation, renewals: readonly Renewal[]): boolean {
   const faults = infrastructure.network?.faults ?? [];
   const names = faults.filter(({ kind }) => kind === 'NameLost');
@@ -80,14 +83,16 @@ const mends = ({ desired }: Pick<Situation, 'desired'>): boolean => desired.spec
 const serviceOf = (id: string | undefined, { swarm }: LiveSituation): ServiceView | undefined =>
   swarm.services.find((service) => service.id === id);
 
-/** One step for each server that has lost ways. safety.md 5: none for one with `skep.hold`. */
+/**
+ * One step for each server with missing FDB or neighbor entries. safety.md 5: nodes labelled `skep.hold` are skipped.
+ */
 function mendWays({ infrastructure, nodes, record, now }: LiveSituation): Omit<Mending, 'renewals'> {
   const entries = lastingFaults(infrastructure, now).flatMap((fault) => fault.entries ?? []);
   const mended = nodes.flatMap(({ machine, member }) => {
     const its = entries.filter(({ on }) => on === member?.id);
     const subject = `ways of ${machine.id}`;
     const last = record.corrections[subject];
-    // The next look has to show first what the last act did.
+    // Wait for the next probe to show the effect of the previous repair.
     const isDue = !last || now >= dueAt(last, now) + (last.at <= now ? SOON_MS : 0);
     const why = 'it does not reach them, though Docker shows all green';
     const step: Step = { kind: 'mend-way', machine: machine.id, entries: its, why };
@@ -102,21 +107,24 @@ function mendWays({ infrastructure, nodes, record, now }: LiveSituation): Omit<M
   };
 }
 
-/** Whether a service may be restarted now for its lost name, at most once an hour. */
+/** Whether a service may be restarted now to restore its DNS record. At most once an hour. */
 function isNext(fault: SeenFault, at: LiveSituation, renewals: readonly Renewal[]): boolean {
   const service = serviceOf(fault.service?.id, at);
-  // What nobody confirms any more would restart the service each hour.
+  // A fault that no probe confirms any more would otherwise restart the service every hour.
   if (fault.isUnheard) return false;
   if (!service || renewals.some((one) => one.service === service.id) || refusal(service, at.swarm) !== null)
     return false;
   return isItsTime(fault, at);
 }
 
-/** Where no node finds a service, its restart takes nothing from anybody. Others wait for a window. */
+/**
+ * A service that no node can resolve can be restarted without further harm. Other restarts wait for a maintenance
+ * window.
+ */
 const isItsTime = ({ isLostToAll }: SeenFault, at: Situation): boolean =>
   isLostToAll === true || outsideWindow(at, '') === null;
 
-/** Why skep does not restart the tasks of this service. Null: it may. */
+/** Why skep must not restart this service's tasks, or null if it may. */
 function refusal(service: ServiceView, swarm: SwarmView): string | null {
   const { mode, updating, localData, labels } = service;
   if (mode !== 'replicated' && mode !== 'global') return 'it is a job';
@@ -125,7 +133,9 @@ function refusal(service: ServiceView, swarm: SwarmView): string | null {
   return updating || isUpdatePaused(service, swarm) ? 'its update is not over' : null;
 }
 
-/** What skep does about a fault. `waits`: it needs a maintenance window for that. Null: nothing, and a person has to. */
+/**
+ * How skep will repair a fault, or null if an operator must. `waits` is true if the repair needs a maintenance window.
+ */
 export function mendingOf(
   fault: SeenFault,
   at: Situation,

@@ -6,14 +6,17 @@ import { isNow } from '../rollout/pace.ts';
 import { type Part, type Situation, SLOW_RECHECK_MS } from '../situation.ts';
 import { answerTo, isOfWays } from './faults.ts';
 
-/** After this time a person is asked for help. Our choice. */
+/** After this long, the wait becomes a hold that needs an operator. */
 const PATIENCE_MS = 60_000;
 
-/** skep drained the node to upgrade or restart it, and is done with that. Nodes that another one replaces never are. */
+/**
+ * Whether skep drained the node for an upgrade or reboot that has now finished. Never true for a node that is being
+ * replaced.
+ */
 export const isReturning = ({ machine, member, pool }: Node): boolean =>
   member !== null && intentOf(member) === 'replace' && (pool?.listed.length ?? 0) > 0 && machine.stale === undefined;
 
-/** Nodes that may take tasks again, and why others may not yet. */
+/** The nodes that may be reactivated, and why the others may not be yet. */
 export interface Returning extends Pick<Part, 'holds' | 'waits'> {
   readonly free: readonly Node[];
 }
@@ -28,9 +31,9 @@ export function judgeReturning(nodes: readonly Node[], at: Situation): Returning
 }
 
 /**
- * A node that was upgraded or restarted, and is still drained, takes tasks again only when its packets reach others:
- * rules of a firewall that nobody saved are gone after a restart. Null: it may take tasks. What the rollout met when it
- * began does not count, nor does a question without an answer.
+ * An upgraded or rebooted node stays drained until its packets reach other nodes, because unsaved firewall rules are
+ * lost in a reboot. Returns null if the node may be reactivated. Faults that predate the rollout and unanswered probes
+ * are ignored.
  */
 function obstacleTo(node: Node, { infrastructure: { network }, record, now }: Situation): Wait | Hold | null {
   const { machine, member } = node;

@@ -7,7 +7,7 @@ import type { Situation } from '../situation.ts';
 import { answerTo, isOutage, lastingFaults } from './faults.ts';
 import { mendingOf } from './mend.ts';
 
-/** What nodes do not reach now, and who ends that. */
+/** Current network outages, each with its automatic or manual remediation. */
 export function unreached(at: Situation): readonly Unreached[] {
   const { infrastructure, swarm, now } = at;
   const nameOf = (node: string): string => swarm?.members.find(({ id }) => id === node)?.hostname ?? node;
@@ -27,7 +27,10 @@ export function unreached(at: Situation): readonly Unreached[] {
     });
 }
 
-/** Tasks that a person restarts may start on another node, without their data. Empty: they have none, or stay. */
+/**
+ * Advice to pin the service first, because manually restarted tasks may start on another node without their data. Empty
+ * if they have no data or cannot move.
+ */
 function beforeRestart({ service }: SeenFault, { swarm, nodes }: Situation): string {
   if (!service || swarm === null) return '';
   const homes = nodes.flatMap(({ machine, member }) =>

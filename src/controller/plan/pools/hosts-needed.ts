@@ -7,10 +7,10 @@ import type { Node } from '../nodes.ts';
 import type { Situation } from '../situation.ts';
 
 /**
- * The pools that lack machines while the document lists no free one, each with what prevents skep from taking its
- * machines.
- * @param counted nodes that count for their pools
- * @param growing the steps that take machines now
+ * Holds for pools that lack machines while the spec lists no free host, each with the reasons why its listed hosts
+ * cannot be used.
+ * @param counted nodes that count toward their pool's size
+ * @param growing the steps that add machines in this batch
  */
 export function hostsNeeded(at: Situation, counted: readonly Node[], growing: readonly Step[]): readonly Hold[] {
   if (!areTheirs(at.desired.spec.spec.provider)) return [];
@@ -21,7 +21,7 @@ export function hostsNeeded(at: Situation, counted: readonly Node[], growing: re
   });
 }
 
-/** A host that the document lists for this pool still leaves its old place, and skep may take it again soon. */
+/** Whether a host listed for this pool is still leaving its previous role and will soon be available. */
 function isComing(pool: DesiredPool, { infrastructure, swarm }: Situation, counted: readonly Node[]): boolean {
   const members = (swarm?.members ?? []).map(({ hostname }) => hostname);
   const here = new Set<string>([...infrastructure.machines.map(({ id }) => id), ...members]);

@@ -19,7 +19,7 @@ import { byWorth } from '../members/leavers.ts';
 import { isAdmitted, isLeaving, keptByLabel, type Node } from '../nodes.ts';
 import type { LiveSituation } from '../situation.ts';
 
-/** A pool from which up to `most` nodes may go. */
+/** A pool from which up to `most` nodes may be removed. */
 export interface Ask {
   readonly pool: DesiredPool;
   readonly here: readonly Node[];
@@ -28,17 +28,17 @@ export interface Ask {
 
 export interface Idle {
   readonly nodes: readonly Node[];
-  /** Why no further node can go. Null: none was asked for, or there is none. */
+  /** Why no further node can be removed. Null if none was requested or none remains. */
   readonly objection: string | null;
 }
 
-/** How many nodes with tasks go together at most, and how many are tried in vain. Each costs a search for room. */
+/** Limits on the nodes with tasks that are removed together, and on failed attempts. Each costs a placement search. */
 const TOGETHER = 10;
 const IN_VAIN = 5;
 
 /**
- * The nodes that can go together without an operator's request: no service goes dark, no data is lost, and the tasks of all
- * of them find room elsewhere. By pool.
+ * The nodes, by pool, that the autoscaler can remove together: no service has an outage, no data is lost, and all their
+ * tasks fit elsewhere.
  */
 export function idleIn(asks: readonly Ask[], at: LiveSituation): ReadonlyMap<string, Idle> {
   const { swarm, desired } = at;
@@ -52,7 +52,7 @@ export function idleIn(asks: readonly Ask[], at: LiveSituation): ReadonlyMap<str
       for (const node of emptiestFirst(here, swarm)) {
         if (nodes.length >= most || moved >= TOGETHER || inVain >= IN_VAIN) break;
         const { member } = node;
-        // A node that never took tasks, or that is drained already, needs no leave.
+        // A node that never accepted tasks or is already draining needs no checks.
         const why = member && isAdmitted(node) && !isLeaving(node) ? whyStays(node, member, pool, swarm, others) : null;
         if (why === null) nodes.push(node);
         if (why === null && tasksHere(node, swarm) > 0) moved += 1;
@@ -69,7 +69,7 @@ const NO_ROOM = 'the others have no room for the tasks of one more';
 const tasksHere = ({ member }: Node, swarm: SwarmView): number =>
   member ? tasksOn(member.id, swarm).filter(isThere).length : 0;
 
-/** Those that leave already, or never served, come before all others. */
+/** Nodes that are already leaving or were never admitted sort first. */
 function emptiestFirst(here: readonly Node[], swarm: SwarmView): readonly Node[] {
   const tasks = new Map(here.map((n) => [n, isLeaving(n) || !isAdmitted(n) ? -1 : tasksHere(n, swarm)]));
   return [...byWorth(here, new Set())].sort((a, b) => (tasks.get(a) ?? 0) - (tasks.get(b) ?? 0));
@@ -84,11 +84,11 @@ function whyStays({ machine }: Node, member: Member, pool: DesiredPool, swarm: S
 }
 
 interface Others {
-  /** Moves all tasks of this node to those that stay. Returns why it cannot, and then moves none. */
+  /** Moves all of this node's tasks to the remaining nodes. On failure, moves none and returns the reason. */
   take(member: Member): string | null;
 }
 
-/** The nodes that stay, as they are when more and more others have left. */
+/** Simulates the remaining nodes as others are removed one by one. */
 function createOthers(swarm: SwarmView, isWindowDeclared: boolean): Others {
   const services = new Map(swarm.services.map((service) => [service.id, service]));
   const rooms = new Map(roomsOf(swarm.members.filter(takesTasks), swarm).map((room) => [room.member.id, room]));
@@ -97,7 +97,7 @@ function createOthers(swarm: SwarmView, isWindowDeclared: boolean): Others {
     if (state === 'running' && desired === 'running') running.set(serviceId, (running.get(serviceId) ?? 0) + 1);
   const stopped = new Map<string, number>();
 
-  /** With those that moved here before. Global services follow their nodes. */
+  /** Includes tasks that were moved here earlier. Excludes global services, which follow their nodes. */
   const tasksIn = (room: Room): readonly ServiceView[] =>
     [...room.tasks].flatMap(([id, count]) => {
       const service = services.get(id);
@@ -144,8 +144,8 @@ function load({ tasks }: Room): number {
 }
 
 /**
- * Places tasks as Docker does: where the fewest of their service are, then the fewest of all. Small ones come first,
- * which leaves the least room for the others. Null: one finds none.
+ * Places tasks as Docker does: on the node with the fewest tasks of that service, then the fewest overall. Small tasks
+ * go first, which is the worst case for the others. Null if a task does not fit.
  */
 function spread(tasks: readonly ServiceView[], rooms: ReadonlyMap<NodeId, Room>): readonly Room[] | null {
   const changed = new Map<NodeId, Room>();

@@ -17,9 +17,9 @@ import { hostsNeeded } from './hosts-needed.ts';
 const ALPHABET = 'abcdefghijklmnopqrstuvwxyz0123456789';
 
 /**
- * Names for new machines, `<cluster>-<pool>-<4 chars>`. The same cluster, pool and salt give the same names in the same
- * order. So a creation that is repeated after a lost answer finds the machine that it made. The salt (the record's
- * revision) rises with every change, so a later machine does not get the name of a dead one.
+ * Names for new machines, `<cluster>-<pool>-<4 chars>`. Names are deterministic for a cluster, pool and salt, which
+ * makes creation idempotent after a lost response. The salt (the record's revision) increases with every change, so a
+ * dead machine's name is not reused.
  */
 export function freshNames(
   at: { readonly cluster: ClusterName; readonly pool: string; readonly salt: number },
@@ -41,20 +41,20 @@ export interface Growth {
   /** The pools that may grow. */
   readonly pools: readonly DesiredPool[];
   readonly machines: readonly Machine[];
-  /** Machines that still exist and no longer count for their pools. Others take their places while they go. */
+  /** Machines that still exist but no longer count toward their pool's size. They are replaced while they leave. */
   readonly going: readonly Machine[];
-  /** Salt of new names: the record's revision. */
+  /** The salt for new names: the record's revision. */
   readonly salt: number;
   readonly taken: ReadonlySet<string>;
-  /** How many machines above the declared count are wanted, by pool. */
+  /** The number of machines wanted above the declared count, by pool. */
   readonly surge: ReadonlyMap<string, number>;
-  /** The name that the record keeps for the first manager while there is no swarm. Null after that. */
+  /** The name reserved on the record for the first manager. Null once the swarm exists. */
   readonly founder: MachineId | null;
 }
 
-/** The machines that pools lack, all in one batch. Each goes to the zone with the fewest machines of its pool. */
+/** Creates all missing machines in one batch, each in the zone with the fewest machines of its pool. */
 export function planGrowth(ask: Growth): readonly Step[] {
-  /** Includes the machines that this batch takes, since a spare of the document can serve only one pool. */
+  /** Includes machines claimed in this batch, because a standby host can serve only one pool. */
   const taken = new Set(ask.taken);
   return ask.pools.flatMap((pool): readonly Step[] => {
     const have = ask.machines.filter((m) => m.pool === pool.name);
@@ -62,7 +62,7 @@ export function planGrowth(ask: Growth): readonly Step[] {
     const missing = pool.count + surge - have.length;
     if (missing <= 0) return [];
     const why = `${pool.name}: ${pool.count} declared, ${have.length} there${surge > 0 ? `, ${surge} more to replace outdated ones` : ''}`;
-    // A provider that makes machines by count stops counting a machine as soon as it terminates it.
+    // A provider that manages machines by count stops counting one as soon as it starts terminating it.
     const going = ask.going.filter((m) => m.pool === pool.name && m.leaving?.cause !== 'terminating');
     const count = pool.count + surge + going.length;
     const name = { skep: requests, provider: unnamed, document: listed }[ask.desired.namedBy];
@@ -73,7 +73,7 @@ export function planGrowth(ask: Growth): readonly Step[] {
   });
 }
 
-/** What is asked of the provider for a machine of this pool. Each field of a pool that reaches its machines goes through here. */
+/** The provider request for a machine of this pool. Every pool field that affects machines passes through here. */
 export const requestFor = (pool: DesiredPool, id: MachineId, zone: string): MachineRequest => ({
   id,
   pool: pool.name,
@@ -81,26 +81,21 @@ export const requestFor = (pool: DesiredPool, id: MachineId, zone: string): Mach
   hash: pool.machineHash,
 });
 
-/**
- * The name of the first manager of a new cluster. Null: the provider names its machines, so the name is not known yet.
- */
+/** The name of a new cluster's first manager. Null if the provider assigns names. */
 export function founderName(desired: Desired, salt: number, taken: ReadonlySet<string>): MachineRequest['id'] | null {
   if (desired.namedBy === 'document') return desired.pools[0].listed[0]?.id ?? null;
   if (desired.namedBy !== 'skep') return null;
   return freshNames({ cluster: desired.cluster, pool: MANAGERS, salt }, taken, 1)[0] ?? null;
 }
 
-/** Machines that the provider will name. Until they exist, skep names them after their pool. */
+/** Requests for machines that the provider will name, with placeholder names based on the pool. */
 function unnamed({ taken }: Growth, pool: DesiredPool, missing: number): readonly MachineRequest[] {
   const names = Array.from({ length: missing + taken.size }, (_, i) => `new ${pool.name} ${i + 1}` as MachineId);
   const free = names.filter((name) => !taken.has(name)).slice(0, missing);
   return free.map((id) => requestFor(pool, id, ''));
 }
 
-/**
- * The next free machines, in the order of the document. If there are none, the pool stays as it is until a machine is
- * free.
- */
+/** The next free hosts, in spec order. If there are none, the pool does not grow until one is free. */
 function listed({ taken }: Growth, pool: DesiredPool, missing: number): readonly MachineRequest[] {
   const free = pool.listed.filter(({ id }) => !taken.has(id)).slice(0, missing);
   return free.map(({ id, zone }) => requestFor(pool, id, zone));
@@ -119,9 +114,9 @@ function requests(
   return [...first, ...fresh].slice(0, missing).map((id, i) => requestFor(pool, id, zones[i] ?? ''));
 }
 
-/** The zones of the next machines of a pool: each goes where the fewest are. */
+/** The zones for a pool's next machines, choosing the zone with the fewest each time. */
 export function nextZones(pool: DesiredPool, have: readonly Machine[], count: number): readonly string[] {
-  // A provider may know no zones. Then all machines are in one zone without a name.
+  // If the provider has no zones, all machines are in one unnamed zone.
   const zones = pool.zones.length > 0 ? pool.zones : [''];
   const perZone = new Map(zones.map((zone) => [zone, have.filter((m) => m.zone === zone).length]));
   return Array.from({ length: count }, () => {
@@ -132,7 +127,7 @@ export function nextZones(pool: DesiredPool, have: readonly Machine[], count: nu
 }
 
 /**
- * The digests of the held changes of the infrastructure that an operator confirmed. Each change needs its own confirmation.
+ * Digests of the held infrastructure changes that an operator has confirmed. Each change needs its own confirmation.
  */
 function confirmedIn({ held = [] }: SharedInfrastructure, { intents }: ClusterRecord): readonly string[] {
   const words = new Set(intents.flatMap(({ kind, change }) => (kind === 'confirm-change' ? [change] : [])));
@@ -144,7 +139,7 @@ function unconfirmed(shared: SharedInfrastructure, record: ClusterRecord): reado
   return (shared.held ?? []).filter(({ digest }) => !confirmed.includes(digest));
 }
 
-/** True when the waiting changes would correct all differences. */
+/** Whether the unconfirmed changes account for all differences. */
 function isOnlyHeld({ differences }: SharedInfrastructure, waiting: readonly HeldChange[]): boolean {
   const theirs = new Set(waiting.flatMap((change) => change.differences));
   return waiting.length > 0 && differences.every((difference) => theirs.has(difference));
@@ -159,20 +154,20 @@ const heldChange = ({ digest, what, why }: HeldChange, { cluster }: ClusterRecor
   ask: 'confirm-change',
 });
 
-/** What the other parts of the plan decided about the number of machines. */
+/** Machine counts decided by other parts of the planner. */
 export interface MachineCounts {
-  /** The nodes that count for their pools: skep makes no machines in their place. */
+  /** The nodes that count toward their pool's size and need no replacement. */
   readonly counted: readonly Node[];
-  /** How many machines above the declared count each pool has for a while. */
+  /** The number of temporary machines above the declared count, by pool. */
   readonly surge: ReadonlyMap<string, number>;
 }
 
-/** How often skep looks at a change that is under way: a stack takes half a minute or more. Our choice. */
+/** Polling interval for a change in progress. A CloudFormation stack takes 30 s or more. */
 const UNDER_WAY_RECHECK_MS = 3_000;
 
 /**
- * Plans the shared infrastructure, and the machines that are missing. When the provider makes machines from the
- * infrastructure by itself, none is made until that is as declared: it would be made as declared before.
+ * Plans the shared infrastructure and the missing machines. If the provider creates machines from that infrastructure,
+ * creation waits until it matches the spec, because they would otherwise get the previous configuration.
  */
 export function planMachines(at: Situation, wanted: MachineCounts): Part {
   const { shared } = at.infrastructure;
@@ -220,9 +215,9 @@ function planInfrastructure({ desired, record, infrastructure, nodes, swarm }: S
 }
 
 /**
- * Members that serve in a pool, though the look at the servers did not know it. Only managers say that a silent server
- * without a pool in the document serves, and none of them may have answered that look in time. Another server in its
- * place would be one too many.
+ * Members that serve in a pool but were missing from the provider's observation. For an unreachable server with no pool
+ * in the spec, only the managers know that it serves, and none may have responded in time. Replacing it would add a
+ * surplus server.
  */
 function unseenServers({ desired, infrastructure, swarm }: Situation): readonly Member[] {
   if (!areTheirs(desired.spec.spec.provider)) return [];
@@ -254,7 +249,7 @@ function planMissing(at: Situation, { counted, surge }: MachineCounts, unseen: r
   });
 }
 
-/** The names that no new machine can have. */
+/** Names that are unavailable for new machines. */
 export function takenNames({ infrastructure, swarm }: Situation): ReadonlySet<string> {
   const { machines, benched = [], refused = [] } = infrastructure;
   return new Set([
@@ -266,13 +261,13 @@ export function takenNames({ infrastructure, swarm }: Situation): ReadonlySet<st
 }
 
 /**
- * A living cluster grows only with its quorum. Without it no new node can join, and the stopped nodes may come back.
+ * A running cluster grows only while it has a quorum. Without one, no node can join, and the stopped nodes may return.
  */
 export const hasQuorum = (swarm: SwarmView | null): boolean => swarm !== null && raftOf(swarm.members).margin >= 0;
 
 /**
- * Published ports lead to these nodes. While the swarm does not answer, the ports stay as they are, because its tasks
- * run on.
+ * The targets of published ports. While the swarm is unreachable the ports are left unchanged, because its tasks keep
+ * running.
  */
 export function readyAddresses(nodes: readonly Node[]): readonly string[] {
   const ready = nodes.filter((n) => isAdmitted(n) && n.member?.state === 'ready' && n.member.availability !== 'drain');

@@ -13,24 +13,24 @@ import { hasQuorum } from './machines.ts';
 import { type Growth, growthFor, isUndecided, type PoolSoFar, sampleNode, sum } from './waiting.ts';
 
 /**
- * How many nodes those pools have whose `count` is a range. A pool grows for tasks that find no room, never for load:
- * Docker moves no running task to a new node. It shrinks when fewer nodes were enough for `idleAfter`. The numbers are
- * written on the record, and the next plan acts on them.
+ * Autoscaling for pools whose `count` is a range. A pool scales up for unschedulable tasks, never for load, because
+ * Docker does not move running tasks to a new node. It scales down once fewer nodes have sufficed for `idleAfter`. The
+ * sizes are persisted on the record, and the next plan acts on them.
  */
 export interface Sized {
-  /** For the record. Undefined: no pool has a range. */
+  /** The sizes to persist. Undefined if no pool has a range. */
   readonly sizes?: PoolSizes;
-  /** What skep does about the number of nodes, for people, by pool. */
+  /** The user-facing autoscaling status, by pool. */
   readonly says: Readonly<Record<string, string>>;
-  /** When to look again without a hint. Null: at the next resync. */
+  /** Delay until the next reconciliation. Null to wait for the next resync. */
   readonly lookAgainMs: number | null;
 }
 
-/** How soon skep looks again while Docker decides about new tasks: it tells nobody when it has. Our choice. */
+/** Polling interval while Docker is scheduling new tasks, because it emits no event when it has finished. */
 const UNDECIDED_MS = 1_000;
 
 /**
- * @param counted the nodes that count for their pools
+ * @param counted the nodes that count toward their pool's size
  * @param isRolling outdated nodes are being replaced
  */
 export function planSizes(at: Situation, counted: readonly Node[], isRolling: boolean): Sized {
@@ -43,7 +43,7 @@ export function planSizes(at: Situation, counted: readonly Node[], isRolling: bo
   const growth = growthFor(pools, at);
   const isOpen = at.mayShrink && !isRolling && outsideWindow(at, '') === null;
   const judged = isOpen ? ranged.filter((one) => mayShrink(one, before.get(one), growth, at.now)) : [];
-  // Pools grow in the order of the file, and shrink in the opposite one.
+  // Pools scale up in spec order, and scale down in reverse order.
   const asks = judged.map(({ pool, here }) => ({ pool, here, most: here.length - fewest(pool, at) })).reverse();
   const idle = idleIn(asks, at);
   const after = new Map(
@@ -83,45 +83,45 @@ function soFar(pool: DesiredPool, counted: readonly Node[], { record, now }: Sit
   return { pool, here, joining, missing, isLate: joining.length < outside.length || missing < lacking };
 }
 
-/** The size on the record. A new range begins with the machines that are there, and a changed one holds at once. */
+/** The persisted size. A new range starts from the existing machines, and a changed range applies immediately. */
 function sizeBefore({ pool, here }: PoolSoFar, { record, now }: Situation): PoolSize {
   const known = record.sizes?.[pool.name];
   const count = known || !pool.range ? pool.count : within(pool.range, here.length);
   return known?.count === count ? known : { ...known, count, most: count, since: now };
 }
 
-/** What an operator asked for until some time. */
+/** The operator's active scale request for this pool. */
 const askedFor = ({ name }: DesiredPool, { record, now }: Situation): Intent | undefined =>
   record.intents.find((intent) => intent.size?.pool === name && isScaling(intent, record, now));
 
-/** The least that the pool may have: its `min`, or what an operator asked for. */
+/** The pool's minimum size: its `min`, or the operator's request. */
 const fewest = (pool: DesiredPool, at: Situation): number =>
   pool.range ? within(pool.range, askedFor(pool, at)?.size?.count ?? 0) : 0;
 
-/** Whether fewer nodes may be enough. While any node comes or is not well, all count as needed. */
+/** Whether to evaluate a scale-down. While any node is starting or unhealthy, all count as needed. */
 function mayShrink(one: PoolSoFar, was: PoolSize | undefined, growth: Growth, now: number): boolean {
   const { pool, here, joining, missing } = one;
   if (joining.length + missing > 0 || growth.wanted.has(pool.name)) return false;
-  // All were needed a moment ago: until that is long enough ago, the answer changes nothing.
+  // All nodes were needed recently, so the result cannot matter until the idle period has elapsed.
   if (here.length <= pool.count && was?.most === pool.count && now - was.since < idleMs(one)) return false;
   return here.every((node) => isAvailable(node) || isLeaving(node) || !isAdmitted(node));
 }
 
 function neededIn({ pool, here }: PoolSoFar, { more }: Growth, idle: Idle | undefined, at: Situation): number {
-  // A node that was to go may be needed again. So the nodes that are there count here, not those on the record.
+  // A node marked for removal may be needed again, so use the actual count rather than the persisted one.
   const enough = idle ? here.length - idle.nodes.length : pool.count + (more.get(pool.name) ?? 0);
   return Math.min(pool.range?.max ?? enough, Math.max(enough, fewest(pool, at)));
 }
 
 /**
- * A pool grows at once. It shrinks when `idleAfterMs` is over, to the most that was needed in that time. So a node goes
- * one to two such times after it was last needed.
+ * Scales up immediately. Scales down after `idleAfterMs`, to the peak demand in that period, so a node is removed one
+ * to two periods after it was last needed.
  */
 function sizeAfter(was: PoolSize, need: number, idleAfterMs: number, now: number): PoolSize {
   if (need > was.count) return { ...was, count: need, most: need, since: now };
   const most = Math.max(was.most, need);
   if (now - was.since < idleAfterMs) return { ...was, most };
-  // `since` alone is no reason to write the record.
+  // A change of `since` alone should not cause a record write.
   return most === was.count && need === most ? was : { ...was, count: most, most: need, since: now };
 }
 
@@ -133,7 +133,7 @@ function withFacts(next: PoolSize, was: PoolSize, one: PoolSoFar, { waiting }: G
   return isSameJson(size, was) ? was : { ...size, ...(node && { node }) };
 }
 
-/** e.g. `5 of 2–10 nodes; 2 more come, no room yet for 6 tasks of api`. */
+/** The user-facing autoscaling status of one pool: its size, its range and any pending change. */
 function sentence(
   { pool, here, joining, missing, isLate }: PoolSoFar,
   { count, most, since }: PoolSize,

@@ -7,42 +7,45 @@ import { HOLD_BACK, intentOf, isAdmitted, type Node, ownLabels } from '../nodes.
 import type { LiveSituation } from '../situation.ts';
 import { nextZones, takenNames } from './machines.ts';
 
-/** A pool with its nodes and those on their way. */
+/** A pool with its existing and pending nodes. */
 export interface PoolSoFar {
   readonly pool: DesiredPool;
-  /** The nodes that count for it. */
+  /** The nodes that count toward its size. */
   readonly here: readonly Node[];
-  /** Of these, the ones that join and still have time for it. Tasks can wait for them. */
+  /** Those that are joining and within their startup timeout. Pending tasks can wait for them. */
   readonly joining: readonly Node[];
-  /** How many machines were asked for that are still to be made. Tasks can wait for them too. */
+  /** The number of requested machines not created yet. Pending tasks can wait for them too. */
   readonly missing: number;
-  /** A machine should have been there before now. Nothing waits for this pool. */
+  /** A machine is overdue, so no task waits for this pool. */
   readonly isLate: boolean;
 }
 
-/** How many tasks of each service. */
+/** Task count by service. */
 export type Tasks = ReadonlyMap<ServiceView, number>;
 
 export interface Growth {
-  /** How many more nodes each pool needs, by its name. */
+  /** The number of additional nodes needed, by pool name. */
   readonly more: ReadonlyMap<string, number>;
-  /** Tasks without a node. */
+  /** Pending tasks that have no node. */
   readonly waiting: Tasks;
-  /** The pools on whose nodes a task could run that has none, by name. */
+  /** Names of the pools whose nodes could run a pending task. */
   readonly wanted: ReadonlySet<string>;
 }
 
-/** Docker has not looked for a node yet. */
+/** Docker has not tried to schedule the task yet. */
 export const isUndecided = ({ nodeId, state }: TaskView): boolean =>
   nodeId === null && (state === 'new' || state === 'allocated');
 
-/** Jobs are to be `complete`. A task that waits for its predecessor's end is to be `ready`, and needs no room of its own. */
+/**
+ * Job tasks have the desired state `complete`. A task that is waiting for its predecessor to exit has `ready`, and
+ * needs no capacity of its own.
+ */
 const isWaiting = ({ nodeId, state, desired }: TaskView): boolean =>
   nodeId === null && state === 'pending' && (desired === 'running' || desired === 'complete');
 
 /**
- * The new nodes that waiting tasks need, by skep's own arithmetic: Docker's reason names only the first check that each
- * node fails. A task that a new node would not help gets none.
+ * Computes the new nodes that pending tasks need. skep simulates placement itself, because Docker's message names only
+ * the first filter that each node fails. No node is added for a task that it would not help.
  */
 export function growthFor(pools: readonly PoolSoFar[], at: LiveSituation): Growth {
   const { swarm } = at;
@@ -54,7 +57,7 @@ export function growthFor(pools: readonly PoolSoFar[], at: LiveSituation): Growt
     one.pool.availability === 'active' ? emptyNodes(one, 0, one.missing, at) : [],
   );
   const homeless = pack(waiting, [...roomsOf(open, swarm), ...coming]).left;
-  // By our arithmetic there may be room for a task that Docker refuses.
+  // Docker may refuse a task that fits according to the simulation.
   const refused = counted(
     without.filter(({ detail }) => detail?.startsWith('no suitable node')),
     swarm,
@@ -77,7 +80,7 @@ export function growthFor(pools: readonly PoolSoFar[], at: LiveSituation): Growt
 
 export const sum = (tasks: Tasks): number => [...tasks.values()].reduce((all, count) => all + count, 0);
 
-/** Global services are left out: they follow their nodes. */
+/** Excludes global services, which follow their nodes. */
 function counted(tasks: readonly TaskView[], { services }: SwarmView): Tasks {
   const byId = new Map(services.map((service) => [service.id, service]));
   const counts = new Map<ServiceView, number>();
@@ -89,8 +92,8 @@ function counted(tasks: readonly TaskView[], { services }: SwarmView): Tasks {
 }
 
 /**
- * Whether the task would really run there (swarmkit, scheduler/filter.go, PlatformFilter). The devices of a
- * new node are not known before, so no pool grows for them.
+ * Whether the task could run on the node (swarmkit, scheduler/filter.go, PlatformFilter). A new node's devices are not
+ * known in advance, so no pool scales up for them.
  */
 function holds(room: Room, service: ServiceView): boolean {
   const { os, arch } = room.member.platform;
@@ -103,7 +106,7 @@ function holds(room: Room, service: ServiceView): boolean {
 
 const registryArch = (arch: string): string => ({ x86_64: 'amd64', aarch64: 'arm64' })[arch] ?? arch;
 
-/** Puts tasks into rooms, the largest first. `used`: how many rooms it takes, from the first to the last in use. */
+/** First-fit decreasing bin packing. `used` is the number of nodes up to and including the last one used. */
 function pack(tasks: Tasks, rooms: readonly Room[]): { readonly left: Tasks; readonly used: number } {
   const now = [...rooms];
   const left = new Map<ServiceView, number>();
@@ -130,8 +133,8 @@ function pack(tasks: Tasks, rooms: readonly Room[]): { readonly left: Tasks; rea
 }
 
 /**
- * What a node of the pool has. Null: none was ever seen. Then it counts as large enough for all, so that one is made,
- * and the next look knows.
+ * The resources and platform of a typical node in the pool. Null if none has been observed. Capacity then counts as
+ * unlimited, so that one node is created and can be measured.
  */
 export function sampleNode({ pool, here }: PoolSoFar): PoolSize['node'] | null {
   const known = here.filter((node) => isAdmitted(node) && node.member?.state === 'ready');
@@ -139,7 +142,10 @@ export function sampleNode({ pool, here }: PoolSoFar): PoolSize['node'] | null {
   return member ? { machineHash: pool.machineHash, resources: member.resources, platform: member.platform } : null;
 }
 
-/** The joining nodes, and the next `count` machines after `skipped` others, as if they were there, with no task but the global ones. */
+/**
+ * Simulated capacity, with only global tasks, of the joining nodes and of the next `count` machines after `skipped`
+ * others.
+ */
 function emptyNodes(one: PoolSoFar, skipped: number, count: number, at: LiveSituation): readonly Room[] {
   const { pool, here, joining } = one;
   const { swarm, record } = at;
@@ -173,7 +179,7 @@ function emptyNodes(one: PoolSoFar, skipped: number, count: number, at: LiveSitu
   );
 }
 
-/** The zones of the next machines. A document that lists its machines may have fewer. */
+/** The zones of the next machines. A spec that lists its hosts may provide fewer than requested. */
 function nextPlaces({ pool, here }: PoolSoFar, skipped: number, count: number, at: LiveSituation): readonly string[] {
   const names = takenNames(at);
   const machines = here.map(({ machine }) => machine);

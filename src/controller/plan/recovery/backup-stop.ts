@@ -5,9 +5,9 @@ import type { Situation } from '../situation.ts';
 import { doing, type Exception, spend, waitingFor } from './exception.ts';
 
 /**
- * Stops a manager's engine so that its swarm state can be read, until the backup intent ends. Nothing else begins in
- * this time. When another manager is not well, the intent no longer counts, and skep starts the engine again. Null: no
- * operator asked for a backup.
+ * Stops a manager's engine until the backup intent ends, so that its swarm state can be read. No other work starts
+ * meanwhile. If another manager becomes unhealthy, the intent is dropped and the engine is restarted. Null if no backup
+ * was requested.
  */
 export function planBackupStop({ record, infrastructure, swarm, nodes, now, facts }: Situation): Exception | null {
   const recovery = latestIntent(record, 'backup');

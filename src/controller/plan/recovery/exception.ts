@@ -5,10 +5,10 @@ import type { Step } from '../../../model/step.ts';
 import { recordStep, stamp } from '../record.ts';
 import type { PlanFacts } from '../situation.ts';
 
-/** The whole plan while an intent to recover or to back up is on the record. */
+/** A plan that replaces normal planning while a recovery or backup intent is on the record. */
 export type Exception = Omit<Plan, 'differences'>;
 
-/** How often skep looks while an operator watches a recovery or a backup, ms. Our choice. */
+/** Polling interval while an operator is watching a recovery or a backup. */
 const RECHECK_MS = 500;
 
 export const doing = (batch: readonly Step[]): Exception => ({ ...NOTHING, batch });
@@ -20,7 +20,7 @@ export const heldBy = (holds: readonly Hold[]): Exception => ({ ...NOTHING, hold
 
 const NOTHING: Exception = { batch: [], holds: [], waits: [], asDeclared: false, drift: [] };
 
-/** The intent is done or no longer counts. It leaves the record, and the next pass plans as usual. */
+/** Removes a completed or invalid intent from the record, so that normal planning resumes. */
 export function spend(record: ClusterRecord, kind: Intent['kind'], why: string, facts: PlanFacts): Exception {
   return doing([recordStep(stamp({ ...record, intents: without(record, kind) }, facts), why)]);
 }

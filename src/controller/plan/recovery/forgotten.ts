@@ -3,13 +3,13 @@ import type { Node } from '../nodes.ts';
 import type { Part, Situation } from '../situation.ts';
 
 /**
- * Machines that were away when their swarm removed them from its node list. Nothing depends on them, and their tasks
- * run on other nodes by now. So they leave at once. Servers of a document then stand by, and skep takes them as new
- * machines where a pool needs them. Machines that skep made join anew.
+ * Machines that were down when the swarm removed them from its node list. Their tasks have been rescheduled and nothing
+ * depends on them, so they leave immediately. User-provided servers then become standbys for any pool that needs them.
+ * Machines that skep created rejoin.
  */
 const isForgotten = ({ machine }: Node): boolean => machine.isForgotten === true;
 
-/** A machine that joins anew counts as there all the time, so that no other one is made. */
+/** A machine that will rejoin keeps counting, so that no replacement is created. */
 export const withoutForgotten = (at: Situation): Situation =>
   areTheirs(at.desired.spec.spec.provider) && at.nodes.some(isForgotten)
     ? { ...at, nodes: at.nodes.filter((node) => !isForgotten(node)) }

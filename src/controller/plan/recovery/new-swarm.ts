@@ -10,8 +10,8 @@ import type { Situation } from '../situation.ts';
 import { doing, type Exception, waitingFor } from './exception.ts';
 
 /**
- * Every machine leaves the old swarm, and then the record gives it up. After that skep makes the cluster like a new
- * one, from the machines that it has. A worker that does not answer is left out, and healed once it answers.
+ * Makes every machine leave the old swarm, then marks that swarm as abandoned on the record. skep then builds the
+ * cluster from the existing machines as if it were new. An unreachable worker is skipped, and healed once it responds.
  */
 export function planNewSwarm({ desired, record, now, facts }: Situation, nodes: readonly Node[]): Exception {
   const leaving = nodes.flatMap(({ machine: { id, state, neverStarted, engine } }): readonly Step[] => {
@@ -31,8 +31,8 @@ export function planNewSwarm({ desired, record, now, facts }: Situation, nodes: 
 }
 
 /**
- * The record as it was before the swarm was made. What skep learnt of the old swarm and its nodes no longer counts. The
- * recovery intent stays until the new swarm answers: then the old managers go.
+ * Resets the record to its state before the swarm was initialized. The recovery intent is retained until the new swarm
+ * responds, when the old managers are removed.
  */
 function newborn(desired: Desired, record: ClusterRecord, nodes: readonly Node[]): ClusterRecord {
   const manager = nodes.find(({ machine }) => machine.pool === MANAGERS)?.machine.id;

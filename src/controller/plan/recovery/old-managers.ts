@@ -12,7 +12,7 @@ import type { Situation } from '../situation.ts';
 import type { Exception } from './exception.ts';
 import { silentServers } from './silent-swarm.ts';
 
-/** Every machine that was or may have been a manager of the swarm, without the one that goes on. */
+/** Every machine that was or may have been a manager, except the survivor. */
 export const oldManagers = (nodes: readonly Node[], except: MachineId | null): readonly Node[] =>
   nodes.filter(({ machine }) => {
     const wasOne = machine.pool === MANAGERS || machine.engine?.isManager === true;
@@ -20,9 +20,9 @@ export const oldManagers = (nodes: readonly Node[], except: MachineId | null): r
   });
 
 /**
- * Returns why old managers may still come back with the swarm as they knew it, one line each. Enough of them would be a
- * majority of their own. Empty: each of them answers, or the operator agreed that its machine goes.
- * @param isTheirs the machines were there before skep
+ * One reason for each old manager that could return with the old swarm state. Enough of them would form a second quorum
+ * (split brain). Empty if each is reachable or approved for removal.
+ * @param isTheirs the machines are user-provided servers
  */
 export function mayComeBack(olds: readonly Node[], removes: readonly MachineId[], isTheirs = false): readonly string[] {
   return olds.flatMap(({ machine }) => {
@@ -31,14 +31,14 @@ export function mayComeBack(olds: readonly Node[], removes: readonly MachineId[]
     if (state === 'stopped') return [`${id} is stopped, and its disk holds the swarm`];
     if (state === 'unknown') return [`${id} could not be looked at`];
     if (engine !== null) return [];
-    // skep cannot tell whether a server that was there before skep runs.
+    // skep cannot tell whether a user-provided server is running.
     return [
       isTheirs ? describeSilence(machine) : `${id} runs and its engine does not answer${detail ? ` (${detail})` : ''}`,
     ];
   });
 }
 
-/** Until the swarm answers without them, machines that go are only stopped and keep their disks. */
+/** Until the swarm responds without them, machines approved for removal are only stopped, and retain their disks. */
 export const stopsOf = (olds: readonly Node[], removes: readonly MachineId[]): readonly Step[] =>
   olds.flatMap(({ machine: { id, state } }) =>
     removes.includes(id) && state !== 'stopped'
@@ -46,7 +46,7 @@ export const stopsOf = (olds: readonly Node[], removes: readonly MachineId[]): r
       : [],
   );
 
-/** Removes old managers once the swarm answers without them. A machine that came back into raft stays. */
+/** Removes old managers once the swarm responds without them, except any that rejoined Raft. */
 export const removalsOf = (nodes: readonly Node[], removes: readonly MachineId[]): readonly Step[] =>
   nodes.flatMap(({ machine: { id }, member }) =>
     removes.includes(id) && !member?.manager
@@ -54,7 +54,7 @@ export const removalsOf = (nodes: readonly Node[], removes: readonly MachineId[]
       : [],
   );
 
-/** The infrastructure without the machines that go. They wait for their end, and nothing else is planned with them. */
+/** The infrastructure without the machines approved for removal, so that nothing else is planned for them. */
 export function withoutThose(infrastructure: InfrastructureView, record: ClusterRecord): InfrastructureView {
   const removes = recoveriesIn(record).flatMap(({ recovery }) => recovery?.removes ?? []);
   if (removes.length === 0) return infrastructure;
@@ -62,9 +62,8 @@ export function withoutThose(infrastructure: InfrastructureView, record: Cluster
 }
 
 /**
- * Plans a cluster whose swarm was begun anew on a manager that has been silent since, for longer than the operator
- * agreed. The old managers stay off. They would be a majority of the swarm as they knew it, and the silent manager may
- * come back with its own swarm.
+ * Adds a hold when the survivor of a forced new cluster is still unreachable after the recovery has expired. The old
+ * managers stay stopped: they would form a quorum of the old swarm, and the survivor may return with its own.
  */
 export function withOldsOff(plan: Exception, { record, swarm, nodes }: Situation): Exception {
   const recovery = latestIntent(record, 'recover')?.recovery;
@@ -81,7 +80,7 @@ export function withOldsOff(plan: Exception, { record, swarm, nodes }: Situation
         ? silentServers(record, [machine ?? { id: survivor, detail: null }]).release
         : `${survivor} answers: restart its machine; only if it is lost for good, remove its machine: then skep starts the old managers`,
   };
-  // These holds would advise to wait for the old managers.
+  // Drop holds that would advise waiting for the old managers.
   const others = plan.holds.filter((each) => !isOfSwarm(each));
   return { ...plan, holds: [hold, ...others], asDeclared: false };
 }

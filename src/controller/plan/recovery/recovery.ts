@@ -19,30 +19,30 @@ import { mayComeBack, oldManagers, removalsOf, stopsOf, WHAT } from './old-manag
 import { lockedHold, patience, silentSwarm } from './silent-swarm.ts';
 
 /**
- * This long before a recovery intent expires, skep no longer begins the swarm anew. After the expiry it starts stopped
- * old managers again, and they would be a second swarm. It is as long as the request may take
- * (providers/swarm/membership.ts).
+ * No new cluster is forced this close to the recovery intent's expiry. After expiry skep restarts stopped old managers,
+ * which would form a second swarm. Equals the request's timeout (providers/swarm/membership.ts).
  */
 const TOO_LATE_MS = 60_000;
 
 const withoutExpired = ({ intents }: ClusterRecord): ClusterRecord['intents'] =>
   intents.filter(({ kind, recovery }) => kind !== 'recover' || isBegun(recovery));
 
-/** Whether the intent is about the swarm that the record names. */
+/** Whether the recovery applies to the swarm named in the record. */
 export const isAbout = (recovery: Recovery, record: ClusterRecord): boolean =>
   record.swarmId === recovery.swarmId ||
   (recovery.how === 'restore' && record.swarmId === recovery.restored) ||
   isGivenUp(recovery, record);
 
-/** The record has given up the swarm that the intent was about, and the new swarm is still to come. */
+/** The recovery's swarm has been abandoned, and the new one does not exist yet. */
 const isGivenUp = (recovery: Recovery, { swarmId, givenUp = [] }: ClusterRecord): boolean =>
   recovery.how === 'start-over' && swarmId === null && givenUp.includes(recovery.swarmId);
 
 /**
- * Plans the recovery from a lost quorum or lost managers, as the operator agreed to it (safety.md 3). Nothing that may
- * be needed again is removed before the swarm answers: until then skep only stops old managers that cannot come along.
- * The recovery ends when the swarm answers and they are gone.
- * Null: the operator agreed to nothing, or the usual plan does the rest.
+ * Plans an operator-approved recovery from a lost quorum or lost managers (safety.md 3). Nothing that may be needed
+ * again is removed before the swarm responds. Until then, old managers that cannot be kept are only stopped. The
+ * recovery ends when the swarm responds and they are gone.
+ *
+ * Returns null if no recovery was approved, or normal planning can do the rest.
  */
 export function planRecovery(at: Situation): Exception | null {
   const { desired, record, swarm, nodes, now, facts } = at;
@@ -70,7 +70,7 @@ export function planRecovery(at: Situation): Exception | null {
     const why = 'the agreed recovery has expired';
     if (!isBegun(recovery))
       return doing([recordStep(stamp({ ...record, intents: withoutExpired(record) }, facts), why)]);
-    // The survivor's disk may hold a swarm that went on without the others.
+    // The survivor's disk may hold a swarm that has continued without the others.
     return nodes.some(({ machine }) => machine.id === recovery.survivor)
       ? null
       : over(`${why}, and ${recovery.survivor} is gone`);
@@ -101,7 +101,7 @@ export function planRecovery(at: Situation): Exception | null {
       : `the old managers answer: ${patience(isManager(nodes, goesOnWith))}`;
     return heldBy([returnHold(record, dangers, cure)]);
   }
-  // skep cannot stop a silent server: see returned.ts.
+  // skep cannot stop an unreachable server: see returned.ts.
   const stops = stopsOf(isTheirs ? olds.filter(({ machine }) => machine.engine !== null) : olds, recovery.removes);
   if (stops.length > 0) return doing(stops);
   switch (recovery.how) {
@@ -117,13 +117,13 @@ export function planRecovery(at: Situation): Exception | null {
   }
 }
 
-/** Returns what skep waits for when enough managers answer to elect a leader soon. Null: the quorum is lost. */
+/** The wait message if enough managers are reachable to elect a leader soon. Null if the quorum is lost. */
 function electionOf(at: Situation): string | null {
   if (at.silence === null) return null;
   return silentSwarm(at, at.facts.silentSince, describeProblem(at.silence)).waits[0]?.what ?? null;
 }
 
-/** Starts the survivor if it is stopped, and then makes it the only manager of the swarm. */
+/** Starts the survivor if it is stopped, then forces a new cluster with it as the only manager. */
 function goOn({ record, nodes, facts }: Situation, recovery: Extract<Recovery, { how: 'survivor' }>): Exception {
   const { survivor, removes } = recovery;
   const machine = nodes.find((n) => n.machine.id === survivor)?.machine;
@@ -136,7 +136,7 @@ function goOn({ record, nodes, facts }: Situation, recovery: Extract<Recovery, {
   if (machine.engine.swarm === 'locked')
     return doing([{ kind: 'stop-machine', machine: survivor, why: 'it was unlocked' }]);
   if (isExpired(machine)) {
-    // Docker can begin a swarm anew from an expired certificate, but only on an engine that is in no swarm.
+    // Docker can force a new cluster from an expired certificate, but only on an engine that is not in a swarm.
     return doing([{ kind: 'stop-machine', machine: survivor, setsAside: true, why: 'its certificate ended' }]);
   }
   if (!machine.engine.isManager && !machine.engine.holdsSwarm) return again('it is no manager');
@@ -151,7 +151,8 @@ function goOn({ record, nodes, facts }: Situation, recovery: Extract<Recovery, {
 }
 
 /**
- * Makes the first manager, at an address that the workers know, stops it, and writes the restored swarm on the record.
+ * Prepares a restore: persists the restored swarm's ID, creates the first manager at an address that the workers know,
+ * and stops it.
  */
 function makeRoom(
   { desired, record, infrastructure: { machines, shared }, facts }: Situation,

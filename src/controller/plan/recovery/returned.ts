@@ -8,10 +8,10 @@ import type { Situation } from '../situation.ts';
 import type { Exception } from './exception.ts';
 
 /**
- * Managers that were given up as lost and are back (`model/hosts/lost.ts`). Two of them can be a swarm of their own, with the
- * same id. If the swarm that went on answers, they leave the old one, and join again like any machine. If it is silent,
- * skep only stops their engines, since the old swarm may be the last that is left. If no swarm has begun in the place of
- * the old one, skep takes that one back. Null: there is nothing to do.
+ * Handles managers that return after being declared lost (`model/hosts/lost.ts`). Two of them can form a second swarm
+ * with the same ID. If the recovered swarm responds, they leave the old one and rejoin like any machine. If it is
+ * unreachable, skep only stops their engines, because the old swarm may be the only one left. If no new swarm has been
+ * initialized, skep reinstates the old one. Null if there is nothing to do.
  */
 export function planReturned(at: Situation): Exception | null {
   const { record, infrastructure, swarm, facts } = at;
@@ -28,8 +28,8 @@ export function planReturned(at: Situation): Exception | null {
 }
 
 /**
- * The record without the lost managers in which nothing of the old swarm is left. Before there is a new swarm, the
- * agreement to give the old one up names them too, and skep may need them to begin the new one.
+ * Drops lost managers that no longer hold any old swarm state. Before a new swarm exists, they are also dropped from
+ * the recovery intent, because skep may need them to initialize it.
  */
 function withoutFree(record: ClusterRecord, free: readonly MachineId[], isUnborn: boolean): ClusterRecord {
   const lost = (record.lost ?? []).filter(({ machine }) => !free.includes(machine));
@@ -47,8 +47,8 @@ function withoutFree(record: ClusterRecord, free: readonly MachineId[], isUnborn
 const doing = (batch: readonly Step[]): Exception => ({ batch, holds: [], waits: [], asDeclared: false, drift: [] });
 
 /**
- * Whether a new swarm may be there that skep does not see now. It begins on its founder. Workers that did not hear of the
- * end of the old one are still in that, and no lost manager is a founder.
+ * Whether a new swarm may exist that skep cannot currently see. It would start on the founder, which is never a lost
+ * manager. Workers that missed the end of the old swarm are still members of that one.
  */
 function mayHaveBegun({ record, infrastructure, silence }: Situation): boolean {
   const founder = infrastructure.machines.find(({ id }) => id === record.founder);
@@ -57,8 +57,8 @@ function mayHaveBegun({ record, infrastructure, silence }: Situation): boolean {
 }
 
 /**
- * An operator gave the whole swarm up, and one of its managers is back with it. Everything that was given up is there
- * again, so the record names that swarm as before. Null: none came back with it.
+ * Reinstates an abandoned swarm on the record when one of its managers returns with its state, so that nothing is lost.
+ * Null if none has returned.
  */
 function takeBack({ record, facts }: Situation, returned: readonly Returned[]): Exception | null {
   const back = returned.filter(({ as }) => as !== 'free').map(({ id }) => id);

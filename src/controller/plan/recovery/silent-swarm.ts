@@ -12,13 +12,13 @@ import { isOverdue, restartWait } from '../healing/symptoms.ts';
 import { describeSilence, isExpired, type Node } from '../nodes.ts';
 import type { LiveSituation, Situation } from '../situation.ts';
 
-/** Returns the first reason to doubt that this is the right swarm, or that a node is the right member. */
+/** Returns a hold for the first reason to doubt the identity of the swarm or of a member. */
 export function identityHold({ record, nodes, swarm }: LiveSituation): Hold | null {
   const what = 'every change of the swarm';
   if (record.swarmId !== null && record.swarmId !== swarm.id) {
     const runs = swarm.services.length;
     const why = `its record names swarm ${record.swarmId} and ${swarm.through} is in swarm ${swarm.id}${runs > 0 ? `, with ${runs} service(s)` : ''}`;
-    // One with services lives, and nobody is told to leave it.
+    // Never advise leaving a swarm that runs services.
     const orLeave =
       runs > 0
         ? ''
@@ -69,8 +69,8 @@ export function lockedHold(nodes: readonly Node[], { spec }: ClusterSpec): Hold 
 
 const RECHECK_MS = 1_000;
 /**
- * Managers that answer and have elected no leader for this long never will. Our choice: an election takes seconds, and
- * a host needs a minute or two to come back.
+ * Reachable managers that have not elected a leader after this long never will. An election takes seconds, and a host
+ * reboot a minute or two.
  */
 const ELECTED_WITHIN_MS = 5 * 60_000;
 const WHAT = 'every change of the swarm';
@@ -81,8 +81,8 @@ interface Silence {
 }
 
 /**
- * The plan when machines say that they are in a swarm and no manager answers. The managers elect a leader, their
- * engines are out of reach, or the quorum is lost.
+ * The plan when machines report swarm membership but no manager responds: an election is in progress, the engines are
+ * unreachable, or the quorum is lost.
  */
 export function silentSwarm(at: Situation, silentSince: number | null, detail: string): Silence {
   const { desired, record, nodes, now } = at;
@@ -98,14 +98,14 @@ export function silentSwarm(at: Situation, silentSince: number | null, detail: s
   const managers = nodes.filter((n) => n.machine.pool === MANAGERS);
   const restart = restartWait(managers, at);
   if (restart) return waitingFor(restart);
-  // A machine that joined and was not promoted yet has no vote.
+  // A machine that has joined but is not promoted yet has no vote.
   const alive = managers.filter((n) => n.machine.engine?.isManager).map((n) => n.machine.id);
   const silent = managers.filter(({ machine }) => machine.engine === null && machine.state !== 'stopped');
   const [pool] = desired.pools;
-  // Raft also counts managers that are no longer declared and managers that are gone for good.
+  // Raft also counts managers that are no longer declared or are permanently gone.
   const peers = managers.map((n) => n.machine.engine?.peers?.length ?? 0);
   const total = Math.max(managers.length, pool.count, ...peers);
-  // In a new cluster all managers are promoted together, and none answers for a moment.
+  // In a new cluster all managers are promoted together, and briefly none responds.
   const youngest = Math.max(0, ...managers.map((n) => n.machine.createdAt));
   const isBeingMade =
     record.firstReadyAt === null && now - youngest < pool.health.startupTimeoutMs && !isMostGone(managers);
@@ -136,24 +136,24 @@ export function silentSwarm(at: Situation, silentSince: number | null, detail: s
   }
   const what =
     leaderlessSince === null ? 'the swarm has no majority' : `no manager leads since ${timeInWords(leaderlessSince)}`;
-  // Without a leader, what Docker says is the same in other words.
+  // Docker's no-leader error would only repeat this message.
   const said = at.silence?.kind === 'no-leader' ? '' : ` (${detail})`;
   const why = `${alive.length} of ${total} managers answer and ${what}${said}`;
   return held({ reason: 'QuorumLost', what: WHAT, why, release: wayOut(record, alive, managers) });
 }
 
 /**
- * What the operator should do about silent managers. Mostly nothing: an engine that has just lost its leader is silent
+ * Advice for unreachable managers, which is usually to wait: an engine that has just lost its leader is unresponsive
  * for up to 20 s.
- * @param isSaved true: a manager that answers has the swarm as well. Otherwise a silent one may be the last that has
- * it.
+ * @param isSaved true if a reachable manager also has the swarm state. Otherwise an unreachable one may have the last
+ *   copy.
  */
 export const patience = (isSaved: boolean): string =>
   `wait half a minute; restart the machine of a manager that stays silent${isSaved ? ', or remove it' : ': its disk may be the last that holds the swarm'}`;
 
 /**
- * Why servers that were there before skep are silent, and what the operator does. skep speaks of giving them up only when
- * each of them may be off, as far as ssh tells.
+ * Why user-provided servers are unreachable, and the remediation. Suggests declaring them lost only if the SSH errors
+ * indicate that all of them may be powered off.
  */
 export function silentServers(record: ClusterRecord, silent: readonly SilentServer[]): Pick<Hold, 'why' | 'release'> {
   const { why, cure } = tellSilent(silent, record.cluster);
@@ -165,7 +165,7 @@ export function silentServers(record: ClusterRecord, silent: readonly SilentServ
 const held = (hold: Hold): Silence => ({ holds: [hold], waits: [] });
 const waitingFor = (wait: Wait): Silence => ({ holds: [], waits: [wait] });
 
-/** Whether most of those that raft knows have no machine any more. A machine that was made since has no vote. */
+/** Whether at least half of the Raft peers no longer have a machine. Machines created since have no vote. */
 function isMostGone(managers: readonly Node[]): boolean {
   const engines = managers.map(({ machine }) => machine.engine);
   const peers = engines
@@ -178,8 +178,8 @@ function isMostGone(managers: readonly Node[]): boolean {
 }
 
 /**
- * Whether some of the managers that answer are a majority of the raft members that they know. A manager that was taken
- * out of raft while it was cut off still counts itself, and the others do not count it.
+ * Whether some reachable managers form a majority of the Raft peers that they know. A manager that was removed from
+ * Raft while partitioned still counts itself, but the others do not count it.
  */
 function canElect(managers: readonly Node[]): boolean {
   const voters = managers.flatMap(({ machine: { engine } }) => (engine?.isManager ? [engine] : []));
@@ -192,8 +192,8 @@ function canElect(managers: readonly Node[]): boolean {
 }
 
 /**
- * The plan when no engine says that it is in the swarm, and some managers have been silent for longer than a start may
- * take.
+ * The plan when no engine reports swarm membership and some managers have been unreachable for longer than the startup
+ * timeout.
  */
 export function mutedSwarm(at: Situation): Silence {
   const { desired, record, nodes } = at;
@@ -208,7 +208,7 @@ export function mutedSwarm(at: Situation): Silence {
   if (machines.length === 0) return { holds: [], waits: [] };
   const others = 'no other machine says that it is in the swarm';
   if (areTheirs(record.spec.spec.provider)) {
-    // One that was started a moment ago is silent too, and an operator who gives managers up has to name all of them.
+    // Include recently started managers, because an operator who declares managers lost must name all unreachable ones.
     const { why, release } = silentServers(record, silent);
     return held({ reason: 'SwarmUnreachable', what: WHAT, why: `${why}; ${others}`, release });
   }
@@ -225,7 +225,7 @@ function wayOut(record: ClusterRecord, [survivor]: readonly MachineId[], manager
 const recoverOf = ({ cluster, security }: ClusterRecord, options: RecoverOptions = {}): string =>
   SKEP.recover(cluster, { ...options, ...(security?.autolock && { unlockKeyFile: 'FILE' }) });
 
-/** The release when no manager is left to go on with. */
+/** The release text when no manager survives. */
 const recoveryOf = (cluster: string): string =>
   `the managers come back with their disks; if they are lost for good: ${SKEP.recover(cluster, { from: 'BACKUP', keyFile: 'FILE' })}, or without a backup: ${SKEP.recover(cluster, { startOver: true })}`;
 

@@ -10,9 +10,8 @@ import type { LiveSituation } from '../situation.ts';
 import type { PoolNow } from './pools-now.ts';
 
 /**
- * Makes each task move only once. While nodes are drained for newer ones, the outdated nodes that stay take no new
- * tasks, as long as the tasks find room elsewhere. A node that is held back without need becomes active again,
- * whichever controller paused it.
+ * Pauses the remaining outdated nodes during a rollout, so that each task moves only once, provided that the tasks fit
+ * elsewhere. A node that no longer needs to be held back is reactivated, whichever controller paused it.
  */
 export function planHoldBack(
   { swarm, facts: { term } }: LiveSituation,
@@ -29,7 +28,7 @@ export function planHoldBack(
   const held = nodes.filter(({ member }) => member !== null && intentOf(member) === HOLD_BACK);
   const isDone = (node: Node): boolean => !outdated.has(node) || !isRoomy;
   const back = held.filter((n) => isDone(n) && !leaving.has(n) && keptByLabel(n.member) === null);
-  // A task that fails on a paused node starts elsewhere, without its data.
+  // A task that fails on a paused node restarts elsewhere, without its data.
   const hasData = ({ machine, member, pool }: Node): boolean =>
     member !== null && pool?.localData === 'Protect' && leftBehind({ machine, member }, swarm).length > 0;
   const mayPause = (n: Node): boolean =>
@@ -43,11 +42,11 @@ export function planHoldBack(
   ];
 }
 
-/** A task has no node. It could run on a node that is held back. */
+/** Whether a task is pending without a node. It might fit on a held-back node. */
 const isStarved = (swarm: SwarmView): boolean =>
   swarm.tasks.some((t) => t.desired === 'running' && t.state === 'pending' && t.nodeId === null);
 
-/** Whether all tasks of the leaving nodes find room while the other outdated nodes take none. */
+/** Whether all tasks of the leaving nodes fit while the other outdated nodes are paused. */
 function hasRoom(leaving: readonly Member[], outdated: ReadonlySet<Node>, swarm: SwarmView): boolean {
   if (isStarved(swarm)) return false;
   const old = new Set([...outdated].map((n) => n.member?.id));

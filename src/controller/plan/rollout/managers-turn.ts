@@ -8,18 +8,18 @@ import { isDemoted } from './under-way.ts';
 import { OUTDATED } from './workers-turn.ts';
 
 interface ManagersTurn {
-  /** Nodes that are out of raft, or never were in it. */
+  /** Nodes that have left Raft or never joined it. */
   readonly leavers: readonly Leaver[];
-  /** Nodes that are still in raft, in the order in which they are to leave it. */
+  /** Nodes that are still in Raft, in demotion order. */
   readonly retiring: readonly Node[];
   /** Machines wanted above the declared count. */
   readonly surge: 0 | 1;
 }
 
 /**
- * Managers surge by exactly one. A new manager is reachable before an old one is demoted, and only nodes out of raft
- * are drained and removed (safety.md 2).
- * @param mayPrepare the machine for another outdated manager may be made
+ * Managers surge by exactly one. A new manager must be reachable before an old one is demoted, and only nodes outside
+ * Raft are drained and removed (safety.md 2).
+ * @param mayPrepare the replacement for the next outdated manager may be created
  * @param isAborted no further manager is replaced
  */
 export function planManagersTurn(
@@ -37,7 +37,7 @@ export function planManagersTurn(
   const demoted = order.filter(isDemoted);
   const fresh = order.filter((n) => neverManaged(n, record));
   const hasOutdated = inRaft.some((n) => outdated.has(n));
-  // While an outdated manager is to go, one more than declared is wanted to take its place.
+  // While an outdated manager remains, one extra manager is needed to replace it.
   const wanted = Math.max(0, pool.count + (hasOutdated && !isAborted ? 1 : 0) - inRaft.length);
   const good = fresh.filter((n) => !outdated.has(n));
   const tooMany = good.slice(0, Math.max(0, good.length - wanted));

@@ -12,27 +12,27 @@ import type { LiveSituation, Situation } from '../situation.ts';
 import type { PoolNow } from './pools-now.ts';
 import { sparesIn } from './under-way.ts';
 
-/** What operators asked about the rollout in progress: `skep abort`, `skep rollout --now`. The last intent counts. */
+/** Operator requests about the current rollout: `skep abort` and `skep rollout --now`. The latest intent wins. */
 
-/** The intent to replace no further node. A later retry or rollout ends it. Null: there is none. */
+/** The active abort intent, or null. A later retry or rollout intent cancels it. */
 export function isAborted(record: ClusterRecord): Intent | null {
   const intent = lastOf(record, ['abort', 'rollout', 'retry']);
   return intent?.kind === 'abort' ? intent : null;
 }
 
-/** An operator asked skep not to wait for a maintenance window or for the rest of settling. */
+/** Whether an operator asked to skip the maintenance window and the remaining settle time. */
 export const isNow = (record: ClusterRecord): boolean => nowOf(record) !== null;
 
 interface After {
-  /** Hash of the document that is in force after this pass. */
+  /** The hash of the effective spec after this reconciliation. */
   readonly specHash: string;
-  /** True: nothing is left to do. */
+  /** True if the cluster matches the spec. */
   readonly asDeclared: boolean;
 }
 
 /**
- * Whether such an intent no longer counts: it was taken back or carried out, or skep accepted another document than the
- * one that it was about. An intent that an operator gives together with a changed file may be read before the file.
+ * Whether an abort or rollout intent no longer applies: it was superseded or completed, or a spec other than its own
+ * was accepted. An intent submitted together with a spec change may be read before that change.
  */
 export function isSpentIntent(intent: Intent, record: ClusterRecord, { specHash, asDeclared }: After): boolean {
   if (intent !== isAborted(record) && intent !== nowOf(record)) return true;
@@ -48,8 +48,8 @@ const lastOf = ({ intents }: ClusterRecord, kinds: readonly Intent['kind'][]): I
   intents.filter((i) => kinds.includes(i.kind)).at(-1) ?? null;
 
 /**
- * Replicated services that run fewer tasks than declared. Only tasks count that run and are to run, on Ready nodes that
- * are not drained. Services that do not restart are left out, since they are meant to end.
+ * Replicated services that run fewer tasks than declared. Counts only tasks whose actual and desired state is running,
+ * on Ready nodes that are not drained. Excludes services that do not always restart, because they are expected to exit.
  */
 export function weakServices(swarm: SwarmView): readonly { readonly id: string; readonly what: string }[] {
   const serving = new Set<string | null>(
@@ -67,13 +67,15 @@ export function weakServices(swarm: SwarmView): readonly { readonly id: string; 
   });
 }
 
-/** How a rollout fares, as far as it can be seen. */
+/** The observed health of a rollout. */
 export interface RolloutHealth {
-  /** A node that comes or goes, for people. Null: none. Spare machines do not count, since they change nothing yet. */
+  /**
+   * Describes a node that is joining or leaving, or null. Spare machines are ignored because they have no effect yet.
+   */
   readonly moving: string | null;
-  /** What was well and is not any more. Null: all is well. */
+  /** Describes a health regression since the rollout started, or null. */
   readonly dip: string | null;
-  /** True: skep cannot tell, since the swarm has a new leader or a look failed. */
+  /** True if health is unknown, because the swarm has a new leader or an observation failed. */
   readonly unsure: boolean;
   readonly weak: readonly string[];
 }
@@ -83,7 +85,7 @@ export function bearingOf(
   { swarm, record, infrastructure, now }: Pick<LiveSituation, 'swarm' | 'record' | 'infrastructure' | 'now'>,
 ): RolloutHealth {
   const all = pools.flatMap((p) => p.here);
-  // A service that nodes do not reach is as bad as one that does not run.
+  // An unreachable service counts the same as one that is not running.
   const unreached = lastingFaults(infrastructure, now)
     .filter(isOutage)
     .map(({ key, saw }) => ({ id: key, what: saw }));
@@ -111,7 +113,7 @@ function movement(now: PoolNow): string | null {
   return changing ? `${changing.machine.id} changes its role` : null;
 }
 
-/** Admitted nodes that do not serve. Nodes that an operator drained, paused or holds do not count. */
+/** Unhealthy admitted nodes. A manual drain, pause or hold does not make a node unhealthy. */
 function sickIn({ pool, here }: PoolNow): readonly string[] {
   return here.flatMap(({ machine, member }) => {
     if (member === null || isJoining(member) || member.state === 'unknown') return [];
@@ -124,8 +126,8 @@ function sickIn({ pool, here }: PoolNow): readonly string[] {
 }
 
 /**
- * Returns the note about the rollout after this look. When nothing changed it is the same object.
- * @param isAnew the document changed: services that were weak under the old one do not count against the new one
+ * Returns the next rollout state, or the same object if nothing changed.
+ * @param isAnew the spec changed, so services that were already degraded do not count against the new one
  */
 export function nextRollout(
   before: Rollout | null,
@@ -142,39 +144,39 @@ export function nextRollout(
           weak: seen.weak,
         };
   const calm = was.state === 'fresh' ? 'fresh' : 'well';
-  // While members are `unknown`, nothing counts as bad and nothing counts as well again. No further replacement begins
-  // until all are known, so a dip is noticed then.
+  // While members are `unknown`, neither a regression nor a recovery is recorded. No further replacement starts until
+  // all are known, so a regression is still detected in time.
   const unsureState = was.state === 'moving' ? calm : was.state;
   const rested = seen.unsure ? unsureState : seen.dip !== null ? 'dipped' : calm;
   const state = seen.moving !== null ? 'moving' : rested;
   return state === was.state ? was : { ...was, state, since: now };
 }
 
-/** Whether the next node of a rollout may be begun, and if not, why and until when. */
+/** Whether the rollout may proceed with the next node, and if not, why and until when. */
 export type Gate =
   | { readonly open: true }
-  /** `mayPrepare`: skep waits only for settling, so it may already make the machine for the next replacement. */
+  /** `mayPrepare` is true if only the settle time remains, so the next replacement machine may already be created. */
   | { readonly open: false; readonly hold?: Hold; readonly wait?: Wait; readonly mayPrepare?: boolean };
 
 const RECHECK_MS = 1_000;
-/** A window may open in years, and timers take no more than 24 days. */
+/** A window may be years away, and timers cannot wait longer than 24 days. */
 const LONGEST_MS = 3_600_000;
 
-/** What is known of the rollout and of the pool in which it continues. */
+/** The state of the rollout and of the pool that is next. */
 export interface NextUp {
   readonly seen: RolloutHealth;
   readonly pool: DesiredPool;
-  /** True: the pool's first node of the present spec is not there yet. */
+  /** True if the pool has no node with the current spec yet. */
   readonly isCanary: boolean;
-  /** True: the node that settles is the canary. */
+  /** True if the node that is settling is the canary. */
   readonly isCanaryNewest: boolean;
-  /** True: an operator asked for this node, so it waits for no maintenance window. Left out: it does. */
+  /** True if an operator requested this node, so it does not wait for a maintenance window. */
   readonly isAsked?: boolean;
 }
 
 export function gateOf(at: Situation, next: NextUp): Gate {
   const { record, now } = at;
-  // The rollout as the record has it. What is not on the record was not seen for long enough.
+  // Use the persisted state. Anything newer has not been observed for long enough.
   const { rollout } = record;
   const { seen, pool } = next;
   const aborted = isAborted(record);
@@ -203,7 +205,7 @@ export function gateOf(at: Situation, next: NextUp): Gate {
   return window ? { open: false, hold: window } : { open: true };
 }
 
-/** Returns the hold outside of maintenance windows. Null: healthy nodes may be removed now. */
+/** Returns a hold outside maintenance windows, or null if healthy nodes may be removed now. */
 export function outsideWindow({ desired, record, now }: Situation, what: string): Hold | null {
   if (isNow(record)) return null;
   const { open, changesAt } = windowAt(desired.maintenance, now);
@@ -224,7 +226,7 @@ const waitFor = (what: string, ms = RECHECK_MS): Gate & { open: false } => ({
   wait: { what, recheckMs: Math.max(50, Math.min(ms, LONGEST_MS)) },
 });
 
-/** skep waits for the end of a dip as long as for a sick node. After that an operator has to look. */
+/** A regression gets the same grace period as an unhealthy node, and then becomes a hold. */
 function dipped({ record, now }: Situation, { pool, isCanary }: NextUp, rollout: Rollout, dip: string): Gate {
   const since = rollout.state === 'dipped' ? rollout.since : now;
   const heldAt = since + pool.health.unhealthyAfterMs;

@@ -10,22 +10,20 @@ import { isAvailable, isLeaving, keptByLabel, type Node } from '../nodes.ts';
 import { type Idle, idleIn } from '../pools/idle.ts';
 import { type LiveSituation, labelHold } from '../situation.ts';
 
-/** One declared pool as a rollout sees it. Nodes that healing replaces are left out. */
+/** The rollout's view of one declared pool. Excludes nodes that healing is replacing. */
 export interface PoolNow {
   readonly pool: DesiredPool;
   readonly here: readonly Node[];
   readonly available: ReadonlySet<Node>;
-  /** Nodes made from another machine spec than the pool has now. */
+  /** Nodes created from a previous machine spec. */
   readonly outdated: ReadonlySet<Node>;
-  /**
-   * Outdated, available nodes that nothing keeps from being replaced: the first of them, one more than may go at once.
-   */
+  /** The first outdated, available nodes that are not held. At most one more than may be replaced at once. */
   readonly replaceable: readonly Node[];
-  /** The holds on the nodes that come before these. */
+  /** The holds on the nodes that precede these. */
   readonly holds: readonly Hold[];
-  /** The nodes beyond the declared count, in the order in which they go. */
+  /** The nodes above the declared count, in removal order. */
   readonly excess: readonly Node[];
-  /** True: at least one available node has the present spec, so the canary works. */
+  /** True if at least one available node has the current spec, which means that the canary works. */
   readonly hasGood: boolean;
 }
 
@@ -37,7 +35,7 @@ export function poolsNow(at: LiveSituation, nodes: readonly Node[]): readonly Po
     const here = byPool.get(pool.name) ?? [];
     return { pool, here, outdated: new Set(here.filter((n) => isOutdated(n.machine, pool, record))) };
   });
-  // As skep judged when it lowered the number: see sizes.ts.
+  // Use the same evaluation as the scale-down decision in sizes.ts.
   const asks = all.filter((p) => p.pool.range && p.outdated.size === 0 && p.here.length > p.pool.count);
   const idle = idleIn(asks.map(({ pool, here }) => ({ pool, here, most: here.length - pool.count })).reverse(), at);
   return all.map(({ pool, here, outdated }) => {
@@ -57,9 +55,7 @@ export function poolsNow(at: LiveSituation, nodes: readonly Node[]): readonly Po
   });
 }
 
-/**
- * The nodes that go from a pool with a range, while it allows those that stay. Null: it does not, or the pool has none.
- */
+/** The nodes to remove from an autoscaled pool. Null if the pool has no range or would still exceed its maximum. */
 const idleExcess = ({ range }: DesiredPool, here: readonly Node[], idle: Idle | undefined): readonly Node[] | null =>
   range && idle && here.length - idle.nodes.length <= range.max ? idle.nodes : null;
 
@@ -91,17 +87,17 @@ function isHeld(node: Node, pool: DesiredPool, swarm: SwarmView): boolean {
 
 const atOnce = ({ rollout }: DesiredPool): number => rollout.maxSurge + rollout.maxUnavailable;
 
-/** Returns the hold on replacing a node, whatever the rollout says. Null: there is none. */
+/** Returns the hold that prevents replacing a node regardless of the rollout's state, or null. */
 function takingHold({ machine, member }: Node, pool: DesiredPool, swarm: SwarmView): Hold | null {
   const kept = keptByLabel(member);
   if (kept !== null) return labelHold(`replace ${machine.id}`, machine.id, kept);
   if (member === null) return null;
-  // When a new node is made first, the tasks find room there.
+  // With surge, the new node provides capacity for the tasks.
   const then = pool.rollout.maxSurge > 0 ? withTwin(member, swarm) : swarm;
   return drainObjection({ machine, member, swarm: then, pool, intent: 'replace' });
 }
 
-/** The swarm as it would be with one more, empty node of the same kind. */
+/** The swarm with an additional empty node like this one. */
 function withTwin(member: Member, swarm: SwarmView): SwarmView {
   const id = `${member.id}-next` as NodeId;
   const { [LABEL.intent]: _, ...labels } = member.labels;

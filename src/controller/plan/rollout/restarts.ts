@@ -16,14 +16,14 @@ import type { PoolNow } from './pools-now.ts';
 import { isStale, mayBeSpared, noneSpared, objectionTo, quorumWait } from './upgrade-in-place.ts';
 
 /**
- * Restarts servers, one in a cluster at a time. The record first says which one, and again when it is drained. So
- * another controller goes on with it, and no server restarts twice for one reason. Workers go first and the leader last,
- * the other way round than with engines: a bad kernel should cost a worker.
+ * Reboots servers, one at a time per cluster. The choice of server and the completion of its drain are both persisted
+ * first, so that another controller can continue and no server reboots twice for one reason. Workers go first and the
+ * leader last, the reverse of engine upgrades, so that a bad kernel takes down only a worker.
  */
 
-/** How often a server restarts at most without a person's word. */
+/** Minimum interval between automatic reboots of one server. */
 const UNASKED_MS = 24 * 3_600_000;
-/** A server that still answers so long after it was told to restart is told again. Its programs end first. Our choice. */
+/** The reboot command is repeated if the server still responds after this long. Its processes need time to exit. */
 const TOLD_AGAIN_MS = 180_000;
 const SOON_MS = 50;
 
@@ -33,13 +33,13 @@ interface PendingRestart {
   readonly now: PoolNow;
   readonly why: string;
   readonly isAsked: boolean;
-  /** What its server says that waits for a restart. Left out: nothing, or skep does not know it. */
+  /** The server's reason for needing a reboot. Undefined if there is none or it is unknown. */
   readonly needed?: string;
 }
 
-/** What is known of the restarts before anything is decided. */
+/** The reboot state before planning. */
 export interface RestartsNow {
-  /** The restart that has begun and is not over. Null: there is none. */
+  /** The reboot in progress, or null. */
   readonly open: Restart | null;
   readonly wanted: readonly PendingRestart[];
 }
@@ -67,19 +67,20 @@ function wantedOf(node: Node, pool: PoolNow, { desired, record, now }: Situation
 }
 
 export interface Restarts {
-  /** The node that is restarted now. It stays in its pool. */
+  /** The node being rebooted. It remains in its pool. */
   readonly leavers: readonly Leaver[];
   readonly holds: readonly Hold[];
   readonly waits: readonly Wait[];
-  /** The notes as they are after this look. Left out: as they were. */
+  /** The reboot state to persist. Unchanged if omitted. */
   readonly notes?: readonly Restart[];
 }
 
 const NONE: Restarts = { leavers: [], holds: [], waits: [] };
 
 /**
- * @param isUpgrading an engine is brought up to date, or is next. A node in hand then restarts in the same drain
- * @param gate whether skep may begin with the next node of a pool
+ * @param isUpgrading an engine upgrade is in progress or next. A node that is already drained for it reboots in the
+ *   same drain
+ * @param gate whether the next node of a pool may start
  */
 export function planRestarts(
   at: LiveSituation,
@@ -105,7 +106,7 @@ export function planRestarts(
   return not ? { ...NONE, holds: [...holds, ...not.holds], waits: not.waits } : { ...begin(at, next, false), holds };
 }
 
-/** Why this node may not be drained now. Null: it may. */
+/** Why this node may not be drained now, or null if it may. */
 function notYet(
   at: LiveSituation,
   { node, now, isAsked }: PendingRestart,
@@ -119,7 +120,9 @@ function notYet(
   return wait && { holds: [], waits: [wait] };
 }
 
-/** @param isDrained the node is drained already, and stays so. Another one is drained when the record has the note */
+/**
+ * @param isDrained the node is already drained and stays so. Otherwise the drain starts once the reboot is persisted
+ */
 function begin(at: LiveSituation, { node, isAsked, needed, ...wanted }: PendingRestart, isDrained: boolean): Restarts {
   const { id } = node.machine;
   const away = node.member && !isDrained ? awayMeanwhile(node.member, at.swarm) : [];
@@ -182,14 +185,14 @@ function goOn(at: LiveSituation, pools: readonly PoolNow[], open: Restart): Rest
   const over: Restarts = { ...NONE, notes: noted(at, { ...open, state: 'over', at: now }) };
   if (open.state === 'drains' || (node && isRefused(node, open))) {
     const isWanted = open.isAsked || desired.spec.spec.care?.reboot === 'WhenNeeded';
-    // The controller that noted it may have died before the drain, and the pool may have changed since.
+    // The controller that persisted the reboot may have died before the drain, and the pool may have changed since.
     const isSpared = pool !== undefined && node !== undefined && (isLeaving(node) || mayBeSpared(pool, node));
     if (!node?.member || !isSpared || !isWanted || !at.mayShrink || isAborted(record))
       return { ...NONE, notes: without(at, open) };
   } else if (isGivenUp(node, open, at)) return over;
   else if (!node) return { ...NONE, holds: [lostHold(at, open)] };
   else if (isBack(node, open) || isLetGo(node)) return over;
-  // An operator made it active again before it was told to restart.
+  // An operator reactivated the node before the reboot command was sent.
   else if (node.member?.availability !== 'drain' && !hasRestarted(node, open))
     return { ...NONE, notes: without(at, open) };
   const isDrained =
@@ -200,22 +203,24 @@ function goOn(at: LiveSituation, pools: readonly PoolNow[], open: Restart): Rest
   return { ...NONE, leavers: [leaverOf(node, open)], ...notes };
 }
 
-/** The server was drained, and then found something that would keep it from coming back. It has not restarted. */
+/** The server was drained, but a check found that it might not boot, so it has not rebooted. */
 const isRefused = ({ machine: { restart } }: Node, { at }: Restart): boolean =>
   restart?.at === at && restart.is === 'asked' && restart.failed !== undefined;
 
-/** Its engine answers, and it is no node that skep drained: it was installed anew, or somebody took the labels off. */
+/**
+ * The engine responds but the node no longer has skep's drain, because it was reinstalled or its labels were removed.
+ */
 const isLetGo = (node: Node): boolean =>
   node.machine.engine !== null && (node.member ? !isLeaving(node) : node.machine.engine.swarm === 'inactive');
 
-/** While its engine is silent it may have. */
+/** An unreachable engine counts as rebooted, because it may have been. */
 const hasRestarted = ({ machine: { engine, restart } }: Node, { at }: Restart): boolean =>
   engine === null || (restart?.at === at && restart.is !== 'asked');
 
-/** An operator wants skep to go on without a server that should be back by now. */
+/** Whether an operator asked to continue without a server that is overdue. */
 function isGivenUp(node: Node | undefined, open: Restart, { nodes, desired, record }: Situation): boolean {
   const isAway = node === undefined || node.machine.engine === null;
-  // Healing may have taken it out of its pool.
+  // Healing may have removed the node from its pool.
   const pool = nodes.find(({ machine }) => machine.id === open.machine)?.pool ?? desired.pools[0];
   const dueAt = open.at + pool.health.startupTimeoutMs;
   return isAway && record.intents.some(({ kind, at }) => kind === 'retry' && at > dueAt);
@@ -227,14 +232,14 @@ function drainOf({ swarm, facts, now }: LiveSituation, { machine, member, pool }
   return planDrain({ machine, member, swarm, pool, now, term: facts.term, why, ...manner });
 }
 
-/** Its engine starts containers again, and the swarm counts on it again. */
+/** The engine can start containers again and the swarm lists the node as healthy. */
 const isBack = ({ machine, member }: Node, { at }: Restart): boolean =>
   machine.restart?.at === at &&
   machine.restart.is === 'over' &&
   member?.state === 'ready' &&
   (member.manager === null || member.manager.reachability === 'reachable');
 
-/** The next things to do about the server that is restarted. */
+/** The next steps, holds and waits for the server being rebooted. */
 export function planRestart(at: LiveSituation, node: Node, restart: Restart): readonly (Step | Hold | Wait)[] {
   const { machine, member } = node;
   const { id } = machine;

@@ -18,17 +18,17 @@ import { isCanaryNewest, isInHand, sparesIn } from './under-way.ts';
 import { isStale, NO_UPGRADES, planInPlaceUpgrades } from './upgrade-in-place.ts';
 import { planWorkers, type WorkersMay } from './workers-turn.ts';
 
-/** The pool in which nodes are replaced next, and how many of them may be begun together. */
+/** The next pool to roll out, and how many of its replacements may start together. */
 export interface NextPool {
   readonly now: PoolNow;
   readonly most: number;
-  /** True: its first node of the present spec is not there yet. */
+  /** True if the pool has no node with the current spec yet. */
   readonly isCanary: boolean;
 }
 
 /**
- * The pool that is next: first one worker as a canary, then the managers, then the worker pools in the order of the
- * spec. Null: no replacement can begin.
+ * Chooses the next pool: one worker as a canary, then the managers, then the worker pools in spec order. Null if no
+ * replacement can start.
  */
 export function nextPoolOf(pools: readonly PoolNow[]): NextPool | null {
   const ready = pools.filter((p) => p.replaceable.length > 0);
@@ -44,22 +44,20 @@ export function nextPoolOf(pools: readonly PoolNow[]): NextPool | null {
   return { now: next, most: isCanary ? 1 : Number.POSITIVE_INFINITY, isCanary };
 }
 
-/**
- * The nodes that go because they are too many or outdated, and the machines above the declared count that replace them.
- */
+/** The surplus and outdated nodes to remove, and the surge machines that replace them. */
 export interface Turnover extends Part, Retiring {
   readonly leavers: readonly Leaver[];
   readonly surge: ReadonlyMap<string, number>;
-  /** Spare machines. They are admitted when the next replacement may begin. */
+  /** Spare machines, which are admitted when the next replacement may start. */
   readonly waiting: ReadonlySet<Node>;
   readonly rollout: Rollout | null;
-  /** The notes on restarts as they are after this look. Left out: as they were. */
+  /** The reboot state to persist. Unchanged if omitted. */
   readonly restarts?: readonly Restart[];
 }
 
 /**
- * @param nodes without those that healing takes away
- * @param checked all nodes, and whether they look bad
+ * @param nodes excluding those that healing removes
+ * @param checked all nodes, with their health
  */
 export function planTurnover(at: LiveSituation, nodes: readonly Node[], checked: readonly Checked[]): Turnover {
   const { desired, record, now, mayShrink } = at;
@@ -77,7 +75,7 @@ export function planTurnover(at: LiveSituation, nodes: readonly Node[], checked:
   const turns = pools.map((pool) => turnOf(at, pool, checked, { next, gate, isWindowOpen: closed === null }));
   const undeclared = planUndeclared(nodes, pools, closed === null);
   const keeps = turns.some((t) => t.kept > 0) || undeclared.kept > 0;
-  // A server that restarts is away, so no engine stops meanwhile.
+  // No engine is stopped while a server is rebooting.
   const upgrades = restartsSeen.open
     ? NO_UPGRADES
     : planInPlaceUpgrades(at, pools, (pool) => {
@@ -117,12 +115,12 @@ export function planTurnover(at: LiveSituation, nodes: readonly Node[], checked:
   };
 }
 
-/** A new manager has joined for an outdated one, so this replacement is finished outside of windows too. */
+/** A new manager has already joined to replace an outdated one, so the replacement completes even outside a window. */
 const isFinishing = (now: PoolNow): boolean =>
   now.pool.name === MANAGERS && now.outdated.size > 0 && now.here.length - sparesIn(now).length === now.pool.count + 1;
 
 const CLOSED: Gate = { open: false };
-/** In a pool that is no longer declared every active node counts as serving. */
+/** In an undeclared pool, every active node counts as serving. */
 const isServing = (node: Node): boolean => node.member?.state === 'ready' && node.member.availability === 'active';
 
 function gateFor(at: Situation, { now, isCanary }: NextPool, pools: readonly PoolNow[], seen: RolloutHealth): Gate {
@@ -161,7 +159,7 @@ function turnOf(
       ...planManagersTurn(now, swarm, record, { mayPrepare, isAborted: aborted }),
     };
   const may: WorkersMay = {
-    // What began within a window is finished: one old node goes for each new one.
+    // A replacement that started within a window is completed: one old node leaves for each new one.
     shrink: isWindowOpen || (record.rollout !== null && now.hasGood && now.outdated.size > 0),
     begin: mayBegin ? next.most : 0,
     prepare: mayPrepare ? next.most : 0,
@@ -172,8 +170,8 @@ function turnOf(
 }
 
 /**
- * Nodes of pools that are no longer declared go once the declared pools are complete. So a renamed pool is never
- * missed.
+ * Removes the nodes of undeclared pools once the declared pools are complete, so that renaming a pool never reduces
+ * capacity.
  */
 function planUndeclared(
   nodes: readonly Node[],

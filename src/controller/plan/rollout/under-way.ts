@@ -2,15 +2,15 @@ import { MANAGERS } from '../../../model/ids.ts';
 import { isAdmitted, isJoining, isLeaving, type Node } from '../nodes.ts';
 import type { PoolNow } from './pools-now.ts';
 
-/** The node was a manager and was demoted, by skep or by hand. */
+/** Whether the node is a former manager, demoted by skep or manually. */
 export const isDemoted = ({ member }: Node): boolean =>
   member !== null && !isJoining(member) && member.role === 'worker' && member.manager === null;
 
 type Here = Pick<PoolNow, 'pool' | 'here' | 'outdated'>;
 
 /**
- * Machines that were made for the next replacements and are not admitted yet. They run no task and are not in raft.
- * skep may make them while the last replacement still settles, because that takes nothing away.
+ * Machines created for the next replacements but not yet admitted. They run no tasks and are not in Raft, so they can
+ * safely be created while the previous replacement settles.
  */
 export function sparesIn({ pool, here, outdated }: Here): readonly Node[] {
   if (outdated.size === 0) return [];
@@ -18,22 +18,22 @@ export function sparesIn({ pool, here, outdated }: Here): readonly Node[] {
     (n) => !outdated.has(n) && !isAdmitted(n) && !isLeaving(n) && n.member?.role !== 'manager',
   );
   const youngestFirst = coming.sort((a, b) => b.machine.createdAt - a.machine.createdAt);
-  // A demoted manager no longer counts, so the machine that replaces it is no spare.
+  // A demoted manager no longer counts, so its replacement is not a spare.
   const placed = pool.name === MANAGERS ? here.filter((n) => !isDemoted(n)) : here;
   return youngestFirst.slice(0, Math.max(0, placed.length - pool.count));
 }
 
 /**
- * A replacement is under way: a new node was admitted for an outdated one, or an outdated node leaves. skep finishes
- * it.
+ * Whether a replacement is in progress and must be completed: a new node was admitted for an outdated one, or an
+ * outdated node is leaving.
  */
 export function isInHand(now: Here): boolean {
   return now.here.length - sparesIn(now).length > now.pool.count || now.here.some(isLeaving);
 }
 
 /**
- * True when the newest node of the present spec is a canary, the only new one of its pool. Until it has settled, skep
- * does not even make a machine.
+ * Whether the newest node with the current spec is a canary, the only new node in its pool. No further machine is
+ * created until it has settled.
  */
 export function isCanaryNewest(pools: readonly Here[]): boolean {
   const admitted = pools.map((p) => ({ ...p, good: p.here.filter((n) => !p.outdated.has(n) && isAdmitted(n)) }));
@@ -41,6 +41,6 @@ export function isCanaryNewest(pools: readonly Here[]): boolean {
     Math.max(0, ...good.map((n) => n.machine.createdAt));
   const [newest] = admitted.sort((a, b) => bornLast(b) - bornLast(a));
   if (newest === undefined || !newest.pool.rollout.canary || newest.good.length !== 1) return false;
-  // When workers are replaced too, the canary was one of them.
+  // If workers are also being replaced, the canary was a worker.
   return newest.pool.name !== MANAGERS || pools.every((p) => p.pool.name === MANAGERS || p.outdated.size === 0);
 }

@@ -14,15 +14,16 @@ import type { Gate } from './pace.ts';
 import type { PoolNow } from './pools-now.ts';
 
 /**
- * skep cannot make these machines again. So it updates them in place: it drains a machine, upgrades it, and makes it
- * active again. What is on its disk stays, so the update waits only for data that its service would lose sight of.
+ * Machines that skep cannot recreate are upgraded in place: drain, upgrade, reactivate. Their disks are retained, so an
+ * upgrade is held only for data that a rescheduled service would leave behind.
  *
- * Managers go first, as Docker advises: networks that a newer worker made fail under older managers. The leader is the
- * last manager. Managers are not demoted: only one is away at a time, and only while all others are reachable.
+ * Managers go first, as Docker advises, because networks created by a newer worker fail under older managers. The
+ * leader is the last manager. Managers are not demoted: only one is down at a time, and only while all others are
+ * reachable.
  */
 
 export interface InPlaceUpgrades {
-  /** The nodes that are upgraded now. They stay in their pools. */
+  /** The nodes being upgraded. They remain in their pools. */
   readonly leavers: readonly Leaver[];
   readonly holds: readonly Hold[];
   readonly waits: readonly Wait[];
@@ -32,7 +33,7 @@ export const NO_UPGRADES: InPlaceUpgrades = { leavers: [], holds: [], waits: [] 
 
 export const isStale = ({ machine, pool }: Node): boolean => machine.stale !== undefined && pool !== null;
 
-/** @param gate whether skep may begin with the next node of a pool */
+/** @param gate whether the next node of a pool may start */
 export function planInPlaceUpgrades(
   at: LiveSituation,
   pools: readonly PoolNow[],
@@ -40,7 +41,8 @@ export function planInPlaceUpgrades(
 ): InPlaceUpgrades {
   const stale = pools.flatMap(({ here }) => here.filter(isStale));
   if (stale.length === 0 || !at.mayShrink) return NO_UPGRADES;
-  // As long as the old engine of a drained node runs, the node serves while skep waits: what is no leaver is made active.
+  // A blocked node whose old engine is still running serves in the meantime, because a node that is not a leaver is
+  // reactivated.
   const begun = stale.filter((node) => isBeingUpgraded(node) && (isChanged(node) || !node.machine.stale?.hindrance));
   if (begun.length > 0) return { ...NO_UPGRADES, leavers: begun.map(upgraded) };
   // The spec lists the managers first.
@@ -71,8 +73,8 @@ export function planInPlaceUpgrades(
 }
 
 /**
- * The workers that may be away together. skep cannot make another worker first, so at least one may be away, whatever
- * the document says. Workers that do not serve already count as away, so it costs nothing to take them too.
+ * The workers that may be down together. At least one is allowed regardless of the spec, because skep cannot surge.
+ * Unavailable workers already count as down, so they use no further budget.
  */
 function sparedNow({ pool, available }: PoolNow, free: readonly Node[]): readonly Node[] {
   const idle = free.filter((node) => !available.has(node));
@@ -80,7 +82,7 @@ function sparedNow({ pool, available }: PoolNow, free: readonly Node[]): readonl
   return [...idle, ...free.filter((node) => available.has(node)).slice(0, Math.max(0, room))].slice(0, mostAway(pool));
 }
 
-/** Whether enough nodes of its pool serve without this one. Managers are judged by their quorum. */
+/** Whether the pool has enough available nodes without this one. Managers are checked against the quorum instead. */
 export const mayBeSpared = (now: PoolNow, node: Node): boolean =>
   now.pool.name === MANAGERS || sparedNow(now, [node]).length > 0;
 
@@ -98,7 +100,10 @@ export function noneSpared({ pool, here, available }: PoolNow, what: string): In
   return { ...NO_UPGRADES, holds: [{ reason: 'ReplacementHeld', what, why, release }] };
 }
 
-/** skep asks all machines before it touches the first, since a half upgraded swarm is worse than an old one. */
+/**
+ * All machines must pass the preflight check before the first is changed, because a half-upgraded swarm is worse than
+ * an old one.
+ */
 function hinderedHold(at: LiveSituation, hindered: readonly Node[]): Hold {
   const times = hindered.flatMap(({ machine }) => machine.stale?.triesAgainAt ?? []);
   const next = nextTry(at, times.length > 0 ? Math.max(...times) : undefined);
@@ -117,10 +122,7 @@ const upgraded = (node: Node): Leaver => ({
   isUpgraded: true,
 });
 
-/**
- * skep stops a manager's engine only when the other managers are a majority without it. A sole manager has no others to
- * wait for.
- */
+/** A manager's engine is stopped only if the other managers have a quorum without it. A single manager is exempt. */
 export function quorumWait({ swarm }: LiveSituation): Wait | null {
   const raft = raftOf(swarm.members);
   const isSafe = raft.n === 1 || raft.reachable - 1 >= majority(raft.n);
@@ -128,7 +130,7 @@ export function quorumWait({ swarm }: LiveSituation): Wait | null {
   return { what: 'skep stops no manager before all managers are reachable', recheckMs: SLOW_RECHECK_MS };
 }
 
-/** @param how what is held, and whether services that fit nowhere else may be away meanwhile */
+/** @param how the held action, and whether downtime is accepted for services that fit nowhere else */
 export function objectionTo(
   node: Node,
   { swarm }: LiveSituation,
@@ -138,8 +140,8 @@ export function objectionTo(
   if (!member || !pool) return null;
   const kept = keptByLabel(member);
   if (kept !== null) return labelHold(what, machine.id, kept);
-  // A node that an operator drained has no tasks to lose, and stays drained. A paused node has tasks, and a drain would
-  // hide that an operator paused it.
+  // A manually drained node has no tasks to lose, and stays drained. A paused node has tasks, and a drain would hide
+  // the operator's pause.
   if (member.availability === 'pause') return asideHold(node, what)[0] ?? null;
   if (!isAvailable(node)) return null;
   const objection = drainObjection({
@@ -154,7 +156,7 @@ export function objectionTo(
   return objection && { ...objection, what };
 }
 
-/** The machine stays drained, and skep begins with no other one. */
+/** The machine stays drained, and no other upgrade starts. */
 function failedHold(at: LiveSituation, machine: string, why: string, triesAgainAt?: number): Hold {
   const release = `correct that on ${machine}: skep tries again ${nextTry(at, triesAgainAt)}`;
   return { reason: 'CanaryFailed', what: `bring ${machine} up to date`, why, release };
@@ -165,7 +167,7 @@ const nextTry = ({ desired: { cluster } }: LiveSituation, triesAgainAt?: number)
     ? 'twice a minute'
     : `at ${timeInWords(triesAgainAt)}, or at once after: ${SKEP.retry(cluster)}`;
 
-/** The next things to do about a machine that is upgraded. */
+/** The next steps, holds and waits for a machine being upgraded. */
 export function planInPlaceUpgrade(at: LiveSituation, leaver: Leaver): readonly (Step | Hold | Wait)[] {
   const { machine } = leaver.node;
   const { hindrance = null, failed, triesAgainAt } = machine.stale ?? {};
@@ -175,18 +177,18 @@ export function planInPlaceUpgrade(at: LiveSituation, leaver: Leaver): readonly 
   return isChanged(leaver.node) && failed !== undefined ? [next, failedHold(at, machine.id, failed)] : [next];
 }
 
-/** Packages of its engine changed, or it is stopped for that. */
+/** Whether the engine's packages have changed, or the engine is stopped for the upgrade. */
 const isChanged = ({ machine }: Node): boolean => machine.engine === null || machine.stale?.isBegun === true;
 
 function planNext(at: LiveSituation, { node, why }: Leaver): Step | Hold | Wait {
   const { machine, member, pool } = node;
   const begun: Step = { kind: 'remake-machine', machine: machine.id, why };
-  // The engine stopped for this upgrade, and only the upgrade starts it again.
+  // The engine was stopped for this upgrade, and only the upgrade restarts it.
   if (machine.engine === null) return begun;
   // Another manager may have failed during the drain.
   const upgrade = (member?.manager ? quorumWait(at) : null) ?? begun;
   if (!member || !pool) return upgrade;
-  // Somebody may set it after the drain began.
+  // The hold label may be set after the drain has started.
   const kept = isChanged(node) ? null : keptByLabel(member);
   if (kept !== null) return labelHold(`bring ${machine.id} up to date`, machine.id, kept);
   const isByHand = member.availability === 'drain' && !isLeaving(node);

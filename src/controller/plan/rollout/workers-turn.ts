@@ -5,17 +5,17 @@ import { isJoining, isLeaving, type Node } from '../nodes.ts';
 import type { PoolNow } from './pools-now.ts';
 import { isInHand, sparesIn } from './under-way.ts';
 
-/** What this pool may do now. */
+/** The actions currently allowed in this pool. */
 export interface WorkersMay {
   /** Healthy nodes beyond the declared count may be removed. */
   readonly shrink: boolean;
-  /** How many outdated nodes may be replaced from now on, at most. 0: none. */
+  /** Maximum number of replacements that may start now. */
   readonly begin: number;
-  /** How many machines may be made for coming replacements, at most. */
+  /** Maximum number of machines that may be created for upcoming replacements. */
   readonly prepare: number;
-  /** Outdated nodes that do not serve may be removed. */
+  /** Unavailable outdated nodes may be removed. */
   readonly clear: boolean;
-  /** False: no more nodes will be replaced, so the machines made for that go. */
+  /** False if no more nodes will be replaced, so spare machines are removed. */
   readonly keepSpares: boolean;
 }
 
@@ -23,15 +23,15 @@ interface WorkersTurn {
   readonly leavers: readonly Leaver[];
   /** Machines wanted above the declared count. */
   readonly surge: number;
-  /** How many surplus healthy nodes may not go now. */
+  /** The number of healthy surplus nodes that may not be removed yet. */
   readonly kept: number;
-  /** Holds for nodes that an operator drained or paused, when no outdated node can be spared without them. */
+  /** Holds for manually drained or paused nodes, if they are the reason that no outdated node can be replaced. */
   readonly holds: readonly Hold[];
 }
 
 /**
- * Plans which workers of a pool go now. Surplus nodes go only while the declared count stays available. Outdated nodes
- * go only while that count less `maxUnavailable` stays available. Nodes that are already unavailable cost nothing.
+ * Chooses the workers to remove from a pool. Removing surplus nodes must leave the declared count available. Removing
+ * outdated nodes must leave that count minus `maxUnavailable`. Nodes that are already unavailable use no budget.
  */
 export function planWorkers(now: PoolNow, may: WorkersMay, all: readonly Checked[]): WorkersTurn {
   const { pool, here, available, outdated } = now;
@@ -76,15 +76,21 @@ export const OUTDATED = 'it was made from another machine spec';
 
 const tooMany = ({ pool, here }: PoolNow): string => `${pool.name}: ${pool.count} declared, ${here.length} there`;
 
-/** The swarm has a new leader and has not heard of the node yet. The node may serve or not, so skep leaves it alone. */
+/** A new leader has not heard from the node yet. Its state is unknown, so skep leaves it alone. */
 const isUnsure = (node: Node): boolean =>
   node.member?.state === 'unknown' && !isJoining(node.member) && !isLeaving(node);
 
-/** The engine is silent while the swarm still hears of the node. Its tasks may run, but budgets do not count on it. */
+/**
+ * The engine is unreachable although the swarm lists the node as ready. Its tasks may be running, but it does not count
+ * as available.
+ */
 const isSilent = ({ machine, member }: Node): boolean =>
   machine.state === 'running' && machine.engine === null && member?.state === 'ready' && !isJoining(member);
 
-/** Whether an outdated node can go freely: it never became a node, or it is down and the brake is not on. */
+/**
+ * Whether an outdated node can be removed without using budget: it was never admitted, or it is down and the circuit
+ * breaker is closed.
+ */
 function isFree({ pool, available }: PoolNow, node: Node, all: readonly Checked[]): boolean {
   const { machine, member } = node;
   if (available.has(node) || machine.state === 'unknown') return false;

@@ -2,14 +2,14 @@ import { followedPorts } from '../../../model/swarm/published-ports.ts';
 import { readyAddresses } from '../pools/machines.ts';
 import { NOTHING, type Part, type Situation } from '../situation.ts';
 
-/** After this time skep tries a port again that could not be opened. Our choice. */
+/** Retry delay for a port that could not be opened. */
 const RETRY_MS = 60_000;
-/** How often skep looks at a change that is under way. A balancer takes minutes. Our choice. */
+/** Polling interval for a change in progress. A load balancer takes minutes. */
 const UNDER_WAY_RECHECK_MS = 3_000;
 
 /**
- * Plans the ports that follow services. A cluster is Ready without them, so nothing else waits for these steps. While
- * the swarm does not answer, the ports stay as they are, because its tasks run on.
+ * Opens and closes ports to match those that services publish. Readiness does not depend on them, so nothing waits for
+ * these steps. While the swarm is unreachable the ports are left unchanged, because its tasks keep running.
  */
 export function planPorts({ desired, infrastructure: { ports }, swarm, nodes, now }: Situation): Part {
   const forwardTo = readyAddresses(nodes);

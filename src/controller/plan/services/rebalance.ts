@@ -10,15 +10,15 @@ import { latestIntent } from '../record.ts';
 import { outsideWindow } from '../rollout/pace.ts';
 import { NOTHING, type Part, type Situation } from '../situation.ts';
 
-/** The plan that spreads replicated services over the nodes again, one after the other. */
+/** A plan that rebalances replicated services across the nodes, one service at a time. */
 export interface Rebalancing extends Part {
-  /** What the record says of the rebalance after these steps. Null: all services are done. */
+  /** The rebalance state to persist after these steps. Null when all services are done. */
   readonly next: Rebalance | null;
 }
 
 const RECHECK_MS = 1_000;
 
-/** The services of a new rebalance. Null: there are none to spread. */
+/** The initial state of a rebalance. Null if there are no replicated services. */
 export function rebalanceAfter({ services }: SwarmView): Rebalance | null {
   const replicated = services.filter(({ mode }) => mode === 'replicated');
   if (replicated.length === 0) return null;
@@ -26,8 +26,9 @@ export function rebalanceAfter({ services }: SwarmView): Rebalance | null {
 }
 
 /**
- * Restarts all tasks of the next unevenly spread service, if the service is well. A service is done when it is well
- * again or `limitMs` is over. So each service is spread once at most, and the status shows one that does not recover.
+ * Restarts all tasks of the next unevenly spread service, if it is healthy. A service is done when it is healthy again
+ * or `limitMs` has elapsed. Each service is therefore rebalanced at most once, and the status shows any that does not
+ * recover.
  */
 export function planRebalance(
   rebalance: Rebalance,
@@ -35,7 +36,7 @@ export function planRebalance(
   { now, limitMs, because }: { readonly now: number; readonly limitMs: number; readonly because: string },
 ): Rebalancing {
   const { begunAt } = rebalance;
-  /** Services with a paused update come last, since it may stay paused for days. */
+  /** Services with a paused update go last, because the pause may last for days. */
   const paused = rebalance.services.flatMap((entry) => {
     const service = swarm.services.find((s) => s.id === entry.id && s.forceUpdate === entry.forceUpdate);
     return service && isUpdatePaused(service, swarm) && isUneven(service, swarm) ? [{ entry, service }] : [];
@@ -81,8 +82,8 @@ function isBusy({ id, updating, replicas }: ServiceView, { tasks }: SwarmView): 
 }
 
 /**
- * Whether a node has at least two tasks more than another node that could take one more. A service with local data is
- * never spread: its tasks would leave the data behind.
+ * Whether one node has at least two more tasks than another that could accept one. A service with local data is never
+ * rebalanced, because its tasks would leave the data behind.
  */
 export function isUneven(service: ServiceView, swarm: SwarmView): boolean {
   const alone = { ...swarm, services: [service] };
@@ -96,16 +97,15 @@ export function isUneven(service: ServiceView, swarm: SwarmView): boolean {
 const isOf = (task: TaskView, { id }: ServiceView): boolean => task.serviceId === id && isThere(task);
 
 export interface Spreading extends Rebalancing {
-  /** True: the rebalance that the operator asked for is over. */
+  /** True if the requested rebalance has finished. */
   readonly isOver: boolean;
 }
 
 /**
- * Spreads services again, within maintenance windows. With `rollout.rebalance` this happens when a rollout that
- * replaced nodes has ended. It also happens when an operator asks for it (`skep rebalance`), after the rollout in
- * progress.
- * @param rollout the rollout as it is after this look
- * @param isCalm every node is there, and nothing else is to be done
+ * Rebalances services within maintenance windows. Triggered by the end of a rollout that replaced nodes, if
+ * `rollout.rebalance` is set, or by `skep rebalance`, after any rollout in progress.
+ * @param rollout the rollout state after this reconciliation
+ * @param isCalm all nodes are present and no other work is pending
  */
 export function planSpreading(at: Situation, rollout: Rollout | null, isCalm: boolean): Spreading {
   const { desired, record, swarm, now } = at;

@@ -47,7 +47,7 @@ function waitingState({ seen, at, look, desired }: StackSituation, { state }: St
   return { state: 'Held', because: `${waiting.join(', ')} will not start without a restore: ${remedy}` };
 }
 
-/** When a service of the stack last got its data. The stack's timeout starts again then. */
+/** When a service of the stack was last restored, which restarts the stack's timeout. */
 export const lastRestoredAt = ({ seen, at }: StackSituation): number =>
   Math.max(
     0,

@@ -47,7 +47,7 @@ const withEntries = (
   ...(mismatches && Object.keys(mismatches).length > 0 && { mismatches }),
 });
 
-/** Verifies the services after a deployment. Those that it did not touch are known already. */
+/** Verifies the services after a deployment. Unchanged services need only an image check. */
 export function baselineAfter(one: StackSituation, before: StackRecord | undefined): Baseline {
   const verified: Record<string, VerifiedService> = {};
   const mismatches: Record<string, number> = {};
@@ -55,7 +55,7 @@ export function baselineAfter(one: StackSituation, before: StackRecord | undefin
     const { name, hash } = declared;
     const known = before?.verified?.[name];
     if (known) verified[name] = known;
-    // Another version is rolled back or deployed again in any case.
+    // A service with a different version will be rolled back or redeployed anyway.
     if (service.labels[LABEL.deployed] !== hash || isInherited(declared, service, one, before)) continue;
     const failures = before?.mismatches?.[name];
     const isTouched = failures !== undefined || before?.services[name] !== specHashOf(service);
@@ -72,10 +72,10 @@ export function baselineAfter(one: StackSituation, before: StackRecord | undefin
 }
 
 /**
- * The baseline while a deployment is under way. It still knows the services whose files did not change, and so what
- * others changed.
+ * The baseline during a deployment. It retains the services whose files did not change, so that their drift is still
+ * detected.
  * @param changed the services that are missing, or whose files changed
- * @param isRetry an operator asked for the deployment, so earlier failures no longer count
+ * @param isRetry an operator requested the deployment, which resets the failure counts
  */
 export function baselineDuring(
   one: StackSituation,
@@ -126,7 +126,7 @@ export function refreshed(one: StackSituation, note: StackRecord): StackRecord {
   return { ...rest, ...withEntries(services, verified, mismatches) };
 }
 
-/** Service → the image that a deployment must name, because the docker client would keep the running one. */
+/** Service → the image that a deployment must specify, because the Docker CLI would otherwise keep the running one. */
 export function imagesToRestore(
   one: StackSituation,
   names: readonly string[],
@@ -173,7 +173,7 @@ interface InheritedDrift extends ReturnType<typeof confirmation> {
   readonly what: string;
 }
 
-/** Images that differed from the files before this version of skep first saw them. Null: none. */
+/** Images that already differed from the files when this version of skep first observed them, or null. */
 export function inheritedDrift(one: StackSituation, note: StackRecord | undefined): InheritedDrift | null {
   const found = pairsOf(one).filter(([declared, service]) => isInherited(declared, service, one, note));
   if (found.length === 0) return null;

@@ -2,15 +2,18 @@ import type { DesiredService, WrittenFields } from '../../../model/stack.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
 
-/** What these fields have is shown. Of all others only the name is: a plan is read by many. */
+/**
+ * The fields whose values are shown, with their defaults. Other fields appear by name only, because plans are widely
+ * shared.
+ */
 const SHOWN: Readonly<Record<string, string>> = { image: 'none', replicas: '1' };
-/** More fields of one service than these are counted. Our choice. */
+/** Maximum number of field names listed per service. The rest are counted. */
 const NAMED = 8;
 const VARIABLE = 'variable ';
 
 /**
- * What the files of a service say otherwise than when it was deployed: `image web:2 → web:3, replicas 2 → 5, variable LEVEL`.
- * Null: an older skep deployed it, or somebody else, and left no word of them.
+ * Describes what changed in a service's files since its deployment: `image web:2 → web:3, replicas 2 → 5, variable
+ * LEVEL`. Null if it was deployed without the fields label, by an older skep or another tool.
  */
 export function changedFields({ labels }: ServiceView, { fields }: DesiredService): string | null {
   const before = fieldsIn(labels[LABEL.fields]);
@@ -18,7 +21,7 @@ export function changedFields({ labels }: ServiceView, { fields }: DesiredServic
   const changed = [...new Set([...Object.keys(SHOWN), ...Object.keys(before), ...Object.keys(fields)])].filter(
     (name) => before[name] !== fields[name],
   );
-  // All that is left are values from outside.
+  // Only externally supplied values can have changed.
   if (changed.length === 0) return 'values from env or env_file';
   const variables = changed.flatMap((name) => (name.startsWith(VARIABLE) ? name.slice(VARIABLE.length) : []));
   const others = changed
@@ -33,11 +36,11 @@ export function changedFields({ labels }: ServiceView, { fields }: DesiredServic
   return more > 0 ? `${named.slice(0, NAMED).join(', ')} and ${more} more` : named.join(', ');
 }
 
-/** Whether its files name the image otherwise than when it was deployed. */
+/** Whether the image in the files has changed since the deployment. */
 export const hasOtherImage = ({ labels }: ServiceView, { fields }: DesiredService): boolean =>
   fieldsIn(labels[LABEL.fields])?.image !== fields?.image;
 
-/** Null: there are none, or somebody wrote something else there. */
+/** Null if the label is missing or invalid. */
 function fieldsIn(label: string | undefined): WrittenFields | null {
   try {
     const read: unknown = JSON.parse(label ?? 'null');

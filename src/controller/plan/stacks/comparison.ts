@@ -19,7 +19,7 @@ export const pairsOf = ({ desired, seen }: StackSituation): readonly (readonly [
     return service ? [[declared, service] as const] : [];
   });
 
-/** False: only the image can be compared. */
+/** If false, only the image can be compared. */
 export const isComparable = ({ name, deployment }: ServiceView, { look }: Stack): boolean =>
   deployment?.spec !== undefined && look.specs?.[name] !== undefined;
 
@@ -41,9 +41,9 @@ export function uncompared(one: StackSituation): readonly string[] {
 }
 
 /**
- * The fields in which the service differs, e.g. `environment`. Only image and replicas come with their values: others
- * may be secret.
- * @param verified what the files leave open, as it was after the last deployment
+ * The fields in which the service differs, e.g. `environment`. Only image and replicas include their values, because
+ * others may be secret.
+ * @param verified the values that the files leave unspecified, as of the last deployment
  */
 export function differingFields(
   declared: DesiredService,
@@ -72,14 +72,14 @@ export function declaredImage({ image = '' }: DesiredService, { desired }: Pick<
   return digest === undefined ? image : `${image}@${digest}`;
 }
 
-/** The digest to which the declared tag led when it was deployed. Empty: none. Undefined: not known. */
+/** The digest that the declared tag resolved to at deployment. Empty if there was none, undefined if unknown. */
 export const deployedDigest = (
   declared: DesiredService,
   stack: Stack,
   verified?: VerifiedService,
 ): string | undefined => (verified?.of === digestOf(declaredImage(declared, stack)) ? verified.digest : undefined);
 
-/** Null: the service has the declared image. */
+/** Null if the service has the declared image. */
 export function imageDifference(
   declared: DesiredService,
   service: ServiceView,
@@ -112,14 +112,14 @@ export function partsOf(image: string): { repository: string; tag: string; diges
   return { repository, tag, digest };
 }
 
-/** Compares names and tags. True also when one of them is not known. */
+/** Compares repositories and tags. Also true if either image is unknown. */
 export function isSameImage(declared: string | undefined, running: string | undefined): boolean {
   if (declared === undefined || running === undefined) return true;
   const [wanted, actual] = [partsOf(declared), partsOf(running)];
   return wanted.repository === actual.repository && (wanted.digest !== undefined || wanted.tag === actual.tag);
 }
 
-/** skep's own constraints do not count: a home, the pin of a deployment, and those of a drain. */
+/** Ignores skep's own constraints: permanent pins, deployment pins and surge constraints. */
 function hasOtherConstraints({ constraints }: DeclaredSpec, service: ServiceView): boolean {
   const own = keptOff(service.labels).reduce((rest, node) => withSurge(rest, node, false), withoutHome(service));
   return (

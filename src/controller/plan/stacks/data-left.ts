@@ -4,19 +4,19 @@ import { homeIn } from '../../../model/policy/home.ts';
 import { placesOf } from './data-places.ts';
 import { confirmation, type StackSituation } from './verdict.ts';
 
-/** Data that a deployment would leave behind: the new version of the files keeps a service off the nodes that have it. */
+/** Data that a deployment would leave behind, because the new compose files exclude the nodes that have it. */
 interface DataLeft {
   readonly because: string;
-  /** The digest of what is left where, by which version of the files. */
+  /** A digest of the data, its nodes and the version of the files. */
   readonly change: string;
-  /** False: a person agreed to it. */
+  /** False if an operator has confirmed it. */
   readonly isHeld: boolean;
 }
 
 /**
- * Null: no service starts without its data.
- * @param names the services that are deployed
- * @param agreed the change to which a person agreed before: the confirmation itself counts once
+ * Returns null if no service would start without its data.
+ * @param names the services being deployed
+ * @param agreed the previously confirmed change, persisted because a confirmation is consumed on use
  */
 export function dataLeftBy(one: StackSituation, names: readonly string[], agreed: string | undefined): DataLeft | null {
   const { look, desired, seen, at } = one;
@@ -34,14 +34,14 @@ export function dataLeftBy(one: StackSituation, names: readonly string[], agreed
   const { change, isGiven } = confirmation(at, [`deploy ${look.name} ${desired.hash}`, ...what].join(' '));
   const confirm = SKEP.confirm('NAME', change);
   const isHeld = !isGiven && agreed !== change;
-  // The volume that would be left may be an empty copy, so staying there is no advice.
+  // The volume left behind may be an empty copy, so do not advise staying on that node.
   const earlier = left.flatMap(({ name, displaced }) => (displaced ? describeDisplacement(name, displaced) : []));
   if (earlier.length > 0) {
     const because = `${earlier.join('; ')}; the files would start ${what.join(', and ')}; run ${confirm} to deploy them: no volume is deleted`;
     return { because, change, isHeld };
   }
   const homes = [...new Set(left.map(({ name, hostname }) => `${name} run on ${hostname}`))].join(' and ');
-  // Only with a store for it.
+  // A move requires a backup repository.
   const moves = at.desired.spec.spec.backups
     ? left.flatMap(({ name, goal }) => (goal ? `, or take it along: ${SKEP.move('NAME', name, goal)}` : []))
     : [];

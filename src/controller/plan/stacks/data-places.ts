@@ -10,31 +10,34 @@ import { isThere, tasksOn } from '../drains/placement.ts';
 import { isJoining, type Node } from '../nodes.ts';
 import type { LiveSituation } from '../situation.ts';
 
-/** A node that has data of a service. */
+/** A node that has a service's data. */
 interface Place {
   readonly hostname: string;
   readonly sources: readonly string[];
-  /** Whether the new version of the files lets the service run there. */
+  /** Whether the new compose files allow the service on this node. */
   readonly isAllowed: boolean;
 }
 
 export interface Places {
-  /** True: its tasks run with the data. Otherwise any copy of it will do. */
+  /** True if running tasks use the data. Otherwise any copy is acceptable. */
   readonly isUsed: boolean;
   readonly places: readonly Place[];
-  /** Nodes on which it may run and whose engines never said what is on their disks, when it may run on others too. */
+  /** Eligible nodes whose engines have never reported their volumes. Empty unless several nodes are eligible. */
   readonly unknown: readonly string[];
 }
 
-/** Its files ask for a home, or a restore, a backup or a move gave it one. Removing `skep.data: home` releases it. */
+/**
+ * Whether the service is permanently pinned, by its files or by a restore, backup or move. Removing `skep.data: home`
+ * unpins it.
+ */
 export const hasHome = (data: DeclaredData, service: ServiceView | undefined): boolean =>
   data.hasHome === true || (service !== undefined && !isAway(service) && service.labels[LABEL.data] !== 'home');
 
 type MemberNode = Node & { readonly member: Member };
 
 /**
- * Where the data of a service is: where its tasks run and where it has its home, or else on all disks that have it.
- * @param service as it lives now. Left out: it is new
+ * Locates a service's data: the nodes that run its tasks and its pinned node, or else every node that has the volumes.
+ * @param service the live service, or undefined if it is new
  */
 export function placesOf(
   data: DeclaredData,
@@ -46,7 +49,7 @@ export function placesOf(
     (node): node is MemberNode =>
       node.member !== null &&
       !isJoining(node.member) &&
-      // The word of the service itself counts more than that of its node.
+      // The service's label overrides the node's discard setting.
       (data.hasHome === true || (!isDiscarded(node.member.labels) && node.pool?.localData !== 'Discard')),
   );
   const isUser = ({ member }: MemberNode): boolean =>
@@ -79,7 +82,7 @@ export function placesOf(
   return { isUsed: false, places: stored, unknown: allowed.length > 1 ? silent : [] };
 }
 
-/** A node of which nothing is known. */
+/** A placeholder node with no known attributes. */
 const NAMELESS: ConstrainedNode = {
   id: '' as NodeId,
   hostname: '',
@@ -90,7 +93,7 @@ const NAMELESS: ConstrainedNode = {
   platform: { os: '', arch: '' },
 };
 
-/** The node may be gone from the swarm. Then only its name can tell whether the files still mean it. */
+/** If the node has left the swarm, only hostname constraints can tell whether the files still allow it. */
 function placeNamed(hostname: string, { constraints, sources }: DeclaredData, nodes: readonly MemberNode[]): Place {
   const node = nodes.find(({ member }) => member.hostname === hostname);
   const named = constraints.filter((constraint) => /^\s*node\.hostname\b/i.test(constraint));
@@ -105,7 +108,9 @@ const kindsOf = ({ machine }: Pick<Node, 'machine'>, source: string) =>
 
 const isKept = (kind: string): boolean => kind === 'volume' || kind === 'folder';
 
-/** A task may have begun after its engine was asked, so what it uses counts unless the engine calls it free. */
+/**
+ * A task may have started after the engine was queried, so its volumes count unless the engine reports them as free.
+ */
 function uses(node: Pick<Node, 'machine'>, source: string, service: ServiceView | undefined): boolean {
   const kinds = kindsOf(node, source);
   return kinds.some(isKept) || (!kinds.includes('free') && service?.localData.includes(source) === true);

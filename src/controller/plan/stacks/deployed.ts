@@ -14,19 +14,19 @@ import { unsettled } from './homes.ts';
 import { withUnpinning } from './pins.ts';
 import { isAskedAgain, pauseOf, type StackPlan, type StackSituation, UNDER_WAY_MS } from './verdict.ts';
 
-/** How often nodes that cannot pull an image get the registry login anew. Registries give logins for some hours. */
+/** How often registry credentials are resent to nodes that cannot pull an image. Registry logins last a few hours. */
 const LOGIN_MS = 3_600_000;
 
 /**
- * A node that came later cannot pull a private image when the login has run out that the service was deployed with.
- * Null: that is not so, or not due again.
+ * Resends registry credentials, because a node that joins later cannot pull a private image once the credentials from
+ * the deployment have expired. Null if this is not needed or not due yet.
  */
 export function renewLogin({ look, declared, seen, at }: StackSituation, note: StackRecord): StackPlan | null {
   const services = seen.flatMap(({ name, deployment: { error, stopped } = {} }) =>
     error && !stopped && mayLackLogin(error.why) ? name : [],
   );
-  // A person who asks also means what stopped, and only a deployment ends that. A task without its image waits for its
-  // restart half of the time, which is no reason to restart those that run.
+  // A retry also covers stopped updates, which only a deployment fixes. A task that lacks its image spends half its
+  // time in the restart delay, which is no reason to restart the running ones.
   const isAsked = isAskedAgain(note, at);
   const isStuck = (one: ServiceView) =>
     services.includes(one.name) ? Boolean(one.deployment?.givenUp) : mustBeginAnew(one, at.swarm);
@@ -44,7 +44,7 @@ export function renewLogin({ look, declared, seen, at }: StackSituation, note: S
   };
 }
 
-/** The files were deployed as they are now. It remains to see how the services fare, and whether others change them. */
+/** Evaluates the health and drift of a stack whose current files have been deployed. */
 export function judgeDeployed(one: StackSituation, before: StackRecord): StackPlan {
   const { rolledBack: _, ...rest } = before;
   const rolledBack = rolledBackOf(one, before);
@@ -99,8 +99,8 @@ const awaitingRemoval = (services: readonly string[], problem?: string): StackPl
     : { state: 'Degraded', because: `could not remove ${services.join(', ')}: ${problem}` };
 
 /**
- * Why Docker rolled services back, by their names. Empty: none of its failed tasks is known. Docker forgets a rollback when
- * anybody updates the service, also by another number of replicas, so the record keeps it.
+ * Why Docker rolled back each service, by name. The reason is empty if no failed task is known. Persisted on the
+ * record, because Docker forgets a rollback on any later update, even scaling.
  */
 function rolledBackOf({ desired, seen }: StackSituation, note: StackRecord): Readonly<Record<string, string>> {
   const entries = desired.services.flatMap(({ name, hash }) => {
@@ -117,7 +117,7 @@ function rolledBackOf({ desired, seen }: StackSituation, note: StackRecord): Rea
   return Object.fromEntries(entries);
 }
 
-/** Docker stopped an update, or took a service back. Null: neither happened. */
+/** Reports a paused update or a rollback. Null if there is neither. */
 function judgeStopped(
   { declared, desired, at }: StackSituation,
   own: readonly ServiceView[],
@@ -125,7 +125,7 @@ function judgeStopped(
 ): StackPlan | null {
   const { rolledBack = {} } = note;
   const [first] = Object.entries(rolledBack);
-  // An update by hand that failed is drift like any other.
+  // A failed manual update is ordinary drift.
   const isCorrected = ({ name, labels, deployment }: ServiceView): boolean =>
     declared.drift === 'Correct' &&
     deployment?.specHash !== note.services[name] &&
@@ -137,7 +137,7 @@ function judgeStopped(
   const rest =
     others > 0 ? `; the other ${others === 1 ? 'service has' : `${others} services have`} the new version` : '';
   const what = paused ? `the update of ${name} stopped` : `${name} was rolled back`;
-  // With start-first Docker stops no old task before a new one is well.
+  // With start-first, Docker stops no old task before a new one is healthy.
   const goesOn = paused && !isJob(paused) && !isShort(paused, at.swarm) ? '; it still has all its tasks' : '';
   const because = `${what}${why && `: ${explained(why, declared)}`}${goesOn}${rest}; ${whatTriesAgain(declared)}`;
   return { state: paused ? 'Failed' : 'RolledBack', because };
@@ -148,7 +148,7 @@ function whatTriesAgain({ images }: StackSituation['declared']): string {
   return `${moved}a new commit or ${SKEP.retry('NAME')} tries again`;
 }
 
-/** Keeps services on the nodes where they began, if their files say that they have a home. Null: all have theirs. */
+/** Pins services with `skep.data: home` to the node where they first started. Null if there is nothing to pin now. */
 function settle(one: StackSituation, own: readonly ServiceView[], note: StackRecord): StackPlan | null {
   const { look, desired, at } = one;
   const names = unsettled(one);

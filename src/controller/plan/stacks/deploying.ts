@@ -28,18 +28,21 @@ import {
   UNDER_WAY_MS,
 } from './verdict.ts';
 
-/** What docker refused so often has failed, though skep goes on. Before that it may only be a moment's trouble: some 7 s. */
+/**
+ * After this many failed attempts (about 7 s) the stack is Failed, although retries continue. Earlier failures may be
+ * transient.
+ */
 const TRIES = 4;
-/** For a look that follows at once. */
+/** Delay for an immediate requeue. */
 const SOON_MS = 50;
 
-/** The files declare something that was not deployed yet, or only in part, or a person asks for it once more. */
+/** Plans a stack whose files are undeployed or partly deployed, or for which a retry was requested. */
 export function judgeNew(one: StackSituation, note: StackRecord | undefined, before: readonly StackState[]): StackPlan {
   const { look, declared, desired, seen, at } = one;
   const { doing, last } = look;
   const mismatched = Object.keys(note?.mismatches ?? {});
   const again = note !== undefined && isAskedAgain(note, at) ? [...unwell(seen, at), ...mismatched] : [];
-  // Another controller may have deployed something else since this one did, and then the record names that.
+  // Another controller may have deployed a different version since, in which case the record has that hash.
   const isDone = note?.hash === '' && last?.kind === 'deploy' && last.hash === desired.hash && last.problem === null;
   const all = differing(one, note?.services);
   const different = all.filter(({ name }) => !isAtWork(name, one));
@@ -53,7 +56,7 @@ export function judgeNew(one: StackSituation, note: StackRecord | undefined, bef
       recheckMs: UNDER_WAY_MS,
     };
   }
-  // A controller may have died right after the deployment: then the services themselves say that it is done.
+  // The controller may have died right after deploying. The services' labels then show that the deployment is done.
   if (doing === null && (isDeployed || different.length + again.length === 0))
     return { state: 'Deploying', because: 'its services were updated', recheckMs: SOON_MS, note: noteOf(one, note) };
   if (doing?.kind === 'deploy' && doing.hash === desired.hash)
@@ -81,21 +84,24 @@ const isSettled = (state: StackState | undefined): boolean =>
   state !== undefined && ['Healthy', 'Degraded', 'Drifted'].includes(state.state);
 
 /**
- * Services that a new version of the files, or a person, gives another chance. A job never lacks tasks, so it is none:
- * Docker would run it once more, though nobody changed it.
+ * Unhealthy services, which a new version or a retry redeploys. Jobs never count as lacking tasks, because Docker would
+ * rerun an unchanged job.
  */
 export const unwell = (seen: readonly ServiceView[], { swarm }: LiveSituation): readonly string[] =>
   seen
     .filter((service) => !isScheduled(service.labels) && (service.deployment?.stopped || isShort(service, swarm)))
     .map(({ name }) => name);
 
-/** What the work under way, which this deployment ends, has changed since this look is not known. */
+/**
+ * The services that the operation in progress, which this deployment cancels, may have changed since they were
+ * observed.
+ */
 function touchedBy({ look: { doing }, desired }: StackSituation): readonly string[] {
   if (doing?.kind !== 'deploy' && doing?.kind !== 'remove-deployment') return [];
   return doing.services ?? desired.services.map(({ name }) => name);
 }
 
-/** Others deployed services of a stack of this name. Null: a person agreed that skep deploys over them. */
+/** Holds the takeover of a stack that was deployed outside skep. Null once an operator has confirmed it. */
 function takeover(one: StackSituation): StackPlan | null {
   const { name } = one.look;
   const { record, now } = one.at;
@@ -110,7 +116,7 @@ function takeover(one: StackSituation): StackPlan | null {
   return held.isGiven ? null : { state: 'Held', because, change: held.change };
 }
 
-/** A service that would lose its data holds the whole stack, since its services may belong together. */
+/** A service that would lose its data holds the whole stack, because its services may depend on each other. */
 export function deploy(
   one: StackSituation,
   names: readonly string[],
@@ -164,8 +170,8 @@ export function deploy(
     ...(missing.length > 0 && { missing }),
     why,
   };
-  // Until the deployment is over, the record names no hash: so after a crash in between skep looks again and believes nothing.
-  // The record still knows that a person asked.
+  // The record has no hash until the deployment finishes, so that everything is rechecked after a crash. An operator's
+  // retry request is preserved.
   const isRetry = before !== undefined && isAskedAgain(before, at);
   const note: StackRecord = {
     hash: '',
@@ -179,7 +185,7 @@ export function deploy(
   return { state: 'Deploying', because: why, recheckMs: UNDER_WAY_MS, steps: [step], note };
 }
 
-/** What the services keep of what they have now. */
+/** The live settings that a deployment preserves. */
 const keptFor = ({ look, desired, seen }: StackSituation): LiveSettings =>
   Object.fromEntries(
     seen.map((service) => {
@@ -196,7 +202,7 @@ const keptFor = ({ look, desired, seen }: StackSituation): LiveSettings =>
     }),
   );
 
-/** The same for services with a home, which they keep too. */
+/** The preserved settings of permanently pinned services, including the pin. */
 const atHome = (one: StackSituation, homes: ReadonlyMap<string, string>): LiveSettings => {
   const kept = keptFor(one);
   return Object.fromEntries(
@@ -225,7 +231,7 @@ function withPins(
   return { ...kept, ...Object.fromEntries(pinned) };
 }
 
-/** Its schedule started it. A deployment would end it half way. */
+/** Whether a scheduled job is running. A deployment would interrupt it. */
 export function isAtWork(name: string, { seen, at }: Pick<StackSituation, 'seen' | 'at'>): boolean {
   const service = seen.find((one) => one.name === name);
   return (

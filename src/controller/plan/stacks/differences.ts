@@ -15,7 +15,7 @@ import { changedFields, hasOtherImage } from './changed-fields.ts';
 import { isSameImage, SHORT_DIGEST } from './comparison.ts';
 import type { StackSituation } from './verdict.ts';
 
-/** In what the services of compose stacks differ from their files, or from what skep deployed. */
+/** How a stack's services differ from their compose files or from the last deployment. */
 
 interface Different {
   readonly name: string;
@@ -26,8 +26,8 @@ export const servicesOf = (stack: string, { services }: SwarmView): readonly Ser
   services.filter(({ labels }) => labels[STACK_LABEL] === stack);
 
 /**
- * The services that are missing, or were not deployed from what the files say now.
- * @param noted those whose spec has another hash than here were changed by others, and differ too
+ * The services that are missing or were not deployed from the current files.
+ * @param noted the recorded spec hashes. A service with a different hash was changed externally, and also differs
  */
 export const differing = (
   { desired, seen }: { readonly desired: Pick<DeclaredStack, 'services'>; readonly seen: readonly ServiceView[] },
@@ -40,11 +40,11 @@ export const differing = (
     return isSame ? [] : [{ name, isThere: service !== undefined }];
   });
 
-/** Those that the files do not have. */
+/** Services that the files do not declare. */
 export const leftoversOf = ({ desired, seen }: Pick<StackSituation, 'desired' | 'seen'>): readonly ServiceView[] =>
   seen.filter(({ name }) => !desired.services.some((service) => service.name === name));
 
-/** @param before what was deployed last */
+/** @param before the last deployment */
 export function describeDifferent(
   different: readonly Different[],
   { services, followed }: DeclaredStack,
@@ -55,7 +55,7 @@ export function describeDifferent(
     const { image = '', fields: { image: written = image } = {} } = services.find((one) => one.name === name) ?? {};
     const [was, is] = [before.images?.[image], followed?.images[image]];
     if (!was || !is || was === is) return [];
-    // Else a part of it came through env.
+    // Hide the tag if part of the image name came from the env file.
     const tag = written === image ? (/:([^:/]+)$/.exec(image)?.[1] ?? 'latest') : 'its tag';
     return [{ name, why: `${name}: ${tag} is now ${is.slice(0, SHORT_DIGEST)}` }];
   });
@@ -76,7 +76,7 @@ export function describeDifferent(
   ].join('; ');
 }
 
-/** What changes in a living service. */
+/** Describes the change to an existing service. */
 function changeOf(service: ServiceView, desired: DesiredService, followed: DeclaredStack['followed']): string {
   const { labels } = service;
   if (labels[LABEL.deployed] === undefined) {
@@ -93,25 +93,25 @@ function changeOf(service: ServiceView, desired: DesiredService, followed: Decla
   const changed = changedFields(service, desired);
   if (changed !== null && (!digest || isSame || hasOtherImage(service, desired))) return changed;
   if (!before || !image || isSame) return 'its files changed';
-  // A part of it came through env.
+  // Part of the image name came from the env file.
   if (fields?.image !== undefined && fields.image !== image) return 'its image';
   const after = digest ? `${image}@${digest}` : image;
   return `its image: ${before} → ${after}`.replaceAll(/(sha256:\w{12})\w+/g, '$1');
 }
 
 /**
- * Why Docker restarts a service when skep takes it over, as far as that is known: other fields, a job, or configs and secrets that
- * get names of skep's. Empty: only another difference between its files and what runs would do it.
+ * The known reasons why a takeover restarts a service: changed fields, a job, or configs and secrets that skep renames.
+ * If empty, only an undetected difference would restart it.
  */
 function whyRestarted(
   { labels, mode, image: living, digests = [] }: ServiceView,
   { image, renamed = [], otherwise = [] }: DesiredService,
 ): string {
   const before = labels[STACK_IMAGE_LABEL];
-  // Somebody may have given the service the very image that its files have now.
+  // The service may have been manually updated to the image that its files now declare.
   const isSame =
     (before === image && isSameImage(image, living)) || digests.some((digest) => image === `${living}@${digest}`);
-  // Under other constraints, tasks stay where these allow it.
+  // Changed constraints leave tasks in place where they still match.
   const told = ['image', 'placement', ...renamed.map((one) => `${one.split(' ')[0]}s`)];
   const fields = otherwise.filter((field) => !told.includes(field));
   return [
@@ -122,7 +122,7 @@ function whyRestarted(
   ].join(', ');
 }
 
-/** The services of others that a takeover restarts, each with the reason. */
+/** The unmanaged services that a takeover restarts, each with the reason. */
 export const restartsOf = ({ desired, seen }: Pick<StackSituation, 'desired' | 'seen'>): readonly string[] =>
   desired.services.flatMap((one) => {
     const service = seen.find(({ name, labels }) => name === one.name && labels[LABEL.deployed] === undefined);
@@ -131,8 +131,8 @@ export const restartsOf = ({ desired, seen }: Pick<StackSituation, 'desired' | '
   });
 
 /**
- * The services that a deployment would make, change or remove, for the diff that people read.
- * @param swarm null: the cluster is still to be made
+ * The services that a deployment would create, change or remove, for the user-facing diff.
+ * @param swarm null if the cluster does not exist yet
  */
 export function serviceDifferences(stacks: readonly ObservedStack[], swarm: SwarmView | null): readonly Difference[] {
   return stacks.flatMap(({ name, desired }): readonly Difference[] => {

@@ -13,18 +13,20 @@ import { pauseOf, type StackPlan, type StackSituation, subjectOf, UNDER_WAY_MS }
 
 /** Services that differ from their files although the files did not change. */
 
-/** The first mismatch may be a change by hand right after the deployment. After the second, deploying again is futile. */
+/** The first mismatch may be a manual change right after the deployment. After the second, redeploying is futile. */
 const MAX_MISMATCHES = 2;
 
 interface Drifted {
   readonly name: string;
-  /** Null: the service is gone. Empty: the fields are not known. */
+  /** Null if the service is missing. Empty if the fields are unknown. */
   readonly fields: readonly string[] | null;
-  /** How many deployments in a row left it as it is now. 0: it was changed since the last one. */
+  /** Consecutive deployments that left this difference. 0 if the service changed after the last one. */
   readonly mismatches: number;
 }
 
-/** Another version counts too: others may have changed a service while Docker rolled it back, and then Docker forgets the rollback. */
+/**
+ * Includes services with a different version, because Docker forgets a rollback if the service is changed during it.
+ */
 function driftedServices(one: StackSituation, note: StackRecord): readonly Drifted[] {
   return one.desired.services.flatMap((declared): readonly Drifted[] => {
     const { name, hash } = declared;
@@ -51,7 +53,7 @@ function describe(drifted: readonly Drifted[]): string {
   return [...list('changed by hand', changed), ...list('still different after the deployment', uncorrected)].join('; ');
 }
 
-/** Null: no service has drifted. */
+/** Returns null if no service has drifted. */
 export function judgeDrift(one: StackSituation, note: StackRecord): StackPlan | null {
   const { look, desired, at, declared } = one;
   const inherited = inheritedDrift(one, note);
@@ -96,7 +98,9 @@ const hasUnschedulableTask = (id: string, { swarm }: LiveSituation): boolean =>
     ({ serviceId, state, desired }) => serviceId === id && state === 'pending' && desired !== 'shutdown',
   );
 
-/** Drift for the diff that people read, whatever state the stack is in. `serviceDifferences` lists missing services and other versions. */
+/**
+ * Drift for the user-facing diff, in any stack state. `serviceDifferences` lists missing services and other versions.
+ */
 export function driftDifferences(at: LiveSituation): readonly Difference[] {
   return at.stacks.flatMap((look): readonly Difference[] => {
     const declared = at.desired.spec.spec.stacks?.find(({ name }) => name === look.name);

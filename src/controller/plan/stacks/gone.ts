@@ -4,10 +4,10 @@ import type { ObservedStack } from '../../../model/stack.ts';
 import type { LiveSituation } from '../situation.ts';
 import { confirmation, pauseOf, type StackPlan, UNDER_WAY_MS } from './verdict.ts';
 
-/** In the place of a hash: the stack may go. */
+/** Stored instead of a hash once the stack's removal has been approved. */
 const GOING = 'going';
 
-/** The document does not name the stack any more. Its end follows the policy of the cluster's own deletion. */
+/** Plans a stack that was removed from the spec, according to the cluster's `deletionPolicy`. */
 export function judgeGone({ name, doing, last }: ObservedStack, at: LiveSituation): StackPlan {
   const { deletionPolicy } = at.desired.spec.spec;
   const note = at.record.deployments?.[name];

@@ -6,24 +6,24 @@ import type { ServiceView, SwarmView, TaskView } from '../../../model/swarm/swar
 import { isJob, isThere, takesTasks } from '../drains/placement.ts';
 import type { LiveSituation } from '../situation.ts';
 
-/** How the services of a compose stack fare, in numbers and in words. */
+/** The health of a stack's services, as task counts and messages. */
 
-/** Until then Docker may not have begun an update, and the tasks from before it look healthy. Our choice. */
+/** Docker may take this long to start an update, and the old tasks appear healthy meanwhile. */
 const BEGINS_MS = 1_000;
-/** So long a job may take to pull its image, before people hear that it waits. Our choice. */
+/** How long a job may take to pull its image before it is reported as waiting. */
 const STARTS_MS = 120_000;
 /**
- * A registry does not have an image, or refuses the node. Until Docker 29.5 a task says no more than "No such image".
- * Later ones say what the registry said (moby, daemon/cluster/executor/container/controller.go), in the words of moby
- * (distribution/errors.go) or of containerd.
+ * Matches a missing image or a denied pull. Until Docker 29.5, a task reports only "No such image". Later versions
+ * include the registry's error (moby, daemon/cluster/executor/container/controller.go), as worded by moby
+ * (distribution/errors.go) or containerd.
  */
 const REFUSED =
   /No such image|pull access denied|requested access to the resource is denied|no basic auth credentials|unauthorized|authorization failed|failed to authorize|manifest( for \S+)? (not found|unknown)|repository \S+ not found|failed to resolve reference.*(: not found|40[134] )/i;
-/** A node got no answer from a registry, or from the server that gives tokens for it. In Go's words. */
+/** Matches Go's network errors for an unreachable registry or token server. */
 const UNREACHED =
   /(failed to (resolve reference|authorize)|\/v2\/).*(no such host|server misbehaving|timeout|deadline exceeded|connection refused|no route to host|network is unreachable)/i;
 
-/** Whether another login to the registry may help a task that failed for this reason. */
+/** Whether new registry credentials may fix this task error. */
 export const mayLackLogin = (why: string): boolean => REFUSED.test(why) && !UNREACHED.test(why);
 
 interface Judged {
@@ -31,7 +31,7 @@ interface Judged {
   readonly at: LiveSituation;
 }
 
-/** Docker's words, and for an image that a node cannot get also what a person can do. */
+/** Docker's error, with a remediation if an image pull failed. */
 export function explained(why: string, { registryAuth }: StackDeclaration): string {
   if (UNREACHED.test(why)) return `${why}: the node does not reach the registry`;
   if (!mayLackLogin(why)) return why;
@@ -39,7 +39,7 @@ export function explained(why: string, { registryAuth }: StackDeclaration): stri
   return `${why}: the registry does not have it, or refuses the nodes; for a private image ${cure}`;
 }
 
-/** Why the stack is not healthy yet, by its first service that is not. Null: it is. */
+/** Describes the first unhealthy service, or returns null if the stack is healthy. */
 export function weakest(
   services: readonly ServiceView[],
   since: number,
@@ -48,7 +48,7 @@ export function weakest(
   if (now >= since && now - since < BEGINS_MS) return 'its services were updated';
   for (const service of services) {
     const { startedAt = null, monitorMs = 0, error } = service.deployment ?? {};
-    // An error of a task that was made from another spec says nothing of this one.
+    // Ignore errors of tasks that were created from a different spec.
     const why = error && (error.at > since || error.isOfThis) ? explained(error.why, stack) : null;
     if (isJob(service) && why !== null) return `${service.name} has not done its work (${why})`;
     if (isShort(service, swarm)) {
@@ -61,21 +61,21 @@ export function weakest(
       return `${service.name} runs ${running} of ${declared} tasks${detail ? ` (${detail})` : ''}${end}`;
     }
     if (service.updating) return `${service.name} is being updated`;
-    // A node whose clock is ahead names a time to come. skep does not wait for it.
+    // Ignore a future timestamp from a node whose clock is ahead.
     const ageMs = now - (startedAt ?? 0);
     if (ageMs >= 0 && ageMs < monitorMs) return `${service.name} has only just started`;
   }
   return null;
 }
 
-/** What the last run of a job that runs at set times has not done. Null: there is no such job. */
+/** Describes the first scheduled job whose last run failed or is stuck, or returns null. */
 export function undone(
   jobs: readonly ServiceView[],
   { declared: stack, at: { swarm, now, record } }: Judged,
 ): string | null {
   for (const { id, name, deployment } of jobs) {
     const { run, error } = deployment ?? {};
-    // Docker may start a task again that failed.
+    // Docker may restart a failed task.
     const why = run?.why ?? (run && error && error.at >= run.madeAt ? error.why : undefined);
     if (why !== undefined) {
       const note = record.jobs?.[name];
@@ -90,14 +90,19 @@ export function undone(
   return null;
 }
 
-/** Why a service with a home waits: no other node has its data. Null: its home takes tasks, or it has none. */
+/**
+ * Explains that a pinned service is waiting for the only node that has its data. Null if that node accepts tasks or the
+ * service is not pinned.
+ */
 function awaitedHome({ labels }: ServiceView, { members }: SwarmView): string | null {
   const home = homeOf(labels);
   if (home === null || members.some((member) => member.hostname === home && takesTasks(member))) return null;
   return `it waits for ${home}, where its data is; if that is lost for good, name another node in its file: node.hostname==NODE under deploy.placement.constraints`;
 }
 
-/** Docker only says that no node meets the constraints, and the files do not have those of the pin. */
+/**
+ * Adds the pin to Docker's message, which reports only unmet constraints. The pin does not appear in the compose files.
+ */
 function withPinNamed(task: TaskView | undefined, { labels }: ServiceView): string | null | undefined {
   if (task?.state !== 'pending' || pinOf(labels).length === 0) return task?.detail;
   return `${task.detail ?? 'pending'}; skep pinned it to its data for this deployment: ${pinOf(labels).join(', ')}`;
@@ -110,8 +115,8 @@ export function isShort(service: ServiceView, swarm: SwarmView): boolean {
 }
 
 /**
- * Whether tasks of the service come back only when all of them are started anew: Docker does not start them again, or
- * only after the pause that the restart policy wants.
+ * Whether missing tasks return only after a forced update, because Docker has stopped restarting them or is waiting out
+ * the restart delay.
  */
 export const mustBeginAnew = (service: ServiceView, { tasks }: SwarmView): boolean =>
   !isJob(service) &&
@@ -119,8 +124,8 @@ export const mustBeginAnew = (service: ServiceView, { tasks }: SwarmView): boole
     tasks.some(({ serviceId, desired }) => serviceId === service.id && desired === 'ready'));
 
 /**
- * Jobs end, and so do tasks that did their work: they do not count. A global service wants the tasks that it has, also
- * those that wait to be started again, or are not.
+ * Counts running and desired tasks, excluding finished jobs and completed tasks. A global service's desired count is
+ * its existing tasks, including those awaiting a restart and those that Docker no longer restarts.
  */
 export function strengthOf(
   services: readonly ServiceView[],

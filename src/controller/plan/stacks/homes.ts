@@ -4,13 +4,13 @@ import { hasHome, placesOf } from './data-places.ts';
 import type { StackSituation } from './verdict.ts';
 
 /**
- * Where services run whose files say `skep.data: home`. Docker chooses the node at first; then skep keeps the service
- * there. A service that a restore, a backup or a move placed on a node keeps that home too.
+ * The pinned nodes of services with `skep.data: home`. Docker chooses the node initially, and skep then pins the
+ * service there. A pin set by a restore, backup or move is preserved too.
  */
 interface Homes {
   /** Service → host name. */
   readonly at: ReadonlyMap<string, string>;
-  /** What a person has to decide first. Null: nothing. */
+  /** What an operator must decide first, or null. */
   readonly because: string | null;
 }
 
@@ -44,18 +44,18 @@ export function homesOf({ desired, seen, at }: StackSituation, names: readonly s
 const whichOf = (name: string, hostnames: readonly string[]): string =>
   `${hostnames.join(' and ')} have data of ${name}, and it may have one home: say which, as node.hostname==${hostnames[0]} under deploy.placement.constraints in its file`;
 
-/** Services that run and have no home yet, though their files want one; or somebody took its constraint out. */
+/** Running services that should be pinned but are not yet, or whose constraint was removed. */
 export const unsettled = (one: StackSituation): readonly string[] =>
   one.desired.services.flatMap(({ name, data }) => {
     const service = data?.hasHome && one.seen.find((other) => other.name === name);
     if (!service || !isAway(service)) return [];
-    // A deployment would end a job half way.
+    // A deployment would interrupt a running job.
     const runs = isScheduled(service.labels)
       ? service.deployment?.run?.open === 0
       : one.at.swarm.tasks.some(
           (task) => task.serviceId === service.id && task.desired === 'running' && task.state === 'running',
         );
     const homes = runs ? homesOf(one, [name]) : null;
-    // Where the engine says that the volume is no data of its node, there is no home.
+    // No pin is needed if the engine reports that the volume is not local data.
     return homes?.because || homes?.at.has(name) ? name : [];
   });

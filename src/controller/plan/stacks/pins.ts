@@ -22,11 +22,11 @@ import { acceptanceOf } from './volume-locations.ts';
 interface Pins {
   /** Service → the constraints that keep it with its data. */
   readonly constraints: ReadonlyMap<string, readonly string[]>;
-  /** Why some services cannot be pinned. Empty: all can. */
+  /** Why some services cannot be pinned. Empty if all can. */
   readonly obstacles: readonly string[];
 }
 
-/** @param names the services to deploy, except those that have a permanent home */
+/** @param names the services to deploy, except those that are permanently pinned */
 export function pinsOf(one: StackSituation, names: readonly string[]): Pins {
   const constraints = new Map<string, readonly string[]>();
   const obstacles: string[] = [];
@@ -78,7 +78,7 @@ function nodesWithData(
   return service.displaced || nodes.length === 1 ? found : [...found, ...nodes];
 }
 
-/** Why a pin would stop the service, or could choose the wrong copy. Null: the pin is safe. */
+/** Why a pin would stop the service or could choose the wrong copy. Null if the pin is safe. */
 function obstacleTo(
   name: string,
   data: DeclaredData,
@@ -99,7 +99,7 @@ function obstacleTo(
   return null;
 }
 
-/** Null: every service can be pinned, or the operator agreed to deploy without the pins. */
+/** Null if every service can be pinned. `isHeld` is false if the operator agreed to deploy without the pins. */
 export function obstacleHold(
   { look, desired, at }: StackSituation,
   { obstacles }: Pins,

@@ -16,11 +16,11 @@ import { judgeGone } from './gone.ts';
 import { strengthOf } from './health.ts';
 import { askedAt, isAskedAgain, type StackPlan, type StackSituation, subjectOf, UNDER_WAY_MS } from './verdict.ts';
 
-/** What is to be done about the compose stacks of a cluster, and how each fares. */
+/** The steps and states of a cluster's stacks. */
 export interface StacksPlan {
   readonly steps: readonly StackStep[];
   readonly states: readonly StackState[];
-  /** As the record should have them. */
+  /** The state to persist, by stack. */
   readonly notes: Readonly<Record<string, StackRecord>>;
   readonly drift: readonly Drift[];
   /** The subjects that the steps correct, for the record. */
@@ -30,10 +30,9 @@ export interface StacksPlan {
 }
 
 /**
- * Judges each stack on its own, in the order of the document. Nothing here keeps a cluster from being Ready: that is
- * about its nodes.
- * @param isBorn the cluster is Ready, or was once
- * @param beside what this pass does with the data of services
+ * Evaluates each stack independently, in spec order. Stacks do not affect the Ready condition, which covers only nodes.
+ * @param isBorn the cluster has been Ready at least once
+ * @param beside the data operation steps in this batch
  */
 export function planStacks(at: Situation, isBorn: boolean, beside: readonly Step[] = []): StacksPlan {
   const notes: Record<string, StackRecord> = { ...at.record.deployments };
@@ -68,7 +67,7 @@ export function planStacks(at: Situation, isBorn: boolean, beside: readonly Step
   };
 }
 
-/** Also after a failed update by hand, when the stack matches its files again. */
+/** Includes the rollback of a failed manual update, after which the stack matches its files again. */
 const rolledBackIn = (services: readonly ServiceView[], note: StackRecord | undefined): string[] =>
   services.flatMap(({ name, deployment }) => {
     const isAutomatic = deployment?.stopped === 'rolled back' && !deployment.isManualRollback;
@@ -91,7 +90,7 @@ function judge(look: ObservedStack, at: Situation, before: readonly StackState[]
   }
   const one: StackSituation = { look, declared, desired: look.desired.value, seen, at };
   const why = whyStandsStill(at) ?? whyPlaced(beside);
-  // A deployment would start it while nobody may use its files.
+  // A deployment would start the service while its data must not be used.
   const still = why && seen.find(({ name }) => why.services.includes(name));
   if (still) {
     const because = `${still.name} ${why.what}`;
@@ -103,7 +102,7 @@ function judge(look: ObservedStack, at: Situation, before: readonly StackState[]
   return { ...(note && { note }), ...withRestoreGate(one, verdict), notices: uncompared(one) };
 }
 
-/** The services that skep has stopped, since it works on their data. Null: none. */
+/** The services that skep has stopped for a data operation, or null. */
 function whyStandsStill({ record }: Situation): { readonly services: readonly string[]; readonly what: string } | null {
   const { operation, work, move } = record.backups ?? {};
   const stopped = [...servicesStoppedBy(operation), ...(work?.still ? [work.service] : [])];
@@ -112,13 +111,16 @@ function whyStandsStill({ record }: Situation): { readonly services: readonly st
   return { services: movingWith(move), what: `is on its way from ${move.from} to ${move.to} with its data` };
 }
 
-/** The services that get another place or number of tasks in this very pass. A deployment beside it would replace their tasks twice. */
+/**
+ * The services whose placement or replica count changes in this batch. A concurrent deployment would replace their
+ * tasks twice.
+ */
 function whyPlaced(beside: readonly Step[]): ReturnType<typeof whyStandsStill> {
   const services = beside.flatMap((step) => (step.kind === 'place-service' ? [step.name] : []));
   return services.length > 0 ? { services, what: 'gets its place first' } : null;
 }
 
-/** The files are those that were deployed last. A person may ask that what is not healthy is deployed once more. */
+/** Plans a stack whose files are unchanged since the last deployment. A retry redeploys its unhealthy services. */
 function judgeAgain(one: StackSituation, note: StackRecord, before: readonly StackState[]): StackPlan {
   const renewal = renewLogin(one, note);
   if (renewal !== null) return renewal;

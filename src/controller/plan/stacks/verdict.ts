@@ -8,9 +8,9 @@ import { dueAt } from '../members/upkeep.ts';
 import { latestIntent } from '../record.ts';
 import type { LiveSituation, Situation } from '../situation.ts';
 
-/** What all parts that judge compose stacks have in common. */
+/** Types and helpers shared by the stack planners. */
 
-/** What follows for one stack. A note of null is removed from the record; without one it stays as it is. */
+/** The plan for one stack. A null `note` is removed from the record, and an omitted one is left unchanged. */
 export interface StackPlan {
   /** The deployment waits for a listing of the backup repository. */
   readonly needsListing?: true;
@@ -20,44 +20,44 @@ export interface StackPlan {
   readonly change?: string;
   readonly isUnseen?: true;
   readonly steps?: readonly StackStep[];
-  /** True: the steps repeat what failed, or what others undid. The next time waits longer. */
+  /** True if the steps retry a failure or repeat a reverted correction, which increases the backoff. */
   readonly isAgain?: boolean;
   readonly note?: StackRecord | null;
   readonly drift?: Drift;
   readonly notices?: readonly string[];
 }
 
-/** One declared stack of a swarm that answers. */
+/** One declared stack in a reachable swarm. */
 export interface StackSituation {
   readonly look: ObservedStack;
   readonly declared: StackDeclaration;
   readonly desired: DeclaredStack;
-  /** Its services, and those that it no longer declares. */
+  /** Its live services, including those that are no longer declared. */
   readonly seen: readonly ServiceView[];
   readonly at: LiveSituation;
 }
 
-/** How long until skep looks again at work that gives a hint when it ends. */
+/** Fallback polling interval for work that sends a hint when it finishes. */
 export const UNDER_WAY_MS = 5_000;
 
-/** When `skep retry` was last given for the cluster. 0: never. */
+/** When `skep retry` was last run for the cluster, or 0. */
 export const askedAt = ({ record }: Pick<Situation, 'record'>): number => latestIntent(record, 'retry')?.at ?? 0;
 
-/** `skep retry` deploys once more what is not healthy. */
+/** Whether a `skep retry`, which redeploys unhealthy services, is still unhandled. */
 export const isAskedAgain = (note: StackRecord, at: Situation): boolean =>
   askedAt(at) > Math.max(note.at, note.askedAt ?? 0);
 
-/** What the record counts repetitions of. A changed file begins anew. */
+/** The backoff key on the record. It includes the hash, so changed files reset the backoff. */
 export const subjectOf = ({ stack, hash }: Pick<StackStep, 'stack' | 'hash'>): string =>
   `stack ${stack} ${hash.slice(0, 8)}`.trim();
 
-/** How many ms until skep may try the same again. An operator's retry ends the pause. */
+/** The remaining backoff in ms. An operator's retry clears it. */
 export function pauseOf(stack: string, hash: string, at: Situation): number {
   const last = at.record.corrections[subjectOf({ stack, hash })];
   return last && askedAt(at) > last.at ? 0 : dueAt(last, at.now) - at.now;
 }
 
-/** Whether an operator agreed to `what`. The digest names it. */
+/** The confirmation digest for `what`, and whether an operator has confirmed it. */
 export function confirmation(
   { record, desired }: Situation,
   what: string,

@@ -7,12 +7,12 @@ import type { Refusal } from './refusal.ts';
 
 /** 1,000 services take a second. */
 const LIMIT_MS = 60_000;
-/** It stops at the first service that it refuses, so it is asked again without that one. */
+/** The CLI stops at the first service that it rejects, so it is rerun without that service, up to this many times. */
 const MOST_TIMES = 10;
 
 /**
- * What the docker client refuses when it deploys a stack, though `docker stack config` was content: for that it is told to deploy it to an empty
- * swarm that is not there. What it says besides, such as that it cannot reach the socket, is nothing against the files.
+ * Finds errors that the Docker CLI reports at deploy time but `docker stack config` misses, by deploying to a fake
+ * empty swarm. Other errors, such as an unreachable socket, say nothing about the files and are ignored.
  */
 export async function clientRefusals(
   stack: string,
@@ -21,7 +21,7 @@ export async function clientRefusals(
   signal: AbortSignal,
   onService?: (spec: unknown) => void,
 ): Promise<readonly Refusal[]> {
-  // Their content does not matter here, and may be secret.
+  // The content of configs and secrets is irrelevant here, and may be sensitive.
   const empty = await withFiles(file, async () => '/dev/null');
   const refusals: Refusal[] = [];
   const swarm = await openEmptySwarm(signal, onService);
@@ -47,7 +47,7 @@ export async function clientRefusals(
 
 const REFUSED = /^(?:service|invalid image reference for service) ([^\s:]+): (.+)$/m;
 
-/** Where in a service the client's words are about. */
+/** Maps the CLI's error message to a location within the service. */
 function placeIn(why: string): Omit<Refusal, 'why'> {
   const [, kind, word] = /^undefined (network|secret|config|volume) "(.+)"/.exec(why) ?? [];
   if (kind && word) return { path: [`${kind}s`], word };

@@ -1,11 +1,11 @@
-/** Something in the files of a stack that Docker would refuse. */
+/** Something in a stack's files that Docker would reject. */
 export interface Refusal {
-  /** Where it stands in a compose file, e.g. `['services', 'web', 'image']`. */
+  /** The path in the Compose file, e.g. `['services', 'web', 'image']`. */
   readonly path: readonly string[];
-  /** Part of what stands there, to tell one entry of a list from the others. */
+  /** A substring of the value that identifies one entry of a list. */
   readonly word?: string;
-  /** True: the text itself is wrong, so its column matters. */
+  /** Set if the value itself is invalid, so the column is reported. */
   readonly hasColumn?: true;
-  /** For people. */
+  /** The user-facing message. */
   readonly why: string;
 }

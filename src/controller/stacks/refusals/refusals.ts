@@ -6,9 +6,9 @@ import type { Refusal } from './refusal.ts';
 import { stackRefusals } from './stack-rules.ts';
 
 /**
- * All that Docker would refuse when the stack is deployed. It would stop at the first, with the services before it changed and those after it
- * left out. Without a docker client only what a swarm refuses is found.
- * @param onService gets the spec into which the client translates each service
+ * Finds everything that Docker would reject when deploying the stack. Docker itself stops at the first error and leaves
+ * the stack partly updated. Without the Docker CLI, only server-side errors are found.
+ * @param onService receives the spec that the CLI generates for each service
  */
 export async function refusalsOf(
   stack: string,
@@ -19,7 +19,7 @@ export async function refusalsOf(
   onService?: (spec: unknown) => void,
 ): Promise<readonly Refusal[]> {
   const found = [...stackRefusals(stack, file, sizes)];
-  // The client would say the same of these in other words.
+  // Skip services that already have errors, which the CLI would only repeat.
   const judged = new Set(found.flatMap(({ path: [kind, key] }) => (kind === 'services' ? key : [])));
   const services = Object.fromEntries(Object.entries(file.services).filter(([key]) => !judged.has(key)));
   const asked = await clientRefusals(stack, { ...file, services }, run, signal, onService).catch((error) => {
@@ -29,7 +29,7 @@ export async function refusalsOf(
   return [...found, ...asked];
 }
 
-/** With the file and the line of each, where it can be found. */
+/** Formats the errors, each with its file and line if they can be found. */
 export function describeRefusals(
   refusals: readonly Refusal[],
   files: readonly { readonly shown: string; readonly text: string }[],

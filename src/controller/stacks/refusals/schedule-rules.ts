@@ -3,7 +3,7 @@ import { LABEL } from '../../../model/swarm/labels.ts';
 import type { ComposeService } from '../stack-file.ts';
 import type { Refusal } from './refusal.ts';
 
-/** What keeps a service with `skep.schedule` from running at its times. Pure. */
+/** Errors that would prevent a service with `skep.schedule` from running on schedule. Pure. */
 export function* scheduleRefusals(key: string, { deploy = {}, labels }: ComposeService): Generator<Refusal> {
   const path = ['services', key];
   const text = deploy.labels?.[LABEL.schedule];

@@ -6,8 +6,8 @@ import type { Refusal } from './refusal.ts';
 import { templateProblem } from './templates.ts';
 
 /**
- * What the managers of a swarm refuse in a service, though the docker client passes it on: swarmkit's
- * `manager/controlapi/service.go`, and `daemon/cluster/convert` of moby. Pure.
+ * Service errors that the Docker CLI accepts but swarm managers reject. Follows swarmkit's
+ * `manager/controlapi/service.go` and moby's `daemon/cluster/convert`. Pure.
  */
 export function* serviceRefusals(stack: string, key: string, service: ComposeService): Generator<Refusal> {
   const path = ['services', key];
@@ -111,7 +111,7 @@ interface Resources {
   readonly cpus?: string | number;
 }
 
-/** A name in DNS. */
+/** The length limit of a DNS label. */
 const LONGEST_NAME = 63;
 const LEAST_MEMORY = 4 * 1024 ** 2;
 const LEAST_CPUS = 0.001;
@@ -135,7 +135,7 @@ const NOT_NEGATIVE = [
 const valueAt = (fields: object, path: string): unknown =>
   path.split('.').reduce<unknown>((value, key) => (value as Record<string, unknown> | undefined)?.[key], fields);
 
-/** As `manager/constraint` of swarmkit reads them. */
+/** Follows the parser in swarmkit's `manager/constraint`. */
 function constraintProblem(constraint: string): string | null {
   const [, key, value] = /^(.*?)(?:==|!=)(.*)$/s.exec(constraint) ?? [];
   if (key === undefined || value === undefined) return 'it needs == or !=';

@@ -5,8 +5,8 @@ import { scheduleRefusals } from './schedule-rules.ts';
 import { serviceRefusals } from './service-rules.ts';
 
 /**
- * What a swarm refuses in the files of a stack. Pure.
- * @param sizes of the files that configs and secrets are made from, by path; null: there is none. Without those that are encrypted
+ * Errors in a stack's files that the swarm would reject. Pure.
+ * @param sizes the sizes of config and secret files by path, or null for a missing file. Excludes encrypted files.
  */
 export function* stackRefusals(
   stack: string,
@@ -23,7 +23,7 @@ export function* stackRefusals(
   yield* contentRefusals('secret', file.secrets, sizes);
 }
 
-/** A port of the routing mesh belongs to one service. Several may share one that only nodes open. */
+/** A routing mesh port belongs to one service. Several services may share a host-mode port. */
 function* portRefusals({ services }: StackFile): Generator<Refusal> {
   const all = Object.entries(services).flatMap(([key, { ports = [] }]) =>
     ports.flatMap(({ published, protocol = 'tcp', mode }) =>
@@ -43,7 +43,7 @@ function* portRefusals({ services }: StackFile): Generator<Refusal> {
   }
 }
 
-/** Docker's own drivers for networks that end at their node. */
+/** Docker's built-in network drivers with local scope. */
 const LOCAL_DRIVERS = ['bridge', 'host', 'ipvlan', 'macvlan', 'null'];
 
 function* networkRefusals({ networks = {}, services }: StackFile): Generator<Refusal> {
@@ -70,7 +70,7 @@ function* networkRefusals({ networks = {}, services }: StackFile): Generator<Ref
   }
 }
 
-/** Less than this fits, in bytes: swarmkit's `MaxConfigSize` and `MaxSecretSize`. */
+/** Exclusive size limits in bytes: swarmkit's `MaxConfigSize` and `MaxSecretSize`. */
 const TOO_LARGE = { config: 1000 * 1024, secret: 500 * 1024 } as const;
 
 function* contentRefusals(

@@ -1,6 +1,6 @@
-/** Templates such as `{{.Node.Hostname}}`, which the managers of a swarm try out before they take a service. Pure. */
+/** Checks templates such as `{{.Node.Hostname}}`, which swarm managers validate before accepting a service. Pure. */
 
-/** What swarmkit's `template/context.go` offers. */
+/** The fields in swarmkit's `template/context.go`. */
 const FIELDS = [
   'Service.ID',
   'Service.Name',
@@ -15,10 +15,10 @@ const FIELDS = [
   'Task.Slot',
 ];
 
-/** What stands between the braces may have braces of its own in quotes and comments. */
+/** An action may contain braces inside quotes and comments. */
 const ACTION = /\{\{((?:\/\*[\s\S]*?\*\/|"(?:\\.|[^"\\])*"|`[^`]*`|'[^']*'|[^"`'{}])*)\}\}/g;
 
-/** Only plain fields are judged: what a template computes is left to Docker. */
+/** Only plain field references are checked. Other expressions are left to Docker. */
 const PLAIN = /^-?\s*\.([\w.]+)\s*-?$/;
 
 export function templateProblem(text: string): string | null {

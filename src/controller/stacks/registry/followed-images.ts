@@ -3,25 +3,25 @@ import { imageOf } from './images.ts';
 import type { AskTag } from './registry-api.ts';
 import { type FindLogins, loginFor } from './registry-logins.ts';
 
-/** The tags that stacks with `images: Follow` name, and to which images they lead. */
+/** Tracks the digests of the tags used by stacks with `images: Follow`. */
 export interface FollowedImages {
   /**
-   * Waits for a registry only when an image was never looked up and nothing is `noted`.
-   * @param key names the caller: `changed` returns it when one of these leads elsewhere
+   * Waits for a registry only if an image was never resolved and has no digest in `noted`.
+   * @param key identifies the caller. `changed` returns it when one of these tags moves.
    */
   follow(key: string, images: readonly string[], context: FollowContext): Promise<Followed>;
-  /** Looks up what is due, beside the caller. Returns the keys for which something changed since they asked. */
+  /** Starts due lookups in the background. Returns the keys whose results changed since their last `follow`. */
   changed(): readonly string[];
   forget(key: string): void;
   close(): Promise<void>;
 }
 
 interface FollowContext {
-  /** Image → digest, as the record has them. */
+  /** Image → digest, from the record. */
   readonly noted: Readonly<Record<string, string>>;
-  /** Whether a registry may have any certificate, or none at all. */
+  /** Whether a registry may use an untrusted certificate or plain HTTP. */
   readonly isInsecure: (host: string) => boolean;
-  /** When a person last asked to try again, ms since the epoch. Missing: never. */
+  /** When an operator last requested a retry, in ms since the epoch. Undefined if never. */
   readonly retriedAt?: number | undefined;
   readonly signal: AbortSignal;
 }
@@ -29,22 +29,22 @@ interface FollowContext {
 interface Followed {
   /** Image → digest, for those that are known. */
   readonly digests: Readonly<Record<string, string>>;
-  /** What keeps skep from following, for people. */
+  /** User-facing messages about failed lookups. */
   readonly notices: readonly string[];
 }
 
-/** Our choice: people wait about as long for a pipeline, and registries allow far more. */
+/** Poll interval. About as long as a CI pipeline takes, and far below registry rate limits. */
 const EVERY_MS = 5 * 60_000;
-/** A registry that refuses is asked less and less often. */
+/** Maximum backoff for failing lookups. */
 const LONGEST_MS = 60 * 60_000;
 
 interface Tag {
   readonly isInsecure: boolean;
   digest: string | null;
-  /** Why the last look-up failed. */
+  /** The error of the last lookup. */
   problem: string | null;
   failures: number;
-  /** On the monotonic clock; infinite while it is looked up. */
+  /** Monotonic time of the next lookup. Infinite during a lookup. */
   dueAt: number;
 }
 
@@ -55,17 +55,17 @@ interface Told {
 }
 
 interface Registry {
-  /** Ends with the last request: there is one at a time. */
+  /** Resolves after the last queued request. Requests run one at a time. */
   line: Promise<void>;
-  /** On the monotonic clock: before, the registry wants to be left alone. */
+  /** Monotonic time until which the registry asked for no requests (Retry-After). */
   quietUntil: number;
 }
 
 interface FollowOptions {
   readonly clock: Clock;
-  /** 0–1: so that many controllers do not ask at the same time. */
+  /** Returns 0–1. Adds jitter, so that controllers do not poll at the same time. */
   readonly random: () => number;
-  /** Differs when somebody has logged in or out: then all registries are asked anew. */
+  /** Changes on `docker login` or `docker logout`, after which all tags are resolved again. */
   readonly stampOfLogins?: () => string;
 }
 
@@ -76,7 +76,7 @@ export function createFollowedImages(
 ): FollowedImages {
   const tags = new Map<string, Tag>();
   const registries = new Map<string, Registry>();
-  /** Key of the caller → the digests that it got. */
+  /** Caller's key → the result that it last received. */
   const told = new Map<string, Told>();
   let logins = stampOfLogins();
   const stop = new AbortController();
@@ -105,7 +105,7 @@ export function createFollowedImages(
     return registry.line;
   }
 
-  /** A registry that wants to be left alone still is. */
+  /** A registry's Retry-After still applies. */
   function makeDue(images: Iterable<string>): void {
     for (const image of images) {
       const tag = tags.get(image);

@@ -2,10 +2,10 @@ import { STACK_IMAGE_LABEL } from '../../../model/stack.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import type { StackFile } from '../stack-file.ts';
 
-/** Names of images, and the images of living services as Docker resolved them. Pure. */
+/** Parses image references, and inspects the images that Docker resolved for running services. Pure. */
 
 interface ImageName {
-  /** Of the registry, e.g. `registry.example.com:5000`. */
+  /** The registry, e.g. `registry.example.com:5000`. */
   readonly host: string;
   /** E.g. `library/nginx`. */
   readonly repository: string;
@@ -14,7 +14,10 @@ interface ImageName {
 
 export const HUB_HOST = 'registry-1.docker.io';
 
-/** What comes before the first slash is a registry when it has a dot, a port or a capital. Without one the image is on Docker Hub. */
+/**
+ * The first path component is a registry if it contains a dot, a port or an uppercase letter. The default is Docker
+ * Hub.
+ */
 export function imageOf(image: string): ImageName {
   const [name = ''] = image.split('@');
   const [first = '', ...rest] = name.split('/');
@@ -24,7 +27,7 @@ export function imageOf(image: string): ImageName {
   return { host: HUB_HOST, repository: path.includes('/') ? path : `library/${path}`, tag };
 }
 
-/** Why Docker refuses the name of an image. Null: it does not. */
+/** Returns why Docker would reject the image reference, or null if it is valid. */
 export function imageProblem(image: string): string | null {
   const { repository, tag } = imageOf(image);
   if (/[A-Z]/.test(repository)) return 'the name of an image has no capitals';
@@ -49,9 +52,9 @@ export interface LivingService {
 const DIGEST = /@sha256:[0-9a-f]+$/;
 
 /**
- * Docker forgets for which platforms an image is when it does not ask the registry anew, and then tasks go to nodes that
- * cannot run them. So it is asked for the very digest that the service has: then nothing moves.
- * Service → image with its digest, for those whose image stays as it is.
+ * Returns service → image with digest, for the services whose image is unchanged.
+ * Docker drops an image's platform list unless it queries the registry again, and then schedules tasks on nodes that
+ * cannot run them. Querying for the running digest preserves the list without changing the image.
  * @param isResolved the client resolves every tag in this deployment, so each service must name its digest to keep it
  */
 export function runningDigests(
@@ -70,24 +73,24 @@ export function runningDigests(
   return Object.fromEntries(all);
 }
 
-/** Images whose tags can lead elsewhere, as the file names them. */
+/** The images without a digest, as written in the file. */
 export const tagsIn = ({ services }: StackFile): readonly string[] => [
   ...new Set(Object.values(services).flatMap(({ image }) => (image && !image.includes('@') ? image : []))),
 ];
 
-/** The same file with the images to which its tags lead. */
+/** Returns the file with its tags pinned to these digests. */
 export function withDigestsOf(file: StackFile, digests: Readonly<Record<string, string>>): StackFile {
   const services = Object.entries(file.services).map(([key, service]) => {
     const { image = '' } = service;
     const digest = digests[image];
-    // Docker adds the tag too. So a service that has this image already is not started again.
+    // Docker also adds the default tag. Matching that avoids restarting a service that already runs this image.
     const tagged = /:[^/]+$/.test(image) ? image : `${image}:latest`;
     return [key, digest === undefined ? service : { ...service, image: `${tagged}@${digest}` }] as const;
   });
   return { ...file, services: Object.fromEntries(services) };
 }
 
-/** What people should know of services whose image has no digest. */
+/** A warning about services whose image has no digest. */
 export function withoutDigest(services: readonly LivingService[]): readonly string[] {
   const names = services.flatMap(({ Spec: { Name, TaskTemplate } }) =>
     TaskTemplate.ContainerSpec?.Image && !DIGEST.test(TaskTemplate.ContainerSpec.Image) ? Name : [],

@@ -1,7 +1,10 @@
 import { BlockList, isIP } from 'node:net';
 import type { ClusterSpec } from '../../../model/cluster-spec/schema.ts';
 
-/** Whether a registry may have any certificate, or none at all: where Docker allows it, which is on this host and under `insecure-registries` of the engines. */
+/**
+ * Returns whether a registry may use an untrusted certificate or plain HTTP. As in Docker, that applies to loopback
+ * addresses and the engines' `insecure-registries`.
+ */
 export function insecureRegistries(spec: ClusterSpec): (host: string) => boolean {
   const listed = spec.spec.engine?.config?.['insecure-registries'];
   const names = ['127.0.0.0/8', 'localhost', ...(Array.isArray(listed) ? listed.map(String) : [])];

@@ -6,21 +6,21 @@ import { imageOf } from './images.ts';
 import type { Login } from './registry-logins.ts';
 import { authorize } from './registry-token.ts';
 
-/** The registries' own API, as far as it tells to which image a tag leads now. Asked with HEAD, which no registry counts as a pull. */
+/** Resolves a tag to a digest through the registry API. Uses HEAD, which registries do not count as a pull. */
 
 export type TagAnswer =
   | { readonly ok: true; readonly digest: string }
-  /** `waitMs`: how long the registry wants to be left alone. */
+  /** `waitMs` is the delay that the registry requested (Retry-After). */
   | { readonly ok: false; readonly why: string; readonly waitMs: number };
 
 interface TagQuestion {
-  /** As a compose file names it, without a digest. */
+  /** As written in the Compose file, without a digest. */
   readonly image: string;
-  /** Null: there is no login. */
+  /** Null for anonymous access. */
   readonly login: Login | null;
-  /** The registry may have any certificate or speak plain HTTP, as `insecure-registries` of the engines allows. */
+  /** Allows an untrusted certificate or plain HTTP, as the engines' `insecure-registries` does. */
   readonly isInsecure: boolean;
-  /** Where the folders with the certificates of registries are. Left out: where Docker has them. */
+  /** The directory of per-registry certificates. Defaults to Docker's. */
   readonly certificates?: string;
   /** Ms since the epoch. */
   readonly now: number;
@@ -29,7 +29,7 @@ interface TagQuestion {
 /** Replaced by tests. */
 export type AskTag = (question: TagQuestion, signal: AbortSignal) => Promise<TagAnswer>;
 
-/** Docker's own folder (docs.docker.com/engine/security/certificates). */
+/** Docker's certificate directory (docs.docker.com/engine/security/certificates). */
 const CERTIFICATES = '/etc/docker/certs.d';
 const ANSWERS_WITHIN_MS = 15_000;
 const MANIFESTS = [
@@ -38,9 +38,9 @@ const MANIFESTS = [
   'application/vnd.oci.image.manifest.v1+json',
   'application/vnd.docker.distribution.manifest.v2+json',
 ].join(', ');
-/** Registries refuse larger ones: distribution/distribution, `maxManifestBodySize`. */
+/** Registries reject larger manifests: distribution/distribution, `maxManifestBodySize`. */
 const LARGEST_MANIFEST = 4 * 1024 * 1024;
-/** Answers that mean the same whichever way skep asks. */
+/** Status codes that mean the same for HEAD and GET. */
 const PLAIN_ANSWERS = [401, 403, 404, 429];
 
 export const askTag: AskTag = async (
@@ -77,7 +77,7 @@ export const askTag: AskTag = async (
     }
     let digest = digestIn(answer);
     const { statusCode: status = 0 } = answer;
-    // Not all registries know HEAD or name the digest, and docker pulls from them all the same.
+    // Some registries do not support HEAD or omit the digest header, and Docker still pulls from them.
     if (digest === null && status < 500 && !PLAIN_ANSWERS.includes(status)) {
       answer = await ask('GET');
       digest = digestIn(answer) ?? (await digestOf(answer));
@@ -102,13 +102,13 @@ export const askTag: AskTag = async (
   }
 };
 
-/** As the registry names it. Null: it does not. */
+/** The digest from the response header, or null if there is none. */
 function digestIn({ statusCode, headers }: IncomingMessage): string | null {
   const digest = headers['docker-content-digest'];
   return statusCode === 200 && typeof digest === 'string' && /^sha256:[0-9a-f]{64}$/.test(digest) ? digest : null;
 }
 
-/** The digest of a manifest is that of its bytes. Null: the answer is none. */
+/** Computes the digest from the manifest's bytes. Null if the response is not a manifest. */
 async function digestOf(answer: IncomingMessage): Promise<string | null> {
   if (answer.statusCode !== 200) return null;
   const hash = createHash('sha256');

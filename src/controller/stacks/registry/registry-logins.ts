@@ -6,7 +6,7 @@ import type { RunProgram } from '../../../base/run-program.ts';
 import { only } from '../../../docker/client-env.ts';
 import { HUB_HOST, imageOf } from './images.ts';
 
-/** The logins of the docker client: `config.json`, the helpers that it names, and DOCKER_AUTH_CONFIG. */
+/** Reads the Docker CLI's registry credentials: `config.json`, its credential helpers, and DOCKER_AUTH_CONFIG. */
 
 /** As in `auths` of `config.json`. */
 export interface Login {
@@ -15,10 +15,10 @@ export interface Login {
   readonly identitytoken?: string;
 }
 
-/** Registry, as `config.json` names it → login. */
+/** Registry key in `config.json` → credentials. */
 export type Logins = Readonly<Record<string, Login>>;
 
-/** Finds the logins for the registries of these images. Throws a sentence for people. */
+/** Finds the credentials for the registries of these images. Throws an error with a user-facing message. */
 export type FindLogins = (images: readonly string[], signal: AbortSignal) => Promise<Logins>;
 
 interface ClientConfig {
@@ -33,13 +33,13 @@ type Env = Readonly<Record<string, string | undefined>>;
 const HUB = 'https://index.docker.io/v1/';
 const LIMIT_MS = 30_000;
 
-/** As `config.json` names it. */
+/** The key of the image's registry in `config.json`. */
 export function registryOf(image: string): string {
   const { host } = imageOf(image);
   return host === HUB_HOST ? HUB : host;
 }
 
-/** Old clients wrote a URL in the place of a name. Null: there is none. */
+/** Returns null if there are no credentials. Also matches the URL keys that old clients wrote. */
 export function loginFor(image: string, logins: Logins): Login | null {
   const registry = registryOf(image);
   const old = Object.entries(logins).find(([key]) => key.replace(/^https?:\/\//, '').split('/')[0] === registry)?.[1];
@@ -48,13 +48,13 @@ export function loginFor(image: string, logins: Logins): Login | null {
 
 const configOf = (env: Env): string => join(env.DOCKER_CONFIG || join(env.HOME || homedir(), '.docker'), 'config.json');
 
-/** Another text when `docker login` or `docker logout` has written its file anew. */
+/** A fingerprint that changes when `docker login` or `docker logout` rewrites `config.json`. */
 export function stampOfLogins(env: Env): string {
   const seen = statSync(configOf(env), { throwIfNoEntry: false });
   return seen ? `${seen.ino}:${seen.size}:${seen.mtimeMs}` : '';
 }
 
-/** Only the helpers get `env`: they find their own keys in it. */
+/** Only the credential helpers receive `env`, where they find their own keys. */
 export function createLogins(run: RunProgram, env: Env): FindLogins {
   async function ask(helper: string, registry: string, signal: AbortSignal): Promise<Login | null> {
     const program = `docker-credential-${helper}`;

@@ -2,13 +2,16 @@ import { text } from 'node:stream/consumers';
 import { followRequest, type RequestOptions, retryAfterMs } from '../../../base/http/request.ts';
 import type { Login } from './registry-logins.ts';
 
-/** How a registry wants to be asked: with the login itself, or with a token that another server gives for it. */
+/** An authentication challenge: basic credentials, or a bearer token from a token server. */
 interface Challenge {
   readonly scheme: string;
   readonly values: Readonly<Record<string, string>>;
 }
 
-/** `authorization`: null: there is none to try. A failure is that of the server of tokens, and says nothing about the login. */
+/**
+ * `authorization` is null if there is nothing to try. A failure comes from the token server, and says nothing about the
+ * credentials.
+ */
 export type Authorized =
   | { readonly ok: true; readonly authorization: string | null }
   | { readonly ok: false; readonly why: string; readonly waitMs: number };
@@ -16,15 +19,15 @@ export type Authorized =
 interface TokenRequest {
   readonly repository: string;
   readonly login: Login | null;
-  /** The registry itself speaks plain HTTP. */
+  /** Whether the registry itself uses plain HTTP. */
   readonly isPlain: boolean;
-  /** Which certificates count, as for the registry itself. */
+  /** The same TLS options as for the registry. */
   readonly secure: Pick<RequestOptions, 'isInsecure' | 'certificates'>;
   readonly now: number;
   readonly signal: AbortSignal;
 }
 
-/** @param header `www-authenticate`, in which a registry may offer several ways */
+/** @param header `www-authenticate`, which may contain several challenges */
 export async function authorize(header: string, asked: TokenRequest): Promise<Authorized> {
   const { repository, login, isPlain, secure, now, signal } = asked;
   const challenges = challengesIn(header);
@@ -34,7 +37,7 @@ export async function authorize(header: string, asked: TokenRequest): Promise<Au
   const { realm = '', service = '', scope = `repository:${repository}:pull` } = bearer.values;
   if (!URL.canParse(realm)) return { ok: false, why: 'names no server for its tokens', waitMs: 0 };
   const url = new URL(realm);
-  // A password goes over plain HTTP only where the registry itself speaks it.
+  // Send a password over plain HTTP only if the registry itself uses plain HTTP.
   if (url.protocol !== 'https:' && !isPlain) return { ok: true, authorization: null };
   const options = { signal, ...secure };
   const form = { service, scope };
@@ -67,7 +70,7 @@ export async function authorize(header: string, asked: TokenRequest): Promise<Au
   return { ok: true, authorization: `Bearer ${token ?? other}` };
 }
 
-/** A scheme, or a value of the one before it. RFC 9110, 11.6.1. */
+/** Matches a scheme, or a parameter of the preceding scheme. RFC 9110, 11.6.1. */
 const PART = /([\w!#$%&'*+.^`|~-]+)(?:\s*=\s*(?:"((?:\\.|[^"\\])*)"|([^\s,"]*)))?/g;
 
 function challengesIn(header: string): readonly Challenge[] {

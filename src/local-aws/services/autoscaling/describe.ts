@@ -4,7 +4,7 @@ import { textAt } from '../../template/json.ts';
 import { groupArn, uuid } from '../../template/resource-type.ts';
 import type { Group, Hook, Member } from './group.ts';
 
-/** A group as the API tells of it. */
+/** The API representation of a group. */
 export const describeGroup = (group: Group, caller: Caller): OutputMap => ({
   AutoScalingGroupName: group.name,
   AutoScalingGroupARN: groupArn(group.name, group.key, caller),
@@ -41,7 +41,7 @@ export const describeGroup = (group: Group, caller: Caller): OutputMap => ({
 
 export const isThere = ({ goneAt }: Member): boolean => goneAt === null;
 
-/** What both kinds of answers about members have. */
+/** The instance fields shared by DescribeAutoScalingGroups and DescribeAutoScalingInstances. */
 export const describeMember = (group: Group, member: Member): OutputMap => ({
   InstanceId: member.id,
   AvailabilityZone: member.subnet.zone,
@@ -67,7 +67,7 @@ export const describeHook = (group: Group, { name, transition, timeoutMs, result
   DefaultResult: result,
 });
 
-/** What happened to the members of a group. */
+/** A group's scaling activities. */
 export const activitiesIn = (group: Group) =>
   group.members.flatMap((member) => {
     const isEnding = member.endingAt !== null && member.startedAt !== null;
@@ -77,7 +77,7 @@ export const activitiesIn = (group: Group) =>
 function launching(group: Group, member: Member) {
   const { id, state, failure, begunAt, startedAt, endingAt } = member;
   const progress = state === 'Pending' ? 'InProgress' : state === 'Pending:Wait' ? 'MidLifecycleAction' : 'Successful';
-  // `Cancelled`: the instance was there, and came to nothing.
+  // `Cancelled` means that the instance started and then failed.
   const code = failure === null ? progress : startedAt === null ? 'Failed' : 'Cancelled';
   return {
     ...activity(group, `${id} launching`, begunAt, failure === null ? startedAt : endingAt),

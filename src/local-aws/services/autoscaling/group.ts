@@ -1,46 +1,46 @@
 import type { JsonMap } from '../../template/json.ts';
 
-/** An Auto Scaling group, as it is kept. Times are in ms since the Unix epoch. */
+/** The persisted state of an Auto Scaling group. Times are Unix milliseconds. */
 export interface Group {
   readonly name: string;
-  /** No other group has or had it. */
+  /** Unique, and never reused. */
   readonly key: string;
   readonly createdAt: number;
   readonly min: number;
   readonly max: number;
   readonly desired: number;
-  /** What names the launch template or configuration, with AWS's properties. */
+  /** The AWS properties that reference the launch template or launch configuration. */
   readonly launched: JsonMap;
-  /** What members are made from, in the order in which the group came to it. New ones are made from the last. */
+  /** The launch settings in use, oldest first. New instances use the last. */
   readonly launches: readonly Launch[];
-  /** Where new members come. */
+  /** The subnets for new instances. */
   readonly subnets: readonly Subnet[];
   readonly protectsNew: boolean;
   readonly healthCheck: { readonly type: string; readonly graceS: number };
-  /** Processes that do not run, with the reason. */
+  /** Suspended processes, with the reason for each. */
   readonly suspended: Readonly<Record<string, string>>;
-  /** ARNs of target groups and names of classic balancers that get the members. */
+  /** The target group ARNs and classic load balancer names with which instances are registered. */
   readonly balancers: { readonly targetGroups: readonly string[]; readonly classic: readonly string[] };
   readonly tags: readonly Tag[];
   readonly hooks: readonly Hook[];
-  /** In the order in which they were begun. Those that are gone stay for a while, as in EC2. */
+  /** In launch order. Terminated instances remain listed for a while, as in EC2. */
   readonly members: readonly Member[];
-  /** How many members were ever begun. */
+  /** The number of instances ever launched. */
   readonly serial: number;
-  /** How members are replaced that are made from something else. Null: they stay. */
+  /** How outdated instances are replaced. Null if they are left running. */
   readonly rolling: Rolling | null;
 }
 
 export interface Launch {
   readonly key: string;
-  /** Null: it is a launch configuration, whose name is the key. */
+  /** Null for a launch configuration, whose name is the key. */
   readonly template: { readonly id: string; readonly name: string; readonly version: string } | null;
-  /** Of an instance. */
+  /** The instance properties. */
   readonly properties: JsonMap;
 }
 
 export interface Subnet {
-  /** Empty: the group names only zones. */
+  /** Empty if the group specifies only availability zones. */
   readonly id: string;
   readonly zone: string;
 }
@@ -55,17 +55,17 @@ export interface Hook {
   readonly name: string;
   readonly transition: string;
   readonly timeoutMs: number;
-  /** What is assumed when no answer comes in time. */
+  /** The default result, applied when the hook times out. */
   readonly result: 'CONTINUE' | 'ABANDON';
 }
 
 export interface Rolling {
   readonly batch: number;
   readonly leastInService: number;
-  /** Whether new members count only once they have sent a signal; else they count after `pauseMs`. */
+  /** Whether a new instance is ready only after it sends a signal. Otherwise it is ready after `pauseMs`. */
   readonly awaitsSignals: boolean;
   readonly pauseMs: number;
-  /** Processes that do not run meanwhile. */
+  /** Processes that are suspended during the update. */
   readonly suspends: readonly string[];
 }
 
@@ -81,29 +81,29 @@ type State =
 
 export interface Member {
   readonly id: string;
-  /** Key of the launch that it is made from. */
+  /** The key of the launch settings that the instance was created from. */
   readonly launch: string;
   readonly subnet: Subnet;
   readonly state: State;
-  /** What keeps it from the next state. */
+  /** The lifecycle actions that block the next state transition. */
   readonly holds: readonly Hold[];
-  /** Whether its machine ran when it was last seen. */
+  /** Whether the container was running when last observed. */
   readonly isRunning: boolean;
   readonly isHealthy: boolean;
   readonly isProtected: boolean;
-  /** Whether a rolling update waits until it is of use. */
+  /** Whether a rolling update is waiting for the instance to become ready. */
   readonly isAwaited: boolean;
-  /** Empty until it runs. */
+  /** Empty until the instance is running. */
   readonly address: string;
   readonly begunAt: number;
   readonly startedAt: number | null;
   readonly endingAt: number | null;
   readonly goneAt: number | null;
-  /** Why it came to nothing. */
+  /** Why the launch failed. */
   readonly failure: string | null;
 }
 
-/** A lifecycle hook that waits for an answer. */
+/** A pending lifecycle action. */
 export interface Hold extends Hook {
   readonly begunAt: number;
   readonly until: number;
@@ -112,17 +112,17 @@ export interface Hold extends Hook {
 export const LAUNCHING = 'autoscaling:EC2_INSTANCE_LAUNCHING';
 export const TERMINATING = 'autoscaling:EC2_INSTANCE_TERMINATING';
 
-/** Whether it counts for the size of its group. */
+/** Whether an instance counts toward its group's capacity. */
 export const isCounted = ({ state }: Member): boolean => /^(Pending|InService)/.test(state);
 
-/** A process that a group has, as `Launch`. */
+/** Whether a scaling process, such as `Launch`, is not suspended. */
 export const runs = ({ suspended, rolling }: Group, process: string): boolean =>
   !Object.hasOwn(suspended, process) && !rolling?.suspends.includes(process);
 
-/** What new members are made from. */
+/** The key of the launch settings for new instances. */
 export const newest = ({ launches }: Group): string => launches.at(-1)?.key ?? '';
 
-/** The group with other members in the place of those. */
+/** Applies `change` to every instance in a group. */
 export const withMembers = (group: Group, change: (member: Member) => Member): Group => ({
   ...group,
   members: group.members.map(change),

@@ -21,15 +21,15 @@ interface GroupHandlersOptions {
   awaitSignals: Signals['wait'];
 }
 
-/** After so many launches in a row that failed, a stack does not wait for the next one. */
+/** A stack operation fails after this many consecutive launch failures. */
 const FAILURES = 3;
 
-/** What stacks ask of Auto Scaling. */
+/** Resource handlers for Auto Scaling groups and lifecycle hooks. */
 export function groupHandlers({ clock, reconcilerOf, awaitSignals }: GroupHandlersOptions): ResourceHandlers {
   /**
-   * Waits until the group has all its members, and a rolling update has replaced what it is to replace.
+   * Waits until the group has reached its desired capacity and any rolling update has finished.
    *
-   * @param mayFail how many of the new members may send no good signal
+   * @param mayFail how many new instances may fail to send a success signal
    */
   async function fill(
     resource: StackResource,
@@ -46,7 +46,7 @@ export function groupHandlers({ clock, reconcilerOf, awaitSignals }: GroupHandle
       if (!next.ok || next.value.length === 0)
         return next.ok ? ok(resultOf(reconciler.get(name), reconciler.context.find)) : next;
       const limitMs = reconciler.get(name)?.rolling?.pauseMs ?? 0;
-      // One that dies meanwhile is replaced, and then its successor has to send a signal.
+      // An instance that dies during the wait is replaced, and its replacement must then send the signal.
       const from = () => awaitedIn(reconciler.get(name));
       const waiting = { to: namesOf(context, resource.name), from, count: next.value.length, mayFail: left, limitMs };
       const heard = await awaitSignals(waiting, signal);
@@ -60,9 +60,9 @@ export function groupHandlers({ clock, reconcilerOf, awaitSignals }: GroupHandle
   }
 
   /**
-   * Makes the group what its properties say. It is written down before the first member comes.
+   * Applies the resource's properties to the group, and persists the group before any instance is launched.
    *
-   * @param rollingOf how a group of so many members replaces them
+   * @param rollingOf returns the rolling update settings for a group of the given size
    */
   function settle(
     resource: StackResource,
@@ -101,14 +101,15 @@ export function groupHandlers({ clock, reconcilerOf, awaitSignals }: GroupHandle
       try {
         return await fill(resource, signal, context, mayFailIn(policies, settled.value.desired));
       } finally {
-        // After a failure, or when the stack turns back, no further member is replaced.
+        // Stop replacing instances after a failure or a rollback.
         reconcilerOf(context).change(resource.returnValues.ref, (now) => withoutUseless(now, clock.now()));
       }
     },
     async delete({ returnValues: { ref }, key }, signal, context) {
       const reconciler = reconcilerOf(context);
       if (reconciler.get(ref)?.key !== key) return ok({});
-      // Hooks would hold the members for an hour, since their answers come from what the stack has removed already.
+      // Remove the hooks first. They would block termination for an hour, because the stack has already deleted
+      // whatever completes them.
       reconciler.change(ref, (now) => {
         const names = now.hooks.map(({ name }) => name);
         const aside = now.members.filter(({ state }) => state === 'Standby').map(({ id }) => id);
@@ -141,14 +142,17 @@ export function groupHandlers({ clock, reconcilerOf, awaitSignals }: GroupHandle
   return { 'AWS::AutoScaling::AutoScalingGroup': group, 'AWS::AutoScaling::LifecycleHook': hook };
 }
 
-/** What people should know of a group that is as it is to be. */
+/** The handler result, with any remarks for the user, for a group that has reached its desired state. */
 function resultOf(group: Group | null, find: Find): HandlerResult {
   const userData = decodeUserData(textAt(group?.launches.at(-1)?.properties, 'UserData'));
   const remark = remarksOn({ userData, subnets: group?.subnets.map(({ id }) => id) ?? [] }, find);
   return remark ? { remark } : {};
 }
 
-/** The group after a rolling update. What came by it and never was of use goes first, or a good member would in its place. */
+/**
+ * Ends a rolling update. Surplus instances that it launched and that never became ready are terminated first, so that
+ * scale-in does not pick a healthy one instead.
+ */
 function withoutUseless(group: Group, now: number): Group {
   const counted = group.members.filter(isCounted);
   const useless = counted.filter(({ isAwaited }) => isAwaited).map(({ id }) => id);
@@ -157,7 +161,10 @@ function withoutUseless(group: Group, now: number): Group {
 
 const EMPTY = { min: 0, max: 0, desired: 0, suspended: {}, rolling: null } as const;
 
-/** Ids of the members whose signals are awaited, none when the group is as it is to be. Null: that is still under way. */
+/**
+ * The IDs of the instances whose signals are awaited. Empty once the group has reached its desired state; null while it
+ * is still converging.
+ */
 function comesTo(group: Group | null, since: number): Result<readonly string[], string> | null {
   if (!group) return fail('the group is gone');
   const failures = failuresIn(group).filter(({ begunAt }) => begunAt >= since);
@@ -170,7 +177,7 @@ function comesTo(group: Group | null, since: number): Result<readonly string[], 
   return isRolling && awaited.length === 0 ? null : ok(awaited);
 }
 
-/** Ids of the members in service for whose signals a rolling update waits. */
+/** The IDs of the in-service instances whose signals a rolling update is waiting for. */
 function awaitedIn(group: Group | null): readonly string[] {
   if (!group?.rolling?.awaitsSignals) return [];
   const isMeant = (member: Member): boolean =>
@@ -178,7 +185,7 @@ function awaitedIn(group: Group | null): readonly string[] {
   return group.members.filter(isMeant).map(({ id }) => id);
 }
 
-/** What comes of a group that is to be empty. Null: members are still on their way out. */
+/** The outcome of scaling a group to zero. Null while instances are still terminating. */
 function emptiesTo(group: Group | null, stuck: ReadonlyMap<string, string>): Result<HandlerResult, string> | null {
   const left = group?.members.filter(({ goneAt }) => goneAt === null) ?? [];
   if (left.length === 0) return ok({});
@@ -188,7 +195,7 @@ function emptiesTo(group: Group | null, stuck: ReadonlyMap<string, string>): Res
   return isKept ? fail(`protected from scale-in: ${left.map(({ id }) => id).join(', ')}`) : null;
 }
 
-/** CloudFormation tags what it makes, and members get the tags of their group. */
+/** The tags that CloudFormation adds to a group, which propagate to its instances. */
 const stackTags = ({ name }: StackResource, { stack, stackId }: StackContext): readonly Json[] =>
   Object.entries({ 'logical-id': name, 'stack-id': stackId, 'stack-name': stack }).map(([key, Value]) => ({
     Key: `aws:cloudformation:${key}`,

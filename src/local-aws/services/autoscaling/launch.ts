@@ -3,17 +3,17 @@ import { at, isMap, type JsonMap, own, textAt } from '../../template/json.ts';
 import { type Find, type InstanceSpec, specOf } from '../ec2/instance-spec.ts';
 import type { Group, Launch, Member } from './group.ts';
 
-/** The account and region of a group, and the resources that it may name. */
+/** A group's account and region, and the resources that it can reference. */
 export interface GroupContext {
   readonly owner: Caller;
   readonly find: Find;
 }
 
-/** The group when its launch template is looked up again: it may name `$Latest`. */
+/** Resolves the group's launch template again, because the group may reference `$Latest`. */
 export function withLaunch(group: Group, find: Find): Group {
   const found = launchOf(group.launched, find);
   if (!found || found.key === group.launches.at(-1)?.key) return group;
-  // What has this version is as it was then, also when the template has a later one by now.
+  // Reuse the stored copy of a known version, because the launch template may have changed since.
   const launch = group.launches.find(({ key }) => key === found.key) ?? found;
   const used = group.launches.filter(
     ({ key }) => key !== launch.key && group.members.some((member) => member.launch === key),
@@ -21,7 +21,7 @@ export function withLaunch(group: Group, find: Find): Group {
   return { ...group, launches: [...used, launch] };
 }
 
-/** Null: there is no such launch template or launch configuration. */
+/** Returns null if the launch template or launch configuration does not exist. */
 export function launchOf(launched: JsonMap, find: Find): Launch | null {
   const configuration = textAt(launched, 'LaunchConfigurationName');
   if (configuration) {
@@ -41,7 +41,7 @@ export function launchOf(launched: JsonMap, find: Find): Launch | null {
   return { key: `${id}:${version}`, template: { id, name, version }, properties: data };
 }
 
-/** The machine of a member. It has the tags of its group and of its launch template, and those that Auto Scaling adds. */
+/** The instance spec of a group member, with the tags of its group, its launch template and Auto Scaling. */
 export function specFor(group: Group, { launch: key, subnet }: Member, { owner, find }: GroupContext): InstanceSpec {
   const launch = group.launches.find((each) => each.key === key);
   const where = subnet.id ? { SubnetId: subnet.id } : { AvailabilityZone: subnet.zone };

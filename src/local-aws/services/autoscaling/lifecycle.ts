@@ -1,10 +1,13 @@
 import { type Group, type Hold, type Hook, LAUNCHING, type Member, runs, TERMINATING, withMembers } from './group.ts';
 
-/** A hook lasts at most so long, however often its time begins anew: 48 h, or a hundred times its timeout (API reference). */
+/**
+ * Heartbeats can extend a lifecycle action to at most 48 hours or 100 times its timeout, whichever is less (API
+ * reference).
+ */
 const LONGEST_MS = 48 * 3_600_000;
 const MOST_TIMES = 100;
 
-/** Members that end sooner count as launches that failed. */
+/** An instance that exits sooner than this counts as a failed launch. */
 const LIVED_MS = 60_000;
 
 const change = (group: Group, id: string, next: (member: Member) => Member): Group =>
@@ -15,7 +18,9 @@ const held = (hooks: readonly Hook[], transition: string, now: number): readonly
     .filter((hook) => hook.transition === transition)
     .map((hook) => ({ ...hook, begunAt: now, until: now + hook.timeoutMs }));
 
-/** The group once the machine of a member runs, at its address. Hooks are for new machines. */
+/**
+ * Records that an instance is running at `address`. Launch hooks apply only to new instances, not to restarted ones.
+ */
 export const withStarted = (group: Group, id: string, address: string, now: number): Group =>
   change(group, id, (member) => {
     const running = { ...member, address, isRunning: true, startedAt: now };
@@ -24,7 +29,7 @@ export const withStarted = (group: Group, id: string, address: string, now: numb
     return { ...running, holds, state: holds.length > 0 ? 'Pending:Wait' : 'InService' };
   });
 
-/** The group when a machine could not be started. What there is of it goes, and another one comes. */
+/** Records a failed launch. The instance is terminated and replaced. */
 export const withFailed = (group: Group, id: string, failure: string, now: number): Group =>
   withEnding(
     change(group, id, (member) => ({ ...member, failure })),
@@ -32,7 +37,9 @@ export const withFailed = (group: Group, id: string, failure: string, now: numbe
     now,
   );
 
-/** The group when these members are to go. A machine that does not run answers no hook. */
+/**
+ * Starts terminating these instances. Hooks are skipped for an instance that is not running, since it cannot respond.
+ */
 export const withEnding = (group: Group, ids: readonly string[], now: number): Group =>
   withMembers(group, (member) => {
     if (!ids.includes(member.id) || member.endingAt !== null) return member;
@@ -43,7 +50,7 @@ export const withEnding = (group: Group, ids: readonly string[], now: number): G
 export const withGone = (group: Group, id: string, now: number): Group =>
   change(group, id, (member) => ({ ...member, isRunning: false, state: 'Terminated', goneAt: now }));
 
-/** The group after a hook was answered, or had no answer in time. A member that is given up while it comes is replaced. */
+/** Completes a lifecycle action, explicitly or on timeout. An instance whose launch is abandoned is replaced. */
 export function withAnswer(group: Group, id: string, hook: string, result: Hook['result'], now: number): Group {
   const isComing = group.members.some((one) => one.id === id && one.endingAt === null);
   if (isComing && result === 'ABANDON') return withFailed(group, id, `the lifecycle hook ${hook} gave ${id} up`, now);
@@ -54,7 +61,7 @@ export function withAnswer(group: Group, id: string, hook: string, result: Hook[
   });
 }
 
-/** The group after a hook's time began anew. */
+/** Resets the timeout of a lifecycle action. */
 export const withHeartbeat = (group: Group, id: string, hook: string, now: number): Group =>
   change(group, id, (member) => ({
     ...member,
@@ -65,14 +72,14 @@ export const withHeartbeat = (group: Group, id: string, hook: string, now: numbe
   }));
 
 interface Look {
-  /** Ids of the instances that run. Those that were started since the look began may be missing. */
+  /** The IDs of the running instances. May omit instances that started after the observation began. */
   readonly running: ReadonlySet<string>;
   readonly lookedAt: number;
-  /** Whether what stopped is started again, as after a restart of the host. Otherwise it is ill. */
+  /** Whether to restart stopped instances, as after a host reboot. Otherwise they are marked unhealthy. */
   readonly revives: boolean;
 }
 
-/** The group after a look at its machines. */
+/** Updates a group from an observation of its instances. */
 export const withSeen = (group: Group, { running, lookedAt, revives }: Look): Group =>
   withMembers(group, (member) => {
     const { id, startedAt, state } = member;
@@ -87,7 +94,7 @@ export const withSeen = (group: Group, { running, lookedAt, revives }: Look): Gr
       : seen;
   });
 
-/** The group after hooks were taken away. What waits for them goes on as if they had been answered (API reference, DeleteLifecycleHook). */
+/** Deletes hooks, and completes their pending lifecycle actions (API reference, DeleteLifecycleHook). */
 export function withoutHooks(group: Group, names: readonly string[], now: number): Group {
   const waiting = group.members.flatMap((member) =>
     member.holds.filter(({ name }) => names.includes(name)).map(({ name }) => ({ ...member, name })),
@@ -99,7 +106,7 @@ export function withoutHooks(group: Group, names: readonly string[], now: number
   return { ...answered, hooks: answered.hooks.filter(({ name }) => !names.includes(name)) };
 }
 
-/** The group once a machine was removed behind its back. */
+/** Records that an instance was removed outside of Auto Scaling. */
 export const withLost = (group: Group, id: string): Group =>
   change(group, id, (member) => ({
     ...member,

@@ -20,7 +20,7 @@ interface GroupsOptions {
   readonly instances: Machines;
   awaitSignals: Signals['wait'];
   findIn(caller: Caller): Find;
-  /** All that stacks have made. */
+  /** The resources of all stacks. */
   resourcesIn(caller: Caller): readonly StackResource[];
   /** Reports unexpected errors. */
   report(error: unknown): void;
@@ -29,11 +29,20 @@ interface GroupsOptions {
 export interface Groups {
   readonly handlers: ResourceHandlers;
   readonly services: { readonly autoscaling: Service; readonly ec2: Service };
-  /** The instances in service that a balancer gets from groups. `balancer`: the ARN of a target group, or a classic balancer's name. */
+  /**
+   * The in-service instances that groups register with a load balancer. `balancer` is a target group ARN or a classic
+   * load balancer name.
+   */
   membersOf(caller: Caller, balancer: string): readonly Target[];
-  /** Looks at all members now, and resolves once nothing is under way. Otherwise that happens every few seconds. */
+  /**
+   * Observes all instances now, and resolves once no operation is in progress. Otherwise they are observed every few
+   * seconds.
+   */
   look(): Promise<void>;
-  /** Waits for members that stopped with the host and start again, and breaks off the rest. That goes on when the groups are opened again. */
+  /**
+   * Waits for the restart of instances that stopped with the host, and aborts all other work. That work resumes when
+   * the groups are reopened.
+   */
   close(): Promise<void>;
 }
 
@@ -45,7 +54,7 @@ interface Target {
 const KIND = 'group';
 const EVERY_MS = 3_000;
 
-/** Auto Scaling on one machine: groups live for as long as this is open. */
+/** Emulates Auto Scaling on one host. Groups are reconciled until this is closed. */
 export function openGroups(options: GroupsOptions): Groups {
   const { store, clock, instances, awaitSignals, findIn, report } = options;
   const reconcilers = new Map<string, GroupReconciler>();
@@ -68,7 +77,7 @@ export function openGroups(options: GroupsOptions): Groups {
   }
 
   let looked: Promise<unknown> = Promise.resolve();
-  /** One look at a time: what one sees as stopped, another may be starting again. */
+  /** Observations are serialized, because one could see an instance as stopped while another is restarting it. */
   const look = (): Promise<unknown> => {
     looked = looked.then(() => Promise.all([...reconcilers.values()].map((each) => each.look())));
     return looked;
@@ -83,7 +92,7 @@ export function openGroups(options: GroupsOptions): Groups {
   }
 
   const keeping = keep();
-  /** The first look starts again what stopped with the host. */
+  /** The first observation restarts instances that stopped with the host. */
   const found = looked.then(() => Promise.all([...reconcilers.values()].map((each) => each.ended())));
   return {
     handlers: groupHandlers({ clock, reconcilerOf, awaitSignals }),

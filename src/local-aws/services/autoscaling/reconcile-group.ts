@@ -2,15 +2,15 @@ import { sha256 } from '../../../model/hash.ts';
 import { type Group, isCounted, type Member, newest, type Rolling, runs, type Subnet } from './group.ts';
 import { withAnswer, withEnding } from './lifecycle.ts';
 
-/** So long EC2 still tells of an instance that is gone (User Guide: about an hour). */
+/** How long EC2 still lists a terminated instance (User Guide: about an hour). */
 const TOLD_MS = 3_600_000;
-/** The wait after a launch that failed doubles with each further one, up to a minute. */
+/** The backoff after a failed launch doubles with each further failure, up to one minute. */
 const AGAIN_MS = 1_000;
 const LONGEST_MS = 60_000;
 
 /**
- * Decides all that is due in a group: which members go, and which come. Nothing has happened yet, and what was decided is not decided again:
- * a member that is to come is there as `Pending`, and one that is to go as `Terminating`.
+ * Decides which instances to terminate and launch, without side effects. Decisions are recorded as the states `Pending`
+ * and `Terminating`, so they are not made twice.
  */
 export function reconcileGroup(group: Group, now: number): Group {
   const members = group.members.filter(({ goneAt }) => goneAt === null || now - goneAt < TOLD_MS);
@@ -19,7 +19,7 @@ export function reconcileGroup(group: Group, now: number): Group {
 
 function endHolds(group: Group, now: number): Group {
   const overdue = group.members.flatMap(({ id, holds, isRunning }) =>
-    // A machine that does not run sends no answer.
+    // An instance that is not running cannot complete its lifecycle action.
     holds.filter(({ until }) => until <= now || !isRunning).map((hold) => ({ id, hold })),
   );
   return overdue.reduce((next, { id, hold }) => withAnswer(next, id, hold.name, hold.result, now), group);
@@ -40,7 +40,7 @@ function resize(group: Group, now: number): Group {
   return runs(group, 'Terminate') ? withEnding(group, idsOf(firstToGo(group).slice(0, surplus)), now) : group;
 }
 
-/** Members move one by one, and the new one comes first. */
+/** Rebalancing moves one instance at a time, and launches the new one first. */
 const MOVING: Rolling = {
   batch: 1,
   leastInService: Number.POSITIVE_INFINITY,
@@ -51,11 +51,14 @@ const MOVING: Rolling = {
 
 interface Replaced {
   readonly counted: readonly Member[];
-  /** Those of them that are to be replaced. */
+  /** The counted instances that must be replaced. */
   readonly old: readonly Member[];
 }
 
-/** Replaces the next batch once the last one is of use. Where all have to be in service, new ones come first. */
+/**
+ * Replaces the next batch once the previous one is ready. If all instances must stay in service, launches the new ones
+ * first.
+ */
 function roll(group: Group, rolling: Rolling, { counted, old }: Replaced, now: number): Group {
   const fresh = counted.filter((member) => !old.includes(member));
   if (!fresh.every((member) => isOfUse(member, rolling, now))) return group;
@@ -67,14 +70,17 @@ function roll(group: Group, rolling: Rolling, { counted, old }: Replaced, now: n
 const isOfUse = ({ state, isAwaited, startedAt }: Member, { awaitsSignals, pauseMs }: Rolling, now: number): boolean =>
   state === 'InService' && (!isAwaited || (!awaitsSignals && now - (startedAt ?? now) >= pauseMs));
 
-/** Whether a member is made from something else than new ones, or is where none come any more. */
+/** Whether an instance uses outdated launch settings, or is in a subnet that the group no longer uses. */
 export const isOutdated = (group: Group, member: Member): boolean =>
   member.launch !== newest(group) || !isInPlace(group, member);
 
 const isInPlace = ({ subnets }: Group, { subnet }: Member): boolean =>
   subnets.some(({ id, zone }) => id === subnet.id && zone === subnet.zone);
 
-/** Whether Auto Scaling itself moves a member. Its network could not be removed otherwise. */
+/**
+ * Whether Auto Scaling itself moves an instance out of a removed subnet. Otherwise the instance's network could not be
+ * deleted.
+ */
 const isMoved = (group: Group, member: Member): boolean =>
   !isInPlace(group, member) && !member.isProtected && runs(group, 'AZRebalance') && runs(group, 'Terminate');
 
@@ -105,7 +111,7 @@ function launch(group: Group, count: number, now: number): Group {
   return { ...group, members, serial: group.serial + members.length - group.members.length };
 }
 
-/** Zones have about as many members each, and so have the subnets of a zone. */
+/** Balances instances across zones, and then across each zone's subnets. */
 function emptiest(subnets: readonly Subnet[], members: readonly Member[]): Subnet | undefined {
   const score = ({ id, zone }: Subnet): number => {
     const near = members.filter(({ subnet }) => subnet.zone === zone);
@@ -114,7 +120,7 @@ function emptiest(subnets: readonly Subnet[], members: readonly Member[]): Subne
   return subnets.toSorted((a, b) => score(a) - score(b))[0];
 }
 
-/** Launches that failed since the last good one, the latest first. */
+/** The launches that failed since the last successful one, newest first. */
 export function failuresIn({ members }: Group): readonly Member[] {
   const decided = members.filter(({ state, failure }) => failure !== null || !state.startsWith('Pending')).reverse();
   const good = decided.findIndex(({ failure }) => failure === null);
@@ -128,8 +134,8 @@ function launchesAgainAt(group: Group): number {
 }
 
 /**
- * Members that may go when there are too many, in this order: from the fullest zones, then those made from the oldest launch (User Guide,
- * "default termination policy"), then the youngest.
+ * Scale-in candidates in termination order: from the zones with the most instances, then with the oldest launch
+ * settings (User Guide, "default termination policy"), then the newest instance.
  */
 function firstToGo(group: Group): readonly Member[] {
   const left = group.members.filter(isCounted);

@@ -13,36 +13,36 @@ interface GroupReconcilerOptions {
   readonly instances: Machines;
   readonly clock: Clock;
   readonly context: GroupContext;
-  /** Reports unexpected errors. The next look tries again. */
+  /** Reports unexpected errors. The next observation retries. */
   report(error: unknown): void;
 }
 
-/** Keeps the groups of one account and region as they are to be. */
+/** Reconciles the groups of one account and region. */
 export interface GroupReconciler {
   readonly context: GroupContext;
-  /** Why instances could not be removed, by their ids. The next look tries again. */
+  /** Why instances could not be removed, by instance ID. The next observation retries. */
   readonly stuck: ReadonlyMap<string, string>;
   get(name: string): Group | null;
   list(): readonly Group[];
-  /** Writes a group down, and begins what is due because of it. */
+  /** Persists a group, and starts the resulting launches and terminations. */
   put(group: Group): void;
-  /** Changes a group as it is now. Null: there is none. */
+  /** Applies a change to a group's current state. Returns null if the group does not exist. */
   change(name: string, next: (group: Group) => Group): Group | null;
-  /** Forgets a group without members. */
+  /** Deletes the record of an empty group. */
   forget(name: string): void;
-  /** Waits until `read` has an answer about a group. Rejects once `signal` is aborted. */
+  /** Waits until `read` returns a non-null value for a group. Rejects once `signal` is aborted. */
   until<T>(name: string, read: (group: Group | null) => T | null, signal: AbortSignal): Promise<T>;
-  /** Looks at all machines, and begins what is due. */
+  /** Observes all instances, and starts any operations that are due. */
   look(): Promise<void>;
-  /** Resolves once nothing is under way. */
+  /** Resolves once no operation is in progress. */
   idle(): Promise<void>;
-  /** Resolves once all that is under way now has ended, whatever begins meanwhile. */
+  /** Resolves once the operations now in progress have finished, ignoring any that start later. */
   ended(): Promise<void>;
-  /** Breaks off what is under way. It goes on when the region is opened again. */
+  /** Aborts the operations in progress. They resume when the region is reopened. */
   close(): Promise<void>;
 }
 
-/** What came of something that was under way. Null: nothing is known of it. */
+/** The state change that results from an operation. Null if its outcome is unknown. */
 type Next = ((group: Group) => Group) | null;
 
 export function createGroupReconciler({
@@ -54,10 +54,10 @@ export function createGroupReconciler({
 }: GroupReconcilerOptions): GroupReconciler {
   const stop = new AbortController();
   const changes = new EventEmitter().setMaxListeners(0);
-  /** What is under way, by the id of its instance. */
+  /** The operations in progress, by instance ID. */
   const busy = new Map<string, Promise<void>>();
   const stuck = new Map<string, string>();
-  /** Whether machines may have stopped while no process looked: the host was restarted, or the engine. */
+  /** Whether instances may have stopped unobserved, because the host or the engine restarted. */
   let wasAway = collection.list().length > 0;
 
   function put(given: Group): void {
@@ -77,7 +77,10 @@ export function createGroupReconciler({
     for (const { id, state } of group.members) if (state === 'Terminating:Wait') announce(id);
   }
 
-  /** An instance finds out by its metadata that it is to go. It is told at every look, so it does not matter if once it cannot be. */
+  /**
+   * Notifies an instance of its termination through its metadata. Every observation repeats this, so a failure can be
+   * ignored.
+   */
   function announce(id: string): void {
     instances.tell(id, { 'meta-data/autoscaling/target-lifecycle-state': 'Terminated' }).catch(() => {});
   }
@@ -96,7 +99,7 @@ export function createGroupReconciler({
     const act = isComing ? start(group, member) : remove(id);
     const ended = act.catch(report).then((next) => {
       busy.delete(id);
-      // In the same turn, or it would be begun again.
+      // Must happen in the same tick, or the operation would be started again.
       if (next) change(group.name, next);
     });
     busy.set(id, ended.catch(report));

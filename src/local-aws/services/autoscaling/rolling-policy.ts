@@ -3,20 +3,20 @@ import { durationMs, signalsAwaited } from '../ec2/signals.ts';
 import type { Rolling } from './group.ts';
 import { textsIn } from './settings.ts';
 
-/** More members than a group has. */
+/** Larger than any group. */
 const ALL = 1_000_000;
 
 const isReplacing = (policies: Json): boolean =>
   textAt(policies, 'UpdatePolicy', 'AutoScalingReplacingUpdate', 'WillReplace') === 'true';
 
-/** Of its members a policy may name a part, in percent. A started one counts. */
+/** Converts a percentage in a policy to a number of instances, rounding up. */
 const partOf = (members: number, policy: Json | undefined, property: string, standard: number): number =>
   Math.ceil((members * Number(textAt(policy, property) || standard)) / 100);
 
-/** How a stack wants members replaced that are made from something else. Null: not at all. */
+/** The settings with which a stack's update policy replaces outdated instances. Null if it does not replace them. */
 export function rollingIn(policies: Json, members: number): Rolling | null {
   if (isReplacing(policies)) {
-    // On AWS another group comes first, and the old one goes once the new one is of use.
+    // AWS creates a new group, and deletes the old one once the new one is ready.
     const awaited = signalsAwaited(policies);
     const pauseMs = awaited?.limitMs ?? 0;
     return { batch: ALL, leastInService: ALL, awaitsSignals: awaited !== null, pauseMs, suspends: [] };
@@ -36,7 +36,7 @@ export function rollingIn(policies: Json, members: number): Rolling | null {
   };
 }
 
-/** How many of its new members may come to nothing without failing the update. */
+/** How many new instances may fail without failing the update. */
 export function mayFailIn(policies: Json, members: number): number {
   const policy = isReplacing(policies)
     ? at(policies, 'CreationPolicy', 'AutoScalingCreationPolicy')

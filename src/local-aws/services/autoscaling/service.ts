@@ -13,11 +13,11 @@ const PROCESSES = [
   ...['InstanceRefresh', 'ReplaceUnhealthy', 'ScheduledActions'],
 ];
 
-/** Amazon EC2 Auto Scaling, as far as clients of swarms use it. */
+/** The subset of Amazon EC2 Auto Scaling that swarm clients use. */
 export function autoScaling(reconcilerOf: (caller: Caller) => GroupReconciler, clock: Clock): Service {
   const nameIn = (input: JsonMap): string => textAt(input, 'AutoScalingGroupName');
 
-  /** Changes the group that a request names. */
+  /** Updates the group that a request names. */
   function change(input: JsonMap, caller: Caller, next: (group: Group) => Group): Record<string, never> {
     const name = nameIn(input);
     if (!reconcilerOf(caller).change(name, next))
@@ -25,7 +25,7 @@ export function autoScaling(reconcilerOf: (caller: Caller) => GroupReconciler, c
     return {};
   }
 
-  /** The group and the member that a request names. */
+  /** The instance that a request names, and its group. */
   function memberIn(input: JsonMap, caller: Caller): readonly [Group, Member] {
     const id = textAt(input, 'InstanceId');
     for (const group of reconcilerOf(caller).list()) {
@@ -35,7 +35,7 @@ export function autoScaling(reconcilerOf: (caller: Caller) => GroupReconciler, c
     throw invalid(`Instance Id not found - No managed instance found for instance ID: ${id}`);
   }
 
-  /** Changes a member whose lifecycle hook waits for an answer. */
+  /** Updates an instance that has a pending lifecycle action. */
   function answerHook(
     input: JsonMap,
     caller: Caller,
@@ -50,7 +50,7 @@ export function autoScaling(reconcilerOf: (caller: Caller) => GroupReconciler, c
     });
   }
 
-  /** Changes the members that a request lists. */
+  /** Updates the instances that a request lists. */
   const changeMembers = (input: JsonMap, caller: Caller, next: (member: Member) => Member): Record<string, never> => {
     const ids = textsIn(own(input, 'InstanceIds')) ?? [];
     return change(input, caller, (group) => {
@@ -60,7 +60,7 @@ export function autoScaling(reconcilerOf: (caller: Caller) => GroupReconciler, c
     });
   };
 
-  /** Takes members out of service, or puts them back. They are neither replaced nor checked meanwhile. */
+  /** Moves instances into or out of standby. Standby instances are neither health-checked nor replaced. */
   function move(
     input: JsonMap,
     caller: Caller,
@@ -169,7 +169,7 @@ export function autoScaling(reconcilerOf: (caller: Caller) => GroupReconciler, c
 
     TerminateInstanceInAutoScalingGroup(input, caller) {
       const [{ name, min, desired }, { id, endingAt }] = memberIn(input, caller);
-      // A request that comes again does not make the group smaller again.
+      // A repeated request must not decrement the desired capacity again.
       const isSmaller = textAt(input, 'ShouldDecrementDesiredCapacity') === 'true' && endingAt === null;
       if (isSmaller && desired <= min)
         throw invalid(
@@ -215,7 +215,7 @@ export function autoScaling(reconcilerOf: (caller: Caller) => GroupReconciler, c
   };
 }
 
-/** A group has to pass every filter, each with one of its values. */
+/** A group must match every filter, each on at least one value. */
 function filterIn(input: JsonMap): (group: Group) => boolean {
   const tests = listAt(input, 'Filters').map((each) => {
     const name = textAt(each, 'Name');

@@ -6,7 +6,7 @@ import { type GroupContext, launchOf, withLaunch } from './launch.ts';
 
 const LAUNCHED = ['LaunchConfigurationName', 'LaunchTemplate', 'MixedInstancesPolicy'] as const;
 
-/** A group without members, and without a setting yet. */
+/** An empty, unconfigured group. */
 export const createGroup = (name: string, key: string, createdAt: number): Group => ({
   name,
   key,
@@ -29,8 +29,8 @@ export const createGroup = (name: string, key: string, createdAt: number): Group
 });
 
 /**
- * The group with the settings that a stack or a request gives it: both have AWS's names for them. The others stay, also the number of
- * members that was set by hand.
+ * Applies settings from a template or an API request, which use the same AWS names. Unspecified settings are preserved,
+ * including a manually set desired capacity.
  */
 export function withSettings(group: Group, given: JsonMap, context: GroupContext): Result<Group, string> {
   const text = (name: string, before: string): string => textAt(given, name) || before;
@@ -87,7 +87,7 @@ function subnetsIn(given: JsonMap, { owner, find }: GroupContext): readonly Subn
   return zones.length > 0 ? zones.map((zone) => ({ id: '', zone })) : null;
 }
 
-/** @param given with AWS's names, as a stack or a request has them */
+/** @param given the hook's AWS properties, from a template or an API request */
 export const hookOf = (name: string, given: Json): Hook => ({
   name,
   transition: textAt(given, 'LifecycleTransition'),
@@ -100,7 +100,7 @@ export const withHook = (group: Group, hook: Hook): Group => ({
   hooks: [...group.hooks.filter(({ name }) => name !== hook.name), hook],
 });
 
-/** A list of texts, each of which may be many with commas. */
+/** Parses a list of strings, each of which may itself be comma-separated. */
 export function textsIn(value: Json | undefined): readonly string[] | null {
   if (value === undefined) return null;
   const texts = (isList(value) ? value : [value]).flatMap((each) => String(each).split(','));

@@ -10,16 +10,16 @@ import type { Records } from './records.ts';
 import type { Fetch } from './requests.ts';
 import type { Revision } from './revision.ts';
 
-/** What the actions on stacks work with. */
+/** The dependencies of the stack actions. */
 export interface ActionDeps extends Pick<PlanOptions, 'isMade' | 'missing' | 'storedIn'> {
   recordsOf(owner: Caller): Records;
   readonly reconciler: StackReconciler;
   readonly clock: Clock;
   readonly random: Random;
   readonly fetch: Fetch;
-  /** Keys of the resources of a stack that were made and are no longer there. */
+  /** Keys of a stack's resources that were created and have since disappeared. */
   goneOf(record: StackRecord | null, signal: AbortSignal): Promise<ReadonlySet<string>>;
-  /** Passes on a signal for a resource that waits for some. `id` is the signal's own. */
+  /** Delivers a signal to a resource that is waiting for signals. `id` is the signal's unique ID. */
   signal(context: StackContext, resource: string, id: string, isGood: boolean): void;
 }
 
@@ -35,12 +35,12 @@ export function createRecord(
 ): StackRecord {
   if (!NAME.test(name))
     throw invalid(`StackName ${name}: a letter comes first, then up to 127 letters, digits and hyphens`);
-  // Templates split it at its hyphens, to get a text that no other stack has.
+  // Use the UUID format, because templates split the ID at its hyphens to get a string that is unique to the stack.
   const id = `arn:aws:cloudformation:${region}:${account}:stack/${name}/${uuid(room.random.id(32))}`;
   return newRecord(id, revision, room.clock.now());
 }
 
-/** Works out what a stack would become. Rejects with everything that is wrong. */
+/** Plans a stack operation. Throws with all validation errors. */
 export function plan(
   record: StackRecord,
   revision: Revision,
@@ -63,7 +63,7 @@ export function plan(
   return planned.value;
 }
 
-/** Rejects when a stack cannot be changed now. */
+/** Throws if the stack cannot be updated in its current state. */
 export function expectChangeable(record: StackRecord): void {
   const { id, name, parent, stack } = record;
   if (parent !== null) throw invalid(`Stack ${name} is nested: change the stack that it belongs to`);
@@ -74,7 +74,7 @@ export function expectChangeable(record: StackRecord): void {
     throw invalid(`Stack:${id} is in ${status} state and can not be updated.`);
 }
 
-/** Rejects when a stack was asked for something else with this token before. */
+/** Throws if an earlier request for this stack used the same token. */
 export function expectNewToken(token: string, { id }: StackRecord, records: Records): void {
   if (token !== '' && records.events(id).some((event) => event.token === token))
     throw new ServiceError('TokenAlreadyExistsException', 'A client request token already exists');

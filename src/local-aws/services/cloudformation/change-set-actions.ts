@@ -15,7 +15,7 @@ const SAME = "The submitted information didn't contain changes. Submit different
 interface StoredChangeSet {
   readonly record: StackRecord;
   readonly set: ChangeSet;
-  /** All of its stack, by name. */
+  /** All change sets of the stack, by name. */
   readonly collection: Collection<ChangeSet>;
 }
 
@@ -24,7 +24,7 @@ export function changeSetActions(store: Store, room: ActionDeps): Service {
   const collectionOf = ({ id }: StackRecord, caller: Caller): Collection<ChangeSet> =>
     store.collection(changeSetsOf(id), caller);
 
-  /** By its name and that of its stack, or by its ARN alone, which ends with that of its stack. */
+  /** Finds a change set by name and stack name, or by its ARN alone, which embeds the stack's UUID. */
   function find(input: JsonMap, caller: Caller): StoredChangeSet {
     const records = recordsOf(caller);
     const given = textAt(input, 'ChangeSetName');
@@ -124,14 +124,14 @@ export function changeSetActions(store: Store, room: ActionDeps): Service {
       const { stack, remarks } = plan(record, wanted, { staysOnFailure, gone }, room, records);
       const spec = withRequest({ ...record, isDeletedOnFailure }, { stack, wanted, token }, clock.now());
       reconciler.begin(spec, ['User Initiated', ...remarks].join('. '), () => {
-        // The others were made for a stack that is no more.
+        // The other change sets are obsolete now.
         for (const other of collection.list()) if (other.name !== set.name) collection.remove(other.name);
         collection.put(set.name, { ...set, isExecuted: true });
       });
       return {};
     },
 
-    /** That of a stack, or the one that a change set would give it. */
+    /** The template of a stack or of a change set. */
     GetTemplate(input, caller) {
       const isChange = textAt(input, 'ChangeSetName') !== '';
       const { wanted } = isChange ? find(input, caller).set : stackIn(input, recordsOf(caller));

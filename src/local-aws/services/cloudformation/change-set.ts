@@ -6,15 +6,15 @@ import { typeOf } from '../../template/types.ts';
 import { type StackRecord, statusOf } from './record.ts';
 import type { Revision } from './revision.ts';
 
-/** A change of a stack that is worked out, and waits to be executed. */
+/** A planned stack change that is waiting to be executed. */
 export interface ChangeSet {
-  /** Its ARN. */
+  /** The change set's ARN. */
   readonly id: string;
   readonly name: string;
   readonly description: string;
   readonly createdAt: number;
   readonly token: string;
-  /** The turn of the stack that it was made for. */
+  /** The stack's `turn` when the change set was created. */
   readonly turn: number;
   readonly wanted: Revision;
   readonly changes: readonly OutputMap[];
@@ -24,7 +24,7 @@ export interface ChangeSet {
   readonly isExecuted: boolean;
 }
 
-/** CloudFormation's word for what can be done with a change set. */
+/** CloudFormation's `ExecutionStatus` for a change set. */
 export function executionStatus({ isSame, isExecuted, turn }: ChangeSet, record: StackRecord): string {
   if (isSame) return 'UNAVAILABLE';
   if (!isExecuted) return turn === record.turn ? 'AVAILABLE' : 'OBSOLETE';

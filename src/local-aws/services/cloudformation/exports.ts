@@ -10,19 +10,21 @@ interface Exported {
 
 const exportsOf = (stack: Stack) => outputsOf(stack).filter(({ exported }) => exported !== '');
 
-/** What stacks offer to others. One that is being deleted offers nothing. */
+/** The exports of all stacks, except stacks that are being deleted. */
 export const exportsIn = (records: readonly StackRecord[]): readonly Exported[] =>
   records.flatMap((by) =>
     by.stack?.desired ? exportsOf(by.stack).map(({ exported: name, value }) => ({ name, value, by })) : [],
   );
 
-/** The names of the stacks that use an export. */
+/** The names of the stacks that import an export. */
 export const usersOf = (name: string, records: readonly StackRecord[]): readonly string[] =>
   records
     .filter(({ stack }) => [stack?.desired, stack?.before].some((design) => design?.imports.includes(name)))
     .map((record) => record.name);
 
-/** Why others keep a stack from being deleted: they use what it exports, or what one exports that is nested in it. */
+/**
+ * Why a stack cannot be deleted: another stack imports one of its exports, or an export of one of its nested stacks.
+ */
 export function objectionToDeletion({ id }: StackRecord, all: readonly StackRecord[]): string | null {
   const isOfIt = (record: StackRecord): boolean => rootOf(record, all) === id;
   const others = all.filter((record) => !isOfIt(record));
@@ -31,9 +33,9 @@ export function objectionToDeletion({ id }: StackRecord, all: readonly StackReco
 }
 
 /**
- * Why others keep a stack from becoming what it is to be: they use what it exports, or export the same.
+ * Why a stack's exports cannot change: another stack imports an affected export, or already exports the same name.
  *
- * @param end the stack as it is to be; null: it is to go
+ * @param end the resulting stack, or null for a deletion
  */
 export function objectionToExports(
   { id, stack }: StackRecord,

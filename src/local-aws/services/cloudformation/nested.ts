@@ -22,7 +22,7 @@ interface NestingOptions
   now(): number;
 }
 
-/** Makes stacks that are resources of others. */
+/** The resource handler for nested stacks. */
 export function nestedStacks({ recordsOf, goneOf, begin, work, now, ...options }: NestingOptions): ResourceHandler {
   const create: ResourceHandler['create'] = async (
     { returnValues: { ref }, definition: { properties, metadata } },
@@ -39,7 +39,7 @@ export function nestedStacks({ recordsOf, goneOf, begin, work, now, ...options }
     );
     const wanted = revise({ template: own(metadata, TEMPLATE) as Bundle, url, given, tags, capabilities });
     const record = records.find(ref) ?? newRecord(ref, wanted, now(), outer.id);
-    // The process may have died since the first time: what was begun then goes on, and what was done is done.
+    // This may be a retry after a crash. Resume an operation that already started, and do not repeat one that finished.
     const last = record.stack?.operation;
     const isAsked = last?.trouble === null && last.kind !== 'delete' && isSameJson(record.wanted, wanted);
     const gone = await goneOf(record, signal);

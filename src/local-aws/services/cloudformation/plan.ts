@@ -11,23 +11,26 @@ import { contextOf, type StackRecord } from './record.ts';
 import type { Revision } from './revision.ts';
 
 export interface Plan {
-  /** The stack as it is to be worked on. */
+  /** The stack, ready for the operation to run. */
   readonly stack: Stack;
   readonly changes: readonly Change[];
   readonly isSame: boolean;
-  /** What will be otherwise than on AWS. */
+  /** Differences from the behavior on AWS. */
   readonly remarks: readonly string[];
 }
 
 export interface PlanOptions {
   readonly staysOnFailure: boolean;
-  /** Keys of its resources that are no longer there. */
+  /** Keys of the stack's resources that have disappeared. */
   readonly gone: ReadonlySet<string>;
-  /** The stacks of its account and region. */
+  /** All stacks in the account and region. */
   readonly all: readonly StackRecord[];
-  /** Whether something makes resources of a type. */
+  /** Whether a handler exists for a resource type. */
   isMade(type: string): boolean;
-  /** What is missing beside the template so that its resources can be made. `made`: what stacks have made. */
+  /**
+   * Returns errors for the custom resource providers that the resources need and that are missing. `made` is the
+   * resources of all stacks.
+   */
   missing(
     resources: ResolvedTemplate['resources'],
     url: string | null,
@@ -37,7 +40,7 @@ export interface PlanOptions {
   storedIn(owner: Caller): Pick<ReadonlyMap<string, string>, 'get'>;
 }
 
-/** Works out what would come of a stack, before anything is made. The problem is everything that is wrong. */
+/** Plans a stack operation without creating anything. On failure, the problem lists all validation errors. */
 export function planStack(
   record: StackRecord,
   revision: Revision,
@@ -59,7 +62,7 @@ export function planStack(
   const lacks = missing(resolved?.resources ?? [], url, made);
   const wrong = [...complaints, ...complaintsAbout(template, isMade), ...lacks];
   if (!resolved || wrong.length > 0) return fail(wrong);
-  // A stack that was never completely made has nothing to go back to.
+  // A stack that was never created successfully has no state to roll back to.
   const stack = record.stack
     ? updateStack(withGone(record.stack, gone), resolved, staysOnFailure || record.stack.before === null)
     : createStack(context, resolved, staysOnFailure);

@@ -16,16 +16,16 @@ import {
   summariseStack,
 } from './responses.ts';
 
-/** As many as AWS gives. */
+/** The same page size as AWS. */
 const PAGE = 100;
 
 const byAge = ({ createdAt, id }: StackRecord): string => `${String(createdAt).padStart(15, '0')} ${id}`;
 
-/** Everything that can be asked about stacks and templates. */
+/** The read-only actions for stacks and templates. */
 export function readActions({ recordsOf, fetch }: ActionDeps): Service {
   const token = (input: JsonMap): string => textAt(input, 'NextToken');
 
-  /** The resources of a stack that is named, or that has the one with this physical id. */
+  /** The resources of the stack that the request identifies by name or by a physical resource ID. */
   function resourcesIn(input: JsonMap, caller: Caller): readonly OutputMap[] {
     const records = recordsOf(caller);
     const ref = textAt(input, 'PhysicalResourceId');
@@ -73,7 +73,7 @@ export function readActions({ recordsOf, fetch }: ActionDeps): Service {
       return { StackEvents: page.map((event) => describeEvent(record, event)), NextToken };
     },
 
-    /** A change set that is made here has nothing to tell: what is wrong with it is said at once. */
+    /** Change sets have no events in the emulator, because validation errors are returned immediately. */
     DescribeEvents(input, caller) {
       if (textAt(input, 'StackName') === '') return { OperationEvents: [] };
       const records = recordsOf(caller);

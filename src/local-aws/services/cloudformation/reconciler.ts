@@ -9,15 +9,18 @@ import { resourceStatus } from '../../template/status.ts';
 import { contextOf, type StackRecord, statusOf, withStack } from './record.ts';
 import type { Records } from './records.ts';
 
-/** Works on stacks until they are as requested. */
+/** Reconciles stacks toward their requested state. */
 export interface StackReconciler {
   /**
-   * Stores what a stack is to be from now on, and sees to it. What was under way for it is broken off.
+   * Persists a stack's new desired state and starts reconciling it. Aborts the stack's operation in progress.
    *
-   * @param besides writes what is to be stored with it, or not at all
+   * @param besides additional writes to commit in the same transaction
    */
   begin(record: StackRecord, why: string, besides?: () => void): void;
-  /** Works on a stack until it is done or taken back, or `until` is aborted. Without `until`: or the region closes. */
+  /**
+   * Reconciles a stack until the operation completes or is rolled back, or `until` is aborted. `until` defaults to the
+   * closing of the region.
+   */
   work(record: StackRecord, until?: AbortSignal): Promise<void>;
   close(): Promise<void>;
 }
@@ -30,22 +33,22 @@ interface StackReconcilerOptions {
   report(error: unknown): void;
 }
 
-/** After this time a stack is worked on again that could not be stored. */
+/** The delay before retrying a stack whose state could not be persisted. */
 const AGAIN_MS = 5_000;
 /**
- * CloudFormation tries three times to delete a resource before it goes on without: see
- * https://repost.aws/knowledge-center/cloudformation-stack-cleanup-stuck. A busy Docker may refuse once.
+ * CloudFormation tries three times to delete a resource before it continues without deleting it: see
+ * https://repost.aws/knowledge-center/cloudformation-stack-cleanup-stuck. A busy Docker engine may reject one attempt.
  */
 const DELETIONS = 3;
 const DELETE_AGAIN_MS = 200;
 
 export function createStackReconciler({ recordsOf, handler, clock, report }: StackReconcilerOptions): StackReconciler {
   const closing = new AbortController();
-  /** By ARN. */
+  /** Keyed by stack ARN. */
   const working = new Map<string, Promise<void>>();
   const halts = new Map<string, AbortController>();
 
-  /** An exception in a handler is a failure like others: the stack rolls back, and says why. */
+  /** Treats an exception in a handler like any other failure: the stack rolls back and reports the reason. */
   const ask =
     (act: Act): ResourceHandler['create'] =>
     async (resource, signal, context) => {
@@ -84,7 +87,7 @@ export function createStackReconciler({ recordsOf, handler, clock, report }: Sta
       signal: AbortSignal.any([halt.signal, until]),
       save: async (saved) => records.put(withStack(latest(), saved)),
       tell(step, result) {
-        // Nothing is done for what stays, so it is told once.
+        // Retaining a resource involves no work, so emit only one event.
         if (step.act === 'retain' && !result) return;
         const { key, name, type, returnValues } = step.resource;
         const ref = (result?.ok && result.value.ref) || returnValues.ref;
@@ -113,7 +116,7 @@ export function createStackReconciler({ recordsOf, handler, clock, report }: Sta
         halt.abort();
       }
     }
-    // In the same turn as the last look, so that a request that comes now begins the work anew.
+    // This runs in the same tick as the last check, so that any later request starts a new run.
     working.delete(id);
     halts.delete(id);
   }
@@ -128,7 +131,7 @@ export function createStackReconciler({ recordsOf, handler, clock, report }: Sta
   function begin(record: StackRecord, why: string, besides?: () => void): void {
     recordsOf(contextOf(record)).put(record, why, besides);
     halts.get(record.id)?.abort();
-    // The handler of nested stacks awaits the work itself.
+    // The nested stack handler runs and awaits nested stacks itself.
     if (record.parent === null) void work(record);
   }
 

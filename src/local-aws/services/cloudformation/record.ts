@@ -3,26 +3,26 @@ import type { Stack } from '../../template/stack.ts';
 import { stackStatus } from '../../template/status.ts';
 import type { Revision } from './revision.ts';
 
-/** All that is kept of a stack. Times are ms since the epoch. */
+/** The persisted state of a stack. Times are Unix milliseconds. */
 export interface StackRecord {
-  /** Its ARN. */
+  /** The stack's ARN. */
   readonly id: string;
   readonly name: string;
-  /** The ARN of the stack that it is nested in. */
+  /** The ARN of the parent stack. */
   readonly parent: string | null;
   readonly wanted: Revision;
-  /** As it last was completely. */
+  /** The last revision that was applied successfully. */
   readonly reached: Revision | null;
-  /** Null: there are only change sets that would make it. */
+  /** Null if the stack so far only has change sets that would create it. */
   readonly stack: Stack | null;
-  /** How many changes were requested so far. */
+  /** The number of operations requested so far. */
   readonly turn: number;
   /** The `ClientRequestToken` of the last request, or empty. */
   readonly token: string;
   readonly isProtected: boolean;
-  /** Whether it is deleted when it could not be made. */
+  /** Whether the stack is deleted if its creation fails. */
   readonly isDeletedOnFailure: boolean;
-  /** How long it may take to be made. */
+  /** The creation timeout. */
   readonly limitMs: number | null;
   readonly createdAt: number;
   readonly changedAt: number | null;
@@ -51,7 +51,7 @@ export const newRecord = (
   deletedAt: null,
 });
 
-/** The record once a change was requested. */
+/** Records a newly requested operation. */
 export const withRequest = (
   record: StackRecord,
   spec: Pick<StackRecord, 'stack' | 'wanted' | 'token'>,
@@ -63,7 +63,7 @@ export const withRequest = (
   changedAt: record.stack ? now : null,
 });
 
-/** The record when its stack has got on. */
+/** Records the progress of the stack's operation. */
 export function withStack(record: StackRecord, stack: Stack): StackRecord {
   const { phase, kind, trouble, troubleBack, staysOnFailure } = stack.operation;
   const { wanted, reached } = record;
@@ -73,13 +73,13 @@ export function withStack(record: StackRecord, stack: Stack): StackRecord {
   return { ...record, stack, wanted: isBack && reached ? reached : wanted };
 }
 
-/** CloudFormation's word for what a stack is in. */
+/** The CloudFormation stack status. */
 export function statusOf({ stack, deletedAt }: StackRecord): string {
   if (stack) return stackStatus(stack);
   return deletedAt === null ? 'REVIEW_IN_PROGRESS' : 'DELETE_COMPLETE';
 }
 
-/** The ARN of the outermost stack that a stack is nested in, or its own. */
+/** The ARN of the root stack, which is the stack's own ARN if it is not nested. */
 export function rootOf({ id, parent }: StackRecord, all: readonly StackRecord[]): string {
   const outer = all.find((one) => one.id === parent);
   return outer ? rootOf(outer, all) : id;

@@ -7,49 +7,49 @@ import { type StackRecord, statusOf } from './record.ts';
 import { fromStored, type StoredRecord, toStored } from './stored-stack.ts';
 
 export interface StackEvent {
-  /** Later ones have greater ones. */
+  /** Increases with each event. */
   readonly id: string;
   readonly at: number;
-  /** Key of the resource that it is about. Empty: it is about the stack itself. */
+  /** The key of the event's resource. Empty for an event about the stack itself. */
   readonly key: string;
   readonly name: string;
   readonly type: string;
   readonly ref: string;
   readonly status: string;
-  /** Empty: none. */
+  /** Empty if there is none. */
   readonly reason: string;
   readonly token: string;
 }
 
-/** The stacks of one account in one region, also those that were deleted lately. */
+/** The stacks in one account and region, including recently deleted ones. */
 export interface Records {
   list(): readonly StackRecord[];
-  /** @param name or ARN. Only its ARN finds a stack that was deleted. */
+  /** @param name a stack name or ARN. A deleted stack can be found only by its ARN. */
   find(name: string): StackRecord | null;
   /**
-   * Stores a stack. When it is in something else than before, that is an event.
+   * Persists a stack, and emits an event if its status changed.
    *
-   * @param besides writes what is to be stored with it, or not at all
+   * @param besides additional writes to commit in the same transaction
    */
   put(record: StackRecord, reason?: string, besides?: () => void): void;
   tell(record: StackRecord, event: Omit<StackEvent, 'id' | 'at' | 'token'>): void;
-  /** The latest first. */
+  /** Newest first. */
   events(id: string): readonly StackEvent[];
-  /** A resource of any stack, by its `Ref`; a launch template also by its `LaunchTemplateName`. */
+  /** Looks up a resource in any stack by its `Ref`, or a launch template by its `LaunchTemplateName`. */
   findResource(ref: string): StackResource | undefined;
 }
 
-/** Deleted stacks can be asked about for so long. */
+/** How long deleted stacks can still be queried. */
 const KEPT_MS = 24 * 60 * 60 * 1_000;
 const KIND = 'stack';
 
-/** The kind of the change sets of a stack. */
+/** The collection kind for a stack's change sets. */
 export const changeSetsOf = (id: string): string => `change sets of ${id}`;
 
 /** All accounts and regions that have stacks. */
 export const ownersOf = (store: Store): readonly Caller[] => store.owners(KIND);
 
-/** Whether there is anything that was made for a stack. */
+/** Whether any stack has resources. */
 export const hasResources = (store: Store): boolean =>
   ownersOf(store).some((owner) =>
     store
@@ -72,7 +72,7 @@ function recordsOf(store: Store, clock: Clock, owner: Caller): Records {
   const collection = store.collection<StoredRecord>(KIND, owner);
   const eventsOf = (id: string) => store.collection<StackEvent>(`events of ${id}`, owner);
   const all = new Map(collection.list().map((record) => [record.id, fromStored(record)]));
-  /** How many events a stack has. */
+  /** The number of events of each stack. */
   const counts = new Map<string, number>();
 
   const tell: Records['tell'] = ({ id, token }, event) => {

@@ -5,7 +5,7 @@ import type { StackRecord } from './record.ts';
 import type { Records } from './records.ts';
 import { parametersOf, type Revision, revise } from './revision.ts';
 
-/** The text at an URL. Null: there is none. */
+/** Reads the text at a URL. Returns null if there is none. */
 export type Fetch = (url: string) => Promise<string | null>;
 export type Source = Pick<Revision, 'template' | 'url'>;
 
@@ -18,7 +18,7 @@ export function stackIn(input: JsonMap, records: Records): StackRecord {
   return record;
 }
 
-/** The template that a request brings or names, with all that lies beside it and belongs to it. */
+/** Loads the template that a request contains or references, together with its nested templates. */
 export async function templateIn(input: JsonMap, previous: Revision | undefined, fetch: Fetch): Promise<Source> {
   const [body, url] = [textAt(input, 'TemplateBody'), textAt(input, 'TemplateURL')];
   if (isAsked(input, 'UsePreviousTemplate') && previous) return previous;
@@ -28,7 +28,7 @@ export async function templateIn(input: JsonMap, previous: Revision | undefined,
   if (text === null) throw invalid(`There is no template at ${url}`);
   const read = async (file: string, where: string): Promise<string | null> => {
     const beside = url === '' ? null : await reach(new URL(file, url).href);
-    // A template from elsewhere must not read files of this machine.
+    // A nested template URL must not give a remote template access to local files.
     return beside ?? (where.startsWith('file:') ? null : reach(where));
   };
   const given = new Map(Object.entries(givenIn(input, previous)));
@@ -37,9 +37,9 @@ export async function templateIn(input: JsonMap, previous: Revision | undefined,
 
 const POLICIES = ['StackPolicyBody', 'StackPolicyURL'];
 
-/** @param previous what the stack is now; undefined: it is new */
+/** @param previous the stack's current revision; undefined for a new stack */
 export function revisionIn(input: JsonMap, { template, url }: Source, previous?: Revision): Revision {
-  // To accept a stack policy would promise a protection that is not there.
+  // Accepting a stack policy would imply protection that the emulator does not enforce.
   if (POLICIES.some((name) => own(input, name) !== undefined)) throw invalid('Stack policies are not supported here');
   const tags = listAt(input, 'Tags').map((tag) => [textAt(tag, 'Key'), textAt(tag, 'Value')] as const);
   return revise({
@@ -51,7 +51,7 @@ export function revisionIn(input: JsonMap, { template, url }: Source, previous?:
   });
 }
 
-/** The values that a request gives to parameters. */
+/** The parameter values in a request. */
 function givenIn(input: JsonMap, previous?: Revision): Readonly<Record<string, string>> {
   const before = previous ? parametersOf(previous) : {};
   const given = listAt(input, 'Parameters').map((each) => {

@@ -9,7 +9,7 @@ import { parametersOf, type Revision } from './revision.ts';
 
 const date = (at: number | null): Date | undefined => (at === null ? undefined : new Date(at));
 
-/** What a revision shows of itself. */
+/** The response fields that describe a revision. */
 export const describeRevision = (revision: Revision): OutputMap => ({
   Description: revision.description || undefined,
   Parameters: Object.entries(parametersOf(revision)).map(([ParameterKey, value]) => ({
@@ -22,7 +22,7 @@ export const describeRevision = (revision: Revision): OutputMap => ({
   RollbackConfiguration: {},
 });
 
-/** What lists of stacks say of each. */
+/** A stack's entry in stack listings. */
 export function summariseStack(record: StackRecord, all: readonly StackRecord[]): OutputMap {
   const { id, name, parent, stack, wanted, createdAt, changedAt, deletedAt } = record;
   return {
@@ -72,9 +72,9 @@ export const describeEvent = ({ id: StackId, name: StackName }: StackRecord, eve
 });
 
 /**
- * The resources of a stack, each as its last event told. Of a stack that is gone, these are all that it had.
+ * A stack's resources, each as of its latest event. For a deleted stack, returns all resources that it ever had.
  *
- * @param events the latest first
+ * @param events newest first
  */
 export function describeResources(record: StackRecord, events: readonly StackEvent[]): readonly OutputMap[] {
   const { id: StackId, name: StackName, stack } = record;
@@ -99,7 +99,7 @@ export function describeResources(record: StackRecord, events: readonly StackEve
   }));
 }
 
-/** The resource with this logical name. Of two, the one that replaces the other. */
+/** The resource with this logical name. During a replacement, returns the new one. */
 export const resourceOf = (resources: readonly StackResource[], name: string): StackResource | undefined =>
   resources.findLast((one) => one.name === name && one.stage !== 'deleting') ??
   resources.find((one) => one.name === name);

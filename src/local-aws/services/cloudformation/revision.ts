@@ -6,12 +6,12 @@ type Texts = Readonly<Record<string, string>>;
 /** A requested version of a stack: its template, parameters and tags. */
 export interface Revision {
   readonly template: Bundle;
-  /** Where the template lies, and other files beside it. Null: it came with the request. */
+  /** The template's URL, against which related files are resolved. Null if the template was sent inline. */
   readonly url: string | null;
   readonly description: string;
-  /** The parameters that were given. */
+  /** The explicitly specified parameters. */
   readonly given: Texts;
-  /** The parameters that have the template's own value. */
+  /** The parameters that use the template's default. */
   readonly defaults: Texts;
   /** The parameters with `NoEcho`, whose values are never shown. */
   readonly secrets: readonly string[];

@@ -6,14 +6,17 @@ import { objectionToDeletion } from './exports.ts';
 import { contextOf, type StackRecord, statusOf, withRequest } from './record.ts';
 import { isAsked, revisionIn, stackIn, templateIn } from './requests.ts';
 
-/** AWS's reason for what a request began. */
+/** AWS's status reason for an operation that a request started. */
 const ASKED = 'User Initiated';
 
-/** Makes, changes and deletes stacks. After what a request has to wait for, all is looked up again: others may have come between. */
+/**
+ * The actions that create, update and delete stacks. Each rereads the stack after awaiting, because other requests may
+ * have run in between.
+ */
 export function stackActions(room: ActionDeps): Service {
   const { recordsOf, reconciler, clock, fetch } = room;
 
-  /** Lets a stack go another way. */
+  /** Replaces the stack's current operation. */
   function redirect(record: StackRecord, stack: Stack, token: string): void {
     reconciler.begin(withRequest(record, { stack, wanted: record.wanted, token }, clock.now()), ASKED);
   }

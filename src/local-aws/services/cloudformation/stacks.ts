@@ -15,19 +15,19 @@ import { stackActions } from './stack-actions.ts';
 
 interface StacksOptions extends Omit<ActionDeps, 'reconciler' | 'isMade' | 'storedIn' | 'goneOf' | 'fetch'> {
   readonly store: Store;
-  /** What makes everything but stacks. */
+  /** Handlers for all resource types except nested stacks. */
   readonly handlers: ResourceHandlers;
   /** Reports unexpected errors. */
   report(error: unknown): void;
 }
 
 interface Stacks {
-  /** @param fetch reads the templates that a caller may name */
+  /** @param fetch reads the template URLs that the caller is allowed to use */
   serviceWith(fetch: Fetch): Service;
   close(): Promise<void>;
 }
 
-/** AWS CloudFormation. What was under way when the last process ended goes on at once. */
+/** AWS CloudFormation. Operations that were in progress when the previous process exited resume immediately. */
 export function openStacks(options: StacksOptions): Stacks {
   const { store, recordsOf, clock, missing } = options;
   const storedIn: ActionDeps['storedIn'] = (owner) => storedParameters(store, owner);

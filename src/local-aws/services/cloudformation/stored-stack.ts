@@ -3,8 +3,8 @@ import { expectedValues, type Stack, type StackResource } from '../../template/s
 import type { StackRecord } from './record.ts';
 
 /**
- * How stacks lie in the store. Its first version had other names than the code has today, and they stay: a stack that an older skep made
- * opens, and one that a newer skep made opens in an older one too.
+ * The storage format of a stack. It retains the field names of the first version, so that older and newer versions of
+ * skep can read each other's stacks.
  */
 export type StoredRecord = Omit<StackRecord, 'stack'> & { readonly stack: StoredStack | null };
 
@@ -41,7 +41,7 @@ export function fromStored({ stack, ...record }: StoredRecord): StackRecord {
     template && { ...template, resources: template.resources.map(keep) };
   const resources = things.map(({ made, seen, stage, ...rest }): StackResource => {
     const resource = { ...rest, definition: made, stage: STAGES_READ[stage] };
-    // An older skep may not have known all attributes.
+    // An older version of skep may not have stored all attributes.
     const attributes = { ...expectedValues(resource, place).attributes, ...seen.attributes };
     return keep({ ...resource, returnValues: { ...seen, attributes } });
   });
@@ -49,7 +49,10 @@ export function fromStored({ stack, ...record }: StoredRecord): StackRecord {
   return { ...record, stack: { ...stored, context: place, operation: work, resources } };
 }
 
-/** The first version removed what has the policy `Snapshot`. Today it stays, also in stacks that were made then. */
+/**
+ * The first version deleted resources with the `Snapshot` policy. They are now retained, including in stacks that the
+ * first version created.
+ */
 function keeperOf({ wanted, reached }: Pick<StackRecord, 'wanted' | 'reached'>) {
   const { text } = (reached ?? wanted).template;
   const { Resources = {} } = (text.includes('Snapshot') && readForm(text, () => {})) || {};

@@ -1,7 +1,7 @@
 import type { Definition } from './definition.ts';
 import type { Request } from './requests.ts';
 
-/** What UpdateTable makes of a table. */
+/** Applies an UpdateTable request to a table definition. */
 export function changeDefinition(
   before: Definition,
   { AttributeDefinitions, GlobalSecondaryIndexUpdates, ...changes }: Omit<Request<'UpdateTable'>, 'TableName'>,

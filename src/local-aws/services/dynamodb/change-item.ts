@@ -3,14 +3,15 @@ import type { Act } from './expression.ts';
 import type { Path } from './path.ts';
 import { type Item, invalid, kindOf, own, type Value } from './value.ts';
 
-/** What an update makes of an item. All that it reads is as it was before. */
+/** Applies an update expression to an item. All operands are evaluated against the original item. */
 export function changeItem(item: Item, acts: readonly Act[]): Item {
   const changes = acts.map(({ verb, path, to }) => {
     const operand = to ? resultOf(to, item) : undefined;
     if (to && !operand) throw invalid('An update uses an attribute that the item does not have');
     return { path, change: (old: Value | undefined) => (operand ? COMBINE[verb](operand, old) : undefined) };
   });
-  // Entries of a list keep their numbers until all is done: new ones come in order, and the last are removed first.
+  // List indexes refer to the original list, so set entries in ascending order, then remove entries in descending
+  // order.
   const [kept, removed] = [changes.filter((_, i) => acts[i]?.to), changes.filter((_, i) => !acts[i]?.to)];
   const inOrder = [...kept.sort((a, b) => order(a.path, b.path)), ...removed.sort((a, b) => order(b.path, a.path))];
   return inOrder.reduce<Value>((value, { path, change }) => changeAt(value, path, change), { M: item }).M ?? {};
@@ -22,7 +23,7 @@ function order(a: Path, b: Path): number {
   return typeof first === 'number' && typeof second === 'number' ? first - second : 0;
 }
 
-/** @param change gets what is there; undefined is what is not there */
+/** @param change maps the old value to the new one; undefined means absent */
 function changeAt(value: Value, path: Path, change: (old: Value | undefined) => Value | undefined): Value {
   const [step, ...rest] = path;
   const inner = (old: Value | undefined): Value | undefined => {
@@ -42,7 +43,7 @@ function changeAt(value: Value, path: Path, change: (old: Value | undefined) => 
 
 const noSuchPlace = () => invalid('The path of an update leads into something that the item does not have');
 
-/** What comes of the operand of an update and the value that is there. */
+/** Combines an update action's operand with the existing value. */
 const COMBINE: Readonly<Record<Act['verb'], (operand: Value, old: Value | undefined) => Value | undefined>> = {
   SET: (operand) => operand,
   REMOVE: () => undefined,

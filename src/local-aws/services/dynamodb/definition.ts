@@ -4,7 +4,7 @@ import { type Item, invalid, kindOf, own, sortableText } from './value.ts';
 
 const name = z.string().regex(/^[\w.-]{3,255}$/, 'takes 3 to 255 letters, digits, dots, dashes and underscores');
 const attribute = z.string().min(1);
-/** A request has numbers and booleans, a template has texts. */
+/** Also accepts strings, because requests use numbers and booleans but templates use strings. */
 export const flag = z.preprocess((given) => (given === 'true' ? true : given === 'false' ? false : given), z.boolean());
 const count = z.coerce.number().int().min(1);
 
@@ -27,7 +27,7 @@ export const indexSchema = z.strictObject({
   ProvisionedThroughput: throughput.optional(),
 });
 
-/** What a table is, as CreateTable has it. What only changes its price or its encryption is taken and does nothing. */
+/** A table definition in CreateTable's format. Pricing and encryption settings are accepted and ignored. */
 export const definitionSchema = z.strictObject({
   TableName: name,
   AttributeDefinitions: attributes,
@@ -46,15 +46,15 @@ export type Definition = z.output<typeof definitionSchema>;
 export interface Table {
   readonly id: number;
   readonly definition: Definition;
-  /** The attribute that says when an item expires, in seconds since 1970. Null: none does. */
+  /** The TTL attribute, which holds an item's expiration time in Unix seconds. Null if TTL is disabled. */
   readonly expiry: string | null;
-  /** The resource of a stack that it was made for. Null: a request made it. */
+  /** The key of the stack resource that owns the table. Null if an API request created it. */
   readonly madeFor: string | null;
-  /** Ms since 1970. */
+  /** Creation time in Unix milliseconds. */
   readonly since: number;
 }
 
-/** Refuses a table whose parts do not fit each other. */
+/** Throws if a table definition is inconsistent. */
 export function checkDefinition({ BillingMode, ProvisionedThroughput, ...definition }: Definition): void {
   const all = [definition, ...definition.GlobalSecondaryIndexes, ...definition.LocalSecondaryIndexes];
   const keys = new Set(all.flatMap(({ KeySchema }) => KeySchema.map((key) => key.AttributeName)));
@@ -66,7 +66,7 @@ export function checkDefinition({ BillingMode, ProvisionedThroughput, ...definit
     throw invalid('ProvisionedThroughput is for tables whose BillingMode is PROVISIONED, and they need it');
 }
 
-/** The attributes that put the items of a table or of an index in order. */
+/** The key attributes of a table or index. */
 export function keysOf({ definition }: Table, index?: string): readonly string[] {
   const from = index === undefined ? definition : indexOf(definition, index);
   return from.KeySchema.map((key) => key.AttributeName);
@@ -78,13 +78,13 @@ export function indexOf({ GlobalSecondaryIndexes, LocalSecondaryIndexes }: Defin
   return found;
 }
 
-/** Where an item is: texts that have the order of its keys. */
+/** An item's primary key, encoded as strings that sort in key order. */
 export interface Place {
   readonly pk: string;
   readonly sk: string;
 }
 
-/** Amazon DynamoDB Developer Guide, "Quotas". In bytes. */
+/** Maximum sizes of the partition key and the sort key, in bytes (Amazon DynamoDB Developer Guide, "Quotas"). */
 const LONGEST = [2_048, 1_024] as const;
 
 export function placeOf(table: Table, item: Item): Place {
@@ -100,7 +100,7 @@ export function placeOf(table: Table, item: Item): Place {
   return { pk, sk };
 }
 
-/** Refuses an item that an index could not put in order. */
+/** Throws if an item has an invalid value for an index key. */
 export function checkIndexed({ definition }: Table, item: Item): void {
   for (const { AttributeName, AttributeType } of definition.AttributeDefinitions) {
     const value = own(item, AttributeName);
@@ -109,7 +109,7 @@ export function checkIndexed({ definition }: Table, item: Item): void {
   }
 }
 
-/** As DescribeTable tells it. */
+/** The table description that DescribeTable returns. */
 export function describe(table: Table, arn: string, ItemCount: number): OutputMap {
   const { GlobalSecondaryIndexes, LocalSecondaryIndexes, BillingMode, ProvisionedThroughput, ...rest } =
     table.definition;

@@ -4,7 +4,7 @@ import type { Applied, Term } from './operators.ts';
 import { valueAt } from './path.ts';
 import { compare, type Item, invalid, kindOf, type Value } from './value.ts';
 
-/** Undefined: there is no such attribute. */
+/** Returns undefined if the attribute does not exist. */
 export function resultOf(term: Term, item: Item): Value | undefined {
   if ('path' in term) return valueAt(item, term.path);
   if ('value' in term) return term.value;

@@ -3,14 +3,14 @@ import { type Place, placeOf, type Table } from './definition.ts';
 import type { TableStore } from './table-store.ts';
 import { own } from './value.ts';
 
-/** How often a table is looked through. AWS removes items within days. Our choice. */
+/** The minimum interval between scans of a table. AWS deletes expired items within days. */
 const EVERY_MS = 3_600_000;
-/** What is over for longer stays (Amazon DynamoDB Developer Guide, "Time to Live"). */
+/** Items that expired longer ago than this are not deleted (Amazon DynamoDB Developer Guide, "Time to Live"). */
 const OLDEST_MS = 5 * 365 * 86_400_000;
 
-/** Removes what has expired. It is called with each write, so no table needs a timer. */
+/** Deletes expired items. Called on every write, so tables need no timers. */
 export function createExpiry(store: TableStore, clock: Clock): (table: Table) => void {
-  /** By the table's id. */
+  /** The time of the last scan, by table ID. */
   const looked = new Map<number, number>();
   return (table) => {
     const now = clock.now();

@@ -19,12 +19,12 @@ export interface Act {
   readonly to: Term | null;
 }
 
-/** Reads the expressions of one request. */
+/** Parses the expressions of one request. */
 export interface Expressions {
   condition(text: string): Term;
   paths(text: string): readonly Path[];
   update(text: string): readonly Act[];
-  /** To be called last: refuses names and values that no expression has. */
+  /** Call this last. Throws if any attribute name or value was not used by an expression. */
   end(): void;
 }
 
@@ -45,7 +45,7 @@ export function createExpressions(names: Readonly<Record<string, string>> = {}, 
     if (text.length > LONGEST) throw invalid(`An expression may have at most ${LONGEST} characters`);
     const tokens = text.match(TOKEN) ?? [];
     let at = 0;
-    /** Where each pair of parentheses begins and what comes after it. */
+    /** Maps the token index of each opening parenthesis to the index after its closing one. */
     const closed = new Map<number, number>();
     const next = (): string => tokens[at] ?? '';
     const wrong = () => invalid(`Syntax error at "${next()}" in the expression "${text}"`);
@@ -113,7 +113,7 @@ export function createExpressions(names: Readonly<Record<string, string>> = {}, 
       if (!isFitting) throw invalid(`${called} takes other arguments: "${text}"`);
       return apply(called, args);
     }
-    /** @param bound operators that are not stronger belong to what is around */
+    /** @param bound stop at operators of this precedence or lower */
     function term(bound = 0): Term {
       let left = first();
       for (;;) {

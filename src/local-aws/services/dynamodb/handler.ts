@@ -8,16 +8,16 @@ import type { HandlerResult } from '../../template/stack.ts';
 import { checkDefinition, type Definition, definitionSchema } from './definition.ts';
 import type { TableStore } from './table-store.ts';
 
-/** Makes the tables of templates. */
+/** Resource handlers for `AWS::DynamoDB::Table`. */
 export function tableHandlers(store: TableStore, clock: Clock): ResourceHandlers {
-  /** Null: there is none. The problem: it is not this resource's. */
+  /** Returns null if the table does not exist, and fails if this resource does not own it. */
   const find = (name: string, key: string, context: Parameters<TableStore['tables']>[0]) => {
     const there = store.tables(context).find(({ definition }) => definition.TableName === name) ?? null;
     return there === null || there.madeFor === key ? ok(there) : fail(`there is a table ${name} already`);
   };
 
   const create: ResourceHandler['create'] = async ({ key, returnValues, definition }, _, context) => {
-    // Whether it can be restored to a point in time makes no difference here.
+    // The emulator ignores point-in-time recovery.
     const {
       TimeToLiveSpecification: life,
       PointInTimeRecoverySpecification: __,

@@ -1,17 +1,21 @@
-/** DynamoDB's numbers have up to 38 digits. They are kept as plain decimals, such as `-0.5`; equal numbers have equal texts. */
+/**
+ * DynamoDB numbers have up to 38 digits. They are stored as canonical decimal strings such as `-0.5`, so equal numbers
+ * have equal strings.
+ */
 
 const FORM = /^([+-]?)(\d*)\.?(\d*)(?:[eE]([+-]?\d{1,4}))?$/;
-/** No number that can be stored needs half as many characters. */
+/** More than twice the length that any storable number needs. */
 const LONGEST = 600;
 
-/** @returns null when DynamoDB could not store it */
+/** @returns null if DynamoDB cannot store the number */
 export function readNumber(text: string): string | null {
   const [, sign, whole = '', fraction = '', exponent = '0'] = (text.length < LONGEST && FORM.exec(text)) || [];
   if (whole + fraction === '') return null;
   const all = (whole + fraction).replace(/^0+/, '');
   const digits = all.replace(/0+$/, '');
   if (digits === '') return '0';
-  // The number is 0.digits × 10^point. It may be from 1E-130 to 9.99…E+125 (Amazon DynamoDB Developer Guide, "Data types").
+  // The number is 0.digits × 10^point. The valid range is 1E-130 to 9.99…E+125 (Amazon DynamoDB Developer Guide, "Data
+  // types").
   const point = all.length - fraction.length + Number(exponent);
   if (digits.length > 38 || point > 126 || point < -129) return null;
   return `${sign === '-' ? '-' : ''}${plain(digits, point)}`;
@@ -23,7 +27,7 @@ function plain(digits: string, point: number): string {
   return point < digits.length ? `${whole}.${digits.slice(point)}` : whole;
 }
 
-/** Null: the sum cannot be stored. */
+/** Returns null if the sum cannot be stored. */
 export function add(a: string, b: string): string | null {
   const scale = Math.max(decimals(a), decimals(b));
   return readNumber(`${scaled(a, scale) + scaled(b, scale)}E-${scale}`);
@@ -35,7 +39,7 @@ const decimals = (number: string): number => number.split('.')[1]?.length ?? 0;
 const scaled = (number: string, scale: number): bigint =>
   BigInt(number.replace('.', '') + '0'.repeat(scale - decimals(number)));
 
-/** A text for each number. The texts have the order of the numbers. */
+/** Encodes a number as a string that sorts in numeric order. */
 export function sortable(number: string): string {
   const [whole = '', fraction = ''] = number.replace('-', '').split('.');
   const all = (whole + fraction).replace(/^0+/, '');

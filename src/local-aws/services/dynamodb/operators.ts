@@ -2,7 +2,7 @@ import { isSameJson } from '../../../model/same-json.ts';
 import type { Path } from './path.ts';
 import { compare, invalid, type Kind, kindOf, type Value } from './value.ts';
 
-/** A part of an expression. */
+/** A node of an expression's syntax tree. */
 export type Term =
   | { readonly op: 'path'; readonly path: Path }
   | { readonly op: 'value'; readonly value: Value }
@@ -12,7 +12,7 @@ export interface Applied {
   readonly args: readonly Term[];
 }
 
-/** How strongly an operator holds together what stands beside it. */
+/** Operator precedence. Higher values bind more tightly. */
 export const STRENGTH: Readonly<Record<string, number>> = {
   OR: 1,
   AND: 2,
@@ -29,16 +29,16 @@ export const STRENGTH: Readonly<Record<string, number>> = {
   '-': 5,
 };
 
-/** How many arguments a function takes. */
+/** The number of arguments of each function. */
 const TRUTHS = { attribute_exists: 1, attribute_not_exists: 1, attribute_type: 2, begins_with: 2, contains: 2 };
 export const IN_CONDITIONS: Readonly<Record<string, number>> = { ...TRUTHS, size: 1 };
 export const IN_UPDATES: Readonly<Record<string, number>> = { if_not_exists: 2, list_append: 2 };
-/** Functions that ask about a place in the item, not about a value. */
+/** Functions whose first argument must be a document path. */
 export const OF_PATHS = ['attribute_exists', 'attribute_not_exists', 'attribute_type', 'size', 'if_not_exists'];
 
 export const isTruth = ({ op }: Term): boolean => (STRENGTH[op] ?? 5) < 5 || Object.hasOwn(TRUTHS, op);
 
-/** What the values of a request must be for an operator. Others take any. */
+/** The value types that each operator accepts. Unlisted operators accept any type. */
 const ORDERED: readonly Kind[] = ['S', 'N', 'B'];
 const SETS: readonly Kind[] = ['SS', 'NS', 'BS'];
 const KINDS: Readonly<Record<string, readonly Kind[]>> = {
@@ -56,7 +56,7 @@ const KINDS: Readonly<Record<string, readonly Kind[]>> = {
   DELETE: SETS,
 };
 
-/** Refuses operands that no item could make right. */
+/** Throws for operands that are invalid regardless of the item. */
 export function checkOperands(op: string, args: readonly Term[]): void {
   const kinds = args.flatMap((each) => ('value' in each ? [kindOf(each.value)] : []));
   const wrong = kinds.find((kind) => !(KINDS[op] ?? [kind]).includes(kind));

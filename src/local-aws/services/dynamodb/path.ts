@@ -1,6 +1,6 @@
 import { type Item, own, type Value } from './value.ts';
 
-/** Where something is within an item: names in maps, and numbers of entries in lists. */
+/** A document path within an item: map keys and list indexes. */
 export type Path = readonly (string | number)[];
 
 const stepInto = ({ M, L }: Value, step: string | number): Value | undefined =>
@@ -9,7 +9,7 @@ const stepInto = ({ M, L }: Value, step: string | number): Value | undefined =>
 export const valueAt = (item: Item, path: Path): Value | undefined =>
   path.reduce<Value | undefined>((value, step) => value && stepInto(value, step), { M: item });
 
-/** Only what the paths lead to, in its place. The entries of a list close up. */
+/** Projects an item onto the given paths, preserving its structure. Lists are compacted. */
 export const project = (item: Item, paths: readonly Path[]): Item => pick({ M: item }, paths)?.M ?? {};
 
 function pick(value: Value, paths: readonly Path[]): Value | undefined {
@@ -25,7 +25,7 @@ function pick(value: Value, paths: readonly Path[]): Value | undefined {
   return value.L ? { L: found.map(([, each]) => each) } : { M: Object.fromEntries(found) };
 }
 
-/** Whether one path leads to or into what another one leads to, or takes for a list what the other takes for a map. */
+/** Whether two paths overlap, or conflict by treating the same attribute as both a list and a map. */
 export const doClash = (paths: readonly Path[]): boolean =>
   paths.some((path, index) =>
     paths.slice(index + 1).some((other) => {

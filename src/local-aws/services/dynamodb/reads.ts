@@ -17,7 +17,7 @@ interface Getting {
   readonly ExpressionAttributeNames?: Readonly<Record<string, string>> | undefined;
 }
 
-/** Reads how to get items; the result gets one. */
+/** Parses the projection of a get request, and returns a function that gets one item. */
 export function readGet(store: TableStore, table: Table, { ProjectionExpression, ExpressionAttributeNames }: Getting) {
   const expressions = createExpressions(ExpressionAttributeNames);
   const paths = ProjectionExpression === undefined ? null : expressions.paths(ProjectionExpression);
@@ -30,7 +30,7 @@ export function readGet(store: TableStore, table: Table, { ProjectionExpression,
 
 type Listing = Request<'Scan'> & Partial<Pick<Request<'Query'>, 'KeyConditionExpression' | 'ScanIndexForward'>>;
 
-/** Query, and without a condition for keys Scan. */
+/** Runs a Query, or a Scan if there is no key condition. */
 export function list(store: TableStore, table: Table, asked: Listing): OutputMap {
   const {
     IndexName,
@@ -104,7 +104,7 @@ function itemsOf(store: TableStore, table: Table, { partition, start, isBackward
   return store.inOrder(table, range);
 }
 
-/** An index is the table in another order, made anew for each request. It has only items with all of its keys. */
+/** Indexes are not stored: each request sorts the table by the index keys. Items that lack an index key are skipped. */
 function itemsOfIndex(
   store: TableStore,
   table: Table,
@@ -129,14 +129,14 @@ function itemsOfIndex(
     .map(({ item }) => item);
 }
 
-/** The attributes that an index has. Null: all. */
+/** The attributes projected into an index, or null for all. */
 function shownBy(table: Table, index: string): readonly Path[] | null {
   const { ProjectionType, NonKeyAttributes = [] } = indexOf(table.definition, index).Projection;
   if (ProjectionType === 'ALL') return null;
   return [...keysOf(table), ...keysOf(table, index), ...NonKeyAttributes].map((name) => [name]);
 }
 
-/** A condition for keys has one value for the partition, and perhaps one part about the order within. */
+/** A key condition has one equality on the partition key, and optionally one condition on the sort key. */
 function readKeys(condition: Term, [hash, range]: readonly string[]) {
   const parts = 'args' in condition && condition.op === 'AND' ? condition.args : [condition];
   const about = (name: string | undefined, operators: readonly string[]) =>

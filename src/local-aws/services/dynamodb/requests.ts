@@ -2,11 +2,11 @@ import { z } from 'zod';
 import { attributes, billing, definitionSchema, flag, indexSchema, throughput } from './definition.ts';
 import { readItem } from './value.ts';
 
-/** What requests may have. What is not listed is not supported, and refused by its name. */
+/** Request schemas. Unlisted fields are unsupported, and are rejected by name. */
 
 const text = z.string();
 const item = z.unknown().transform((given) => readItem(given));
-/** A table can be named by its ARN too. */
+/** Also accepts a table ARN. */
 const TableName = text.transform((name) => name.replace(/^arn:.*:table\//, ''));
 const limit = (most: number) => z.int().min(1).max(most);
 
@@ -15,7 +15,7 @@ const words = {
   ...names,
   ExpressionAttributeValues: item.refine((map) => Object.keys(map).length > 0, 'is empty').optional(),
 };
-/** Nothing here has a price. */
+/** The emulator does not track consumed capacity. */
 const free = { ReturnConsumedCapacity: z.literal('NONE').optional() };
 const freeWrite = { ...free, ReturnItemCollectionMetrics: z.literal('NONE').optional() };
 const old = z.enum(['NONE', 'ALL_OLD']).optional();

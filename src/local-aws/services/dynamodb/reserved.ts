@@ -1,4 +1,7 @@
-/** Names that expressions may use only with a `#` (Amazon DynamoDB Developer Guide, "Reserved words in DynamoDB"). */
+/**
+ * Attribute names that expressions can use only through a `#` placeholder (Amazon DynamoDB Developer Guide, "Reserved
+ * words in DynamoDB").
+ */
 export const RESERVED: ReadonlySet<string> = new Set(
   `ABORT ABSOLUTE ACTION ADD AFTER AGENT AGGREGATE ALL ALLOCATE ALTER ANALYZE AND ANY ARCHIVE ARE ARRAY AS ASC ASCII
     ASENSITIVE ASSERTION ASYMMETRIC AT ATOMIC ATTACH ATTRIBUTE AUTH AUTHORIZATION AUTHORIZE AUTO AVG BACK BACKUP BASE

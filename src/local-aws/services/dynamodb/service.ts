@@ -14,7 +14,7 @@ import { answerOf, distinct, placeOfKey, readWrite, runAll } from './writes.ts';
 type Name = keyof typeof REQUESTS;
 type Actions = { readonly [name in Name]: (asked: Request<name>) => OutputMap };
 
-/** DynamoDB. Each request is one turn, so no other request sees half of it. */
+/** DynamoDB. Each request runs synchronously in one transaction, so requests are isolated from each other. */
 export function createTableService(store: TableStore, clock: Clock): Service {
   const expire = createExpiry(store, clock);
   const act = (name: Name) => (input: unknown, caller: Caller) => {
@@ -103,7 +103,7 @@ function actions(store: TableStore, clock: Clock, caller: Caller, expire: (table
     TransactWriteItems({ TransactItems, ClientRequestToken }) {
       const writes = distinct(TransactItems.map(write));
       if (ClientRequestToken !== undefined) {
-        // The SDK sends a request again whose answer was lost.
+        // The SDK retries a request whose response was lost.
         const request = sha256(JSON.stringify(TransactItems));
         const before = store.requestOf(ClientRequestToken, request, caller, clock.now());
         if (before === request) return {};

@@ -3,30 +3,30 @@ import type { Caller } from '../../protocol/service.ts';
 import type { Place, Table } from './definition.ts';
 import type { Item } from './value.ts';
 
-/** Which items, and in which order. */
+/** Selects and orders items. */
 export interface Range {
-  /** Only those of this partition. */
+  /** Only items in this partition. */
   readonly pk?: string;
-  /** Only those that come after this place. */
+  /** Only items after this key. */
   readonly after?: Place;
   readonly isBackward?: boolean;
 }
 
 /** All tables of a region, and their items. */
 export interface TableStore {
-  /** What `act` does happens wholly, or not at all when it throws. */
+  /** Runs `act` in a transaction, which is rolled back if `act` throws. */
   atomic<T>(act: () => T): T;
   tables(caller: Caller): readonly Table[];
-  /** Makes a table, or changes the one of this name. */
+  /** Creates a table, or updates the table with the same name. */
   save(caller: Caller, table: Omit<Table, 'id'>): void;
-  /** Removes it with its items. */
+  /** Deletes a table and its items. */
   drop(table: Table): void;
   get(table: Table, context: Place): Item | undefined;
-  /** @param item undefined removes what is there */
+  /** @param item undefined deletes the item */
   put(table: Table, context: Place, item: Item | undefined): void;
   count(table: Table): number;
   inOrder(table: Table, range: Range): Iterable<Item>;
-  /** The request that this token came with before. Null: it is new, and known from now on. */
+  /** The request that previously used this token. Returns null for a new token, and records it. */
   requestOf(token: string, request: string, caller: Caller, now: number): string | null;
 }
 
@@ -36,7 +36,7 @@ const SCHEMA = `
   CREATE TABLE IF NOT EXISTS items (of INTEGER, pk TEXT, sk TEXT, item TEXT NOT NULL, PRIMARY KEY (of, pk, sk));
   CREATE TABLE IF NOT EXISTS tokens (
     account TEXT, region TEXT, token TEXT, request TEXT, at REAL, PRIMARY KEY (account, region, token))`;
-/** How long DynamoDB knows the token of a transaction (Amazon DynamoDB API Reference, TransactWriteItems). */
+/** How long a transaction's idempotency token is valid (Amazon DynamoDB API Reference, TransactWriteItems). */
 const TOKEN_MS = 600_000;
 
 export function createTableStore(db: Database): TableStore {

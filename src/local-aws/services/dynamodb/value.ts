@@ -1,7 +1,10 @@
 import { ServiceError } from '../../protocol/service.ts';
 import { readNumber, sortable } from './number.ts';
 
-/** One value as DynamoDB's protocol has it: exactly one of these is there. Equal values are equal as JSON. */
+/**
+ * An attribute value in DynamoDB's wire format. Exactly one field is set. Values are canonical, so equal values are
+ * equal as JSON.
+ */
 export type Value = {
   readonly S?: string;
   readonly N?: string;
@@ -61,7 +64,7 @@ function readValue(given: unknown, depth: number): Value {
   return { [kind]: read };
 }
 
-/** Reads attributes as a request has them. */
+/** Parses and validates the attributes in a request. */
 export function readItem(given: unknown, depth = 0): Item {
   if (typeof given !== 'object' || given === null || Array.isArray(given)) throw invalid('Attributes are a map');
   return Object.fromEntries(Object.entries(given).map(([name, value]) => [name, readValue(value, depth + 1)]));
@@ -72,20 +75,20 @@ export const own = <T>(map: Readonly<Record<string, T>>, name: string): T | unde
 
 export const kindOf = (value: Value): Kind => Object.keys(value)[0] as Kind;
 
-/** A text for each value of a kind. The texts have the order of the values. Null: such values have no order. */
+/** Encodes a value as a string that preserves the sort order within its type. Null for types without an order. */
 export function sortableText({ S, N, B }: Value): string | null {
   if (N !== undefined) return sortable(N);
   return B === undefined ? (S ?? null) : Buffer.from(B, 'base64').toString('hex');
 }
 
-/** Below zero: the first one comes first. Not a number: they have no order. */
+/** Negative if `a` sorts first. NaN if the values are not comparable. */
 export function compare(a: Value, b: Value): number {
   const [first, second] = [sortableText(a), sortableText(b)];
   if (first === null || second === null || kindOf(a) !== kindOf(b)) return Number.NaN;
   return Buffer.compare(Buffer.from(first), Buffer.from(second));
 }
 
-/** In bytes, as DynamoDB counts (Amazon DynamoDB Developer Guide, "Item sizes and formats"). */
+/** An item's size in bytes, as DynamoDB calculates it (Amazon DynamoDB Developer Guide, "Item sizes and formats"). */
 export const sizeOf = (item: Item): number =>
   Object.entries(item).reduce((sum, [name, value]) => sum + Buffer.byteLength(name) + sizeOfValue(value), 0);
 

@@ -8,9 +8,9 @@ import type { Request } from './requests.ts';
 import type { TableStore } from './table-store.ts';
 import { type Item, invalid, sizeOf } from './value.ts';
 
-/** A write that is read completely, so that only the item itself can still refuse it. */
+/** A fully parsed write. Only checks that depend on the item can still fail. */
 export interface Write {
-  /** No other item of any table has it. */
+  /** Identifies the item across all tables. */
   readonly target: string;
   run(): Written;
 }
@@ -18,7 +18,7 @@ export interface Write {
 interface Written {
   readonly before: Item | undefined;
   readonly after: Item | undefined;
-  /** What an update changed. */
+  /** The paths that an update changed. */
   readonly changed: readonly Path[];
 }
 
@@ -79,7 +79,7 @@ export function readWrite(store: TableStore, find: (name: string) => Table, aske
 
 const FAILED = 'ConditionalCheckFailedException';
 
-/** A key has nothing but the key. */
+/** The key must contain only the key attributes. */
 export function placeOfKey(table: Table, key: Item): Place {
   if (Object.keys(key).length !== keysOf(table).length)
     throw invalid('The key has other attributes than the keys of this table');
@@ -92,7 +92,10 @@ export function distinct(writes: readonly Write[]): readonly Write[] {
   return writes;
 }
 
-/** Carries out all of them. Throws with a reason for each when one is refused: the caller then takes back the others. */
+/**
+ * Runs all writes. If any fails, throws with a cancellation reason for each write, and the caller rolls back the
+ * transaction.
+ */
 export function runAll(writes: readonly Write[]): void {
   const reasons = writes.map(({ run }): OutputMap => {
     try {
@@ -112,7 +115,7 @@ export function runAll(writes: readonly Write[]): void {
 
 type ReturnValues = Request<'UpdateItem'>['ReturnValues'];
 
-/** What `ReturnValues` asks for. */
+/** The attributes that `ReturnValues` requests. */
 export function answerOf({ before, after, changed }: Written, wanted: ReturnValues = 'NONE'): OutputMap {
   const whole = wanted.endsWith('_OLD') ? before : after;
   if (wanted === 'NONE' || !whole) return {};

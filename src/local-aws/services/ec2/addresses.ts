@@ -3,13 +3,14 @@ import { removeContainer } from '../../../docker/containers.ts';
 import type { Engine } from '../../../docker/engine.ts';
 import { isAddressTaken } from '../../../docker/problems.ts';
 
-/** Calls `use` with an address of a VPC that no instance has, also none that is stopped or being made. */
+/** Calls `use` with an address in a VPC that is not assigned to any instance, including stopped and pending ones. */
 export type WithAddress = <T>(vpc: string, use: (address: string) => Promise<T>, signal: AbortSignal) => Promise<T>;
 
 /**
- * Instances keep their addresses when they stop, and a swarm needs that: its managers find each other by them.
+ * Allocates static addresses. Instances must retain their addresses while stopped, because Swarm managers find each
+ * other by address.
  *
- * @param list answers the addresses that instances of a VPC have
+ * @param list returns the addresses of a VPC's instances
  */
 export function createAddresses(
   engine: Engine,
@@ -30,30 +31,30 @@ export function createAddresses(
 
 interface Network {
   readonly IPAM: { readonly Config: readonly { readonly Subnet: string }[] };
-  /** Those that run. */
+  /** Running containers only. */
   readonly Containers?: Readonly<Record<string, { readonly Name: string; readonly IPv4Address: string }>>;
 }
 
 const look = (engine: Engine, network: string, signal: AbortSignal): Promise<Network> =>
   engine.call({ method: 'GET', path: `/networks/${network}` }, signal);
 
-/** The addresses that Docker gave a network. */
+/** The subnet that Docker assigned to a network. */
 export async function subnetOf(engine: Engine, network: string, signal: AbortSignal): Promise<string> {
   return (await look(engine, network, signal)).IPAM.Config[0]?.Subnet ?? '';
 }
 
-/** The names of the containers that run in a network. */
+/** The names of the running containers on a network. */
 export async function containersIn(engine: Engine, network: string, signal: AbortSignal): Promise<readonly string[]> {
   return Object.values((await look(engine, network, signal)).Containers ?? {}).map(({ Name }) => Name);
 }
 
-/** A container beside instances, and the network that it is to be in. */
+/** A helper container, and the network to attach it to. */
 interface Place {
   readonly name: string;
   readonly network: string;
 }
 
-/** Runs a container in a VPC that is no instance. `run` gets the part of its body that gives it an address. */
+/** Runs a non-instance container in a VPC. `run` receives the part of the create request that assigns the address. */
 export async function withHighestFree(
   engine: Engine,
   { name, network }: Place,
@@ -65,14 +66,14 @@ export async function withHighestFree(
     try {
       return await run({ NetworkingConfig: { EndpointsConfig: { [network]: { IPAMConfig } } } });
     } catch (error) {
-      // Another one that was started at the same time got it.
+      // Retry if a container that started concurrently took the address.
       if (!isAddressTaken(error)) throw error;
       await removeContainer(engine, name, signal);
     }
   }
 }
 
-/** An address that nothing has now, for something else than an instance: those get the lowest, so this is the highest. */
+/** The highest free address. Helper containers allocate from the top of the subnet, and instances from the bottom. */
 async function highestFree(engine: Engine, vpc: string, signal: AbortSignal): Promise<string> {
   const { IPAM, Containers = {} } = await look(engine, vpc, signal);
   const taken = Object.values(Containers).map(({ IPv4Address }) => IPv4Address.replace(/\/.*/, ''));

@@ -4,13 +4,15 @@ import { makeContainer, removeContainer, unless } from '../../../docker/containe
 import type { Engine } from '../../../docker/engine.ts';
 import { type Attached, attachmentBody, type Body } from './bodies.ts';
 
-/** Volumes as disks of instances that run. Each has a container that holds it, and ends with the instance. */
+/**
+ * Attaches volumes to running instances as disks. Each attachment is held by a container that exits with the instance.
+ */
 export interface Attachments {
   /**
-   * May come twice.
+   * Idempotent.
    *
-   * @param name of the attachment, unique among all
-   * @returns why it cannot be; null: the disk is there
+   * @param name a globally unique name for the attachment
+   * @returns the reason for a failure, or null once the disk is attached
    */
   attach(name: string, attached: Attached, signal: AbortSignal): Promise<string | null>;
   detach(name: string, signal: AbortSignal): Promise<void>;
@@ -20,7 +22,7 @@ interface AttachmentsOptions {
   readonly engine: Engine;
   readonly clock: Clock;
   labelsOf(instance: string): Readonly<Record<string, string>>;
-  /** Makes a container and starts it, with the rights that Docker does not refuse. */
+  /** Creates and starts a container, with the privileges that Docker allows. */
   run(name: string, make: (needs: Body) => Promise<void>, signal: AbortSignal): Promise<void>;
 }
 
@@ -29,7 +31,7 @@ interface ContainerState {
   readonly State: { readonly Running: boolean };
 }
 
-/** A disk is there after some 0.1 s, or refused after 3 s; the rest is patience with a busy machine. */
+/** Attaching takes about 0.1 s, or fails after 3 s. The rest is headroom for a busy host. */
 const LIMIT_MS = 60_000;
 const EVERY_MS = 50;
 
@@ -41,7 +43,7 @@ export function createAttachments({ engine, clock, labelsOf, run }: AttachmentsO
     const call = { method: 'GET', path: `/containers/${name}/logs`, query: { stdout: true, tail: 1 } } as const;
     for (;;) {
       const { State } = await look(name, signal);
-      // Before the line is the frame of Docker's log.
+      // Skip Docker's log frame header.
       const said = String((await engine.call(call, signal)) ?? '')
         .slice(8)
         .trim();
@@ -61,7 +63,8 @@ export function createAttachments({ engine, clock, labelsOf, run }: AttachmentsO
       return withLimit(clock, LIMIT_MS, signal, (inner) => outcome(name, inner));
     },
     async detach(name, signal) {
-      // It takes the disk's names away before another disk can get what is behind them.
+      // Stop gracefully, so that the container removes the device names before another disk can reuse the underlying
+      // device.
       const stop = { method: 'POST', path: `/containers/${name}/stop`, limitMs: LIMIT_MS } as const;
       await engine.call(stop, signal).catch(unless(404));
       await removeContainer(engine, name, signal);

@@ -2,33 +2,36 @@ import { BOOT, DISK_PROGRAM, DISKS, environmentOf, NETWORK_PROGRAM } from './gue
 import type { InstanceSpec } from './instance-spec.ts';
 import { metadataOf, regionOf } from './metadata.ts';
 
-/** Part of a request to the Engine API. */
+/** Part of an Engine API request body. */
 export type Body = Readonly<Record<string, unknown>>;
 
 interface Given {
   readonly Image: string;
   readonly Labels: Readonly<Record<string, string>>;
-  /** What a container needs so that an engine runs in it: part of `HostConfig`. */
+  /** The `HostConfig` settings that a container needs to run a nested Docker engine. */
   readonly needs: Body;
 }
 
-/** A volume of EC2's, as a disk of an instance. */
+/** An EBS volume attached to an instance as a disk. */
 export interface Attached {
   readonly instance: string;
   readonly volume: string;
   /** See `Disks`. */
   readonly letters: string;
-  /** It grows to so many GiB. */
+  /** The size in GiB to which the disk is grown. */
   readonly gib: number;
 }
 
-/** Docker's own network, for instances without a VPC. */
+/** Docker's default network, for instances without a VPC. */
 const DEFAULT_NETWORK = 'bridge';
 
 export const networkOf = (id: string): string => `${id}-network`;
 export const instanceOf = (network: string): string => network.replace(/-network$/, '');
 
-/** Of the container that holds an instance's network. Without `address`, Docker chooses one at each start. */
+/**
+ * The create request for the container that holds an instance's network namespace. Without `address`, Docker assigns
+ * one on each start.
+ */
 export function networkBody(id: string, spec: InstanceSpec, { Image, Labels, needs }: Given, address?: string): Body {
   const { SecurityOpt, UsernsMode } = needs;
   const NetworkMode = spec.vpc || DEFAULT_NETWORK;
@@ -47,14 +50,14 @@ export function networkBody(id: string, spec: InstanceSpec, { Image, Labels, nee
       CapAdd: ['NET_ADMIN'],
       NetworkMode,
       ExtraHosts: ['instance-data:169.254.169.254'],
-      // It would have all that the instance says to AWS.
+      // The log would record all of the instance's AWS API traffic.
       LogConfig: { Type: 'none' },
     },
     ...(address && { NetworkingConfig: { EndpointsConfig: { [NetworkMode]: endpoint } } }),
   };
 }
 
-/** @param command what the image runs by itself */
+/** @param command the image's default command */
 export function instanceBody(
   id: string,
   spec: InstanceSpec,
@@ -66,7 +69,7 @@ export function instanceBody(
     Labels,
     Entrypoint: ['/bin/sh', BOOT, ...command],
     Cmd: [],
-    // By the first one systemd knows that it is in a container.
+    // `container=docker` tells systemd that it runs in a container.
     Env: ['container=docker', ...environmentOf(regionOf(spec))],
     HostConfig: {
       ...needs,
@@ -81,14 +84,17 @@ export function instanceBody(
   };
 }
 
-/** Loop devices, for a container that is not privileged. */
+/** Gives an unprivileged container access to loop devices. */
 const DISK_RIGHTS = { DeviceCgroupRules: ['b 7:* rwm', 'c 10:237 rwm'] };
 
-/** Of the container that holds a volume for an instance. It sees the instance's processes, and ends with them. */
+/**
+ * The create request for the container that holds a volume attachment. It shares the instance's PID namespace, and
+ * exits with the instance.
+ */
 export function attachmentBody({ instance, volume, letters, gib }: Attached, { Image, Labels, needs }: Given): Body {
   const [folder, root] = ['/volume', '/proc/1/root'];
   return {
-    // Images for instances have another one, for systemd.
+    // Instance images set a different stop signal, for systemd.
     Image,
     Labels,
     Cmd: [],
@@ -100,7 +106,7 @@ export function attachmentBody({ instance, volume, letters, gib }: Attached, { I
       NetworkMode: 'none',
       PidMode: `container:${instance}`,
       Mounts: [{ Type: 'volume', Source: volume, Target: folder }],
-      // What it says is read.
+      // The container reports its result through its log.
       LogConfig: { Type: 'json-file' },
     },
   };

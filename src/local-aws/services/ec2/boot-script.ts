@@ -4,9 +4,9 @@ import { configCommands, quoted } from './cloud-config.ts';
 import { type Part, readParts } from './user-data.ts';
 
 interface Boot {
-  /** What an instance runs at its first boot, as cloud-init does it. */
+  /** The script that an instance runs on first boot, in place of cloud-init. */
   readonly script: string;
-  /** What its user data asks for and is not done here. */
+  /** The parts of the user data that the emulator does not support. */
   readonly undone: readonly string[];
 }
 
@@ -30,7 +30,7 @@ export function bootScript(userData: string): Boot {
     ...of('script').flatMap((text, i) => runFile(`part-${i + 1}`, text)),
     ...late,
   ];
-  // One that fails keeps no other from running.
+  // A failing script does not prevent the others from running.
   const end = lines.some((line) => line.endsWith(FAILED)) ? [`exit "\${failed:-$?}"`] : [];
   return { script: SHELL + [...lines, ...end].map((line) => `${line}\n`).join(''), undone: left };
 }

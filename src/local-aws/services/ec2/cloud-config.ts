@@ -1,15 +1,15 @@
 import { isList, isMap, type Json, type JsonMap, listAt, textAt } from '../../template/json.ts';
 
 interface Commands {
-  /** Before the scripts of user data. */
+  /** Commands that run before the user data scripts. */
   readonly early: readonly string[];
-  /** After them. */
+  /** Commands that run after the user data scripts. */
   readonly late: readonly string[];
-  /** The keys that are not done here. */
+  /** Unsupported keys. */
   readonly undone: readonly string[];
 }
 
-/** Lines of a shell script that do what `#cloud-config` asks for, as far as templates for swarms use it. */
+/** Translates the subset of `#cloud-config` that swarm templates use into shell commands. */
 export function configCommands(config: JsonMap): Commands {
   const { bootcmd = [], write_files = [], groups = [], users = [], mounts = [], packages = [], runcmd = [] } = config;
   return {
@@ -28,7 +28,7 @@ export function configCommands(config: JsonMap): Commands {
 
 const DONE = new Set([
   ...['bootcmd', 'write_files', 'groups', 'users', 'mounts', 'packages', 'runcmd'],
-  // Lists of packages are always read anew, and nobody logs in by ssh.
+  // No-ops: package lists are always refreshed, and there are no SSH logins.
   ...['package_update', 'repo_update', 'ssh_authorized_keys'],
 ]);
 
@@ -51,7 +51,7 @@ function writeFile(file: Json): string {
   ].join(' && ');
 }
 
-/** A name, or a mapping of names to their members. */
+/** `group` is a name, or a mapping of group names to members. */
 const addGroup = (group: Json): readonly string[] =>
   isMap(group)
     ? Object.entries(group).flatMap(([name, members]) => [
@@ -60,7 +60,7 @@ const addGroup = (group: Json): readonly string[] =>
       ])
     : [`groupadd -f ${quoted(group)}`];
 
-/** `default` is the user that images of EC2 have, which comes with the instance. */
+/** Skips `default`, the EC2 image's default user, which the instance already has. */
 function addUser(user: Json): readonly string[] {
   const name = textAt(user, 'name');
   if (name === '') return [];
@@ -75,7 +75,7 @@ function addUser(user: Json): readonly string[] {
   ];
 }
 
-/** Fields of /etc/fstab, of which the last may be left out. */
+/** `entry` has the fields of /etc/fstab. Trailing fields are optional. */
 function mount(entry: Json): string {
   const [device = '', folder = '', type = 'auto', options = 'defaults,nofail', dump = '0', pass = '2'] =
     listAt(entry).map(String);
@@ -83,7 +83,7 @@ function mount(entry: Json): string {
   return `mkdir -p ${quoted(folder)} && echo ${quoted(line)} >>/etc/fstab && mount ${quoted(folder)}`;
 }
 
-/** A package may have a version: `[NAME, VERSION]`. Debian has another tool for them than Amazon Linux. */
+/** A package may be a `[NAME, VERSION]` pair. Uses apt-get on Debian and yum on Amazon Linux. */
 function install(packages: readonly Json[]): string {
   const names = (sign: string): string =>
     words(packages.map((one) => (isList(one) ? one.map(String).join(sign) : one)));

@@ -1,13 +1,16 @@
 import { type Json, textAt } from '../../template/json.ts';
 
-/** Sizes in GiB, by the letters that follow in both names of a disk: /dev/sdf is /dev/xvdf. */
+/** Disk sizes in GiB, keyed by the suffix that a disk's two device names share: `f` for /dev/sdf and /dev/xvdf. */
 export type Disks = Readonly<Record<string, number>>;
 
-/** The letters in the name of a disk. Null: no disk is called so, or it is the one that an instance starts from. */
+/** The suffix of a device name. Null for an invalid name or the root device. */
 export const lettersOf = (device: string): string | null =>
   /^(?:\/dev\/)?(?:sd|xvd)(?!a1?$)([a-z]{1,2}\d{0,2})$/.exec(device)?.[1] ?? null;
 
-/** @param mappings `BlockDeviceMappings`. Those without a size have their content from elsewhere, or none. */
+/**
+ * @param mappings `BlockDeviceMappings`. Entries without a size are skipped: their content comes from elsewhere, or
+ *   they have none.
+ */
 export function disksIn(mappings: readonly Json[]): Disks {
   const disks = mappings.map(
     (each) => [lettersOf(textAt(each, 'DeviceName')), Number(textAt(each, 'Ebs', 'VolumeSize'))] as const,

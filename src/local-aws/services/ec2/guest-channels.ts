@@ -8,23 +8,26 @@ import { converse, type GuestListener, type Metadata, type SendToGuest } from '.
 interface GuestChannelsOptions extends Pick<GuestListener, 'answer'> {
   readonly engine: Engine;
   readonly clock: Clock;
-  /** May hear a signal again. */
+  /** May be called more than once for the same signal. */
   onSignal(container: string, to: string, body: string): void;
   readonly closed: AbortSignal;
 }
 
 /**
- * The ways to the containers that hold the networks of instances, by their standard input and output. So instances reach AWS's API though
- * nothing listens outside this machine's loopback.
+ * Channels to the instances' network containers, over stdin and stdout. They let instances reach the AWS API even
+ * though the emulator listens only on loopback.
  */
 export interface GuestChannels {
-  /** Attaches to a container, which may start only afterwards, and stays attached for as long as it runs. */
+  /** Attaches to a container, which need not have started yet, and stays attached while it runs. */
   open(container: string): Promise<GuestChannel>;
   tell(container: string, metadata: Metadata): Promise<void>;
 }
 
 interface GuestChannel {
-  /** The instance's address, once the container serves. Rejects with the container's own words when it does not. */
+  /**
+   * Resolves with the instance's address once the container is serving. Otherwise rejects with the container's error
+   * output.
+   */
   readonly address: Promise<string>;
   tell(metadata: Metadata): void;
 }
@@ -41,7 +44,7 @@ export function createGuestChannels({ engine, clock, answer, onSignal, closed }:
     return addAbortSignal(closed, createExecStream(await engine.hijack(call, closed)));
   }
 
-  /** Asks until the engine answers. */
+  /** Retries until the engine responds. */
   async function isRunning(container: string): Promise<boolean> {
     for (;;) {
       try {

@@ -5,20 +5,20 @@ import type { InstanceSpec } from './instance-spec.ts';
 const read = (name: string): string =>
   readFileSync(new URL(`../../../../manifests/instances/${name}`, import.meta.url), 'utf8');
 
-/** Runs beside an instance. Images for instances have Python, as cloud-init needs it. */
+/** Runs in an instance's network container. Instance images have Python, because cloud-init requires it. */
 export const NETWORK_PROGRAM = read('network.py');
-/** In the container of an instance's network: what its metadata service says since the instance was changed. */
+/** The file in the network container that holds an instance's metadata after an update. */
 export const METADATA_FILE = '/opt/skep/metadata.json';
-/** The first program of an instance. */
+/** An instance's entrypoint. */
 export const BOOT = '/opt/skep/boot.sh';
-/** Makes a file a disk. */
+/** Exposes a file as a block device. */
 export const DISK_PROGRAM = read('disk.sh');
-/** Where an instance has the files of its own disks. */
+/** The directory on an instance for the backing files of its own disks. */
 export const DISKS = '/opt/skep/disks';
 
 const [signal, init] = [read('cfn-signal.py'), read('cfn-init.py')];
 const HELPERS = { 'cfn-signal': signal, 'cfn-init': init, 'cfn-get-metadata': init, 'cfn-hup': init };
-/** Amazon's images have them at the first, and user data for others installs them at the second. */
+/** Amazon's images have the helpers in the first directory. User data for other images installs them in the second. */
 const PLACES = ['/opt/aws/bin', '/usr/local/bin'];
 
 const PROGRAMS: Readonly<Record<string, string>> = {
@@ -31,19 +31,19 @@ const PROGRAMS: Readonly<Record<string, string>> = {
   ),
 };
 
-/** What every program on an instance knows: where AWS is. */
+/** The environment variables that point every process on an instance to the emulated AWS API. */
 export const environmentOf = (region: string): readonly string[] => [
-  // The metadata service passes on what it does not know. Some programs read the second only.
+  // The metadata service proxies requests that it does not handle itself. Some clients read only the second variable.
   'AWS_ENDPOINT_URL=http://169.254.169.254',
   'AWS_ENDPOINT_URL_DYNAMODB=http://169.254.169.254',
   `AWS_REGION=${region}`,
   `AWS_DEFAULT_REGION=${region}`,
 ];
 
-/** The users of Amazon Linux, Ubuntu and CentOS. */
+/** The default users of Amazon Linux, Ubuntu and CentOS. */
 const IMAGE_USERS = /\b(ec2-user|ubuntu|centos)\b/g;
 
-/** What an instance finds on its disk, by path. */
+/** The files to copy into an instance, by path. */
 export const guestFiles = (
   { userData, disks, volumes }: InstanceSpec,
   region: string,

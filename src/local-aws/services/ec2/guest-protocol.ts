@@ -1,19 +1,19 @@
 import type { Duplex } from 'node:stream';
 
-/** Metadata by path after `/latest/`. Null: there is none any more. */
+/** Metadata, keyed by the path after `/latest/`. Null deletes an entry. */
 export type Metadata = Readonly<Record<string, string | null>>;
 export type SendToGuest = (what: { readonly metadata: Metadata } | { readonly answer: object }) => void;
 
 export interface GuestListener {
-  /** The other side serves now, at this address of its network. */
+  /** Called once the guest is serving, with its network address. */
   onAddress(address: string): void;
-  /** May come again when another stream takes the place of the first. */
+  /** May be called again for the same signal after a reconnect. */
   onSignal(to: string, body: string): void;
-  /** AWS's API. */
+  /** Handles an AWS API request. */
   answer(request: Request): Response | Promise<Response>;
 }
 
-/** Something that a program on an instance asks of AWS's API. */
+/** An AWS API request from a process on an instance. */
 interface Call {
   readonly id: number;
   readonly method: string;
@@ -23,7 +23,7 @@ interface Call {
   readonly body: string;
 }
 
-/** One line of what manifests/instances/network.py says. */
+/** One line of output from manifests/instances/network.py. */
 interface Said {
   readonly address?: string;
   readonly signal?: readonly [to: string, body: string];
@@ -31,9 +31,9 @@ interface Said {
 }
 
 /**
- * Begins to speak with the program that holds an instance's network.
+ * Starts a session with the process in an instance's network container.
  *
- * @returns how to tell it something, and what ends with the stream
+ * @returns a function that sends a message, and a promise that settles when the stream ends
  */
 export function converse(
   stream: Duplex,
@@ -56,7 +56,7 @@ export function converse(
     let isKnown = false;
     for await (const line of linesOf(stream)) {
       const said: Said = line.startsWith('{') ? JSON.parse(line) : {};
-      // All that it said before comes again.
+      // Ignore messages before the address: the guest resends them afterwards.
       if (said.address !== undefined) {
         isKnown = true;
         hears.onAddress(said.address);
@@ -66,7 +66,7 @@ export function converse(
     }
   }
 
-  // The last process may have ended within a line.
+  // The previous process may have exited in the middle of a line.
   stream.write('\n');
   write({ hello: true, metadata });
   return { say: write, end: listen() };

@@ -10,41 +10,41 @@ import { tarOf } from '../../../docker/tar.ts';
 import { sha256 } from '../../../model/hash.ts';
 import type { Problem } from '../../../model/problem.ts';
 
-/** An image that skep builds once. The digits in its name change with what it is made from. */
+/** An image that skep builds once. Its tag is a hash of its Dockerfile. */
 function ownImage(kind: 'instance' | 'function') {
   const directory = fileURLToPath(new URL(`../../../../manifests/${kind}s`, import.meta.url));
   const dockerfile = readFileSync(`${directory}/Dockerfile`, 'utf8');
   return { image: `skep-${kind}:${sha256(dockerfile).slice(0, 12)}`, kind, directory, dockerfile };
 }
 const OWN = [ownImage('instance'), ownImage('function')] as const;
-/** The image of instances whose template names no other. */
+/** The default instance image. */
 export const INSTANCE_IMAGE = OWN[0].image;
-/** The image of functions whose code is in a template: it has Python and Node. */
+/** The image for inline Lambda functions, with Python and Node. */
 export const FUNCTION_IMAGE = OWN[1].image;
 
-/** A slow line may take as long. */
+/** Long enough for a slow network connection. */
 const LIMIT_MS = 30 * 60_000;
 
-/** An image that is not there, and why. */
+/** An image could not be built or pulled. */
 class NoImage extends Error {}
 
-/** For `answer`. */
+/** An error classifier for `answer`. */
 export const ofImage = (error: unknown): Problem | null =>
   error instanceof NoImage ? { kind: 'refused', field: null, detail: error.message } : null;
 
 interface ImagesOptions {
   readonly engine: Engine;
   readonly clock: Clock;
-  /** Tells people what takes long. */
+  /** Reports slow operations to the user. */
   say(text: string): void;
   readonly closed: AbortSignal;
 }
 
-/** Answers what an image runs by itself. One that the engine lacks is built or pulled first. */
+/** Returns an image's default command. A missing image is built or pulled first. */
 export type CommandOf = (image: string, signal: AbortSignal) => Promise<readonly string[]>;
 
 export function createImages({ engine, clock, say, closed }: ImagesOptions): CommandOf {
-  /** What is being fetched, by image: instances start side by side. */
+  /** Builds and pulls in progress, by image, shared by instances that start concurrently. */
   const coming = new Map<string, Promise<void>>();
 
   async function build({ image, kind, directory, dockerfile }: (typeof OWN)[number]): Promise<void> {

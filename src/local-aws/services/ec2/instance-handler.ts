@@ -8,7 +8,7 @@ import { remarksOn } from './remarks.ts';
 import { namesOf, signalsAwaited } from './signals.ts';
 import type { AttachVolume } from './volumes.ts';
 
-/** @param findIn finds the resources of one account in one region */
+/** @param findIn looks up resources in one account and region */
 export function instanceHandlers(
   instances: Instances,
   attach: AttachVolume,
@@ -38,7 +38,7 @@ export function instanceHandlers(
         );
         return heard.ok ? ok({ attributes, remark }) : heard;
       },
-      /** As on AWS, user data does not run again, but programs on the instance read it. */
+      /** As on AWS, user data does not run again, but processes on the instance can read the new version. */
       async update({ returnValues: { ref, attributes }, definition: { properties } }, signal, context) {
         const spec = specOf(properties, context, findIn(context));
         const described = await instances.describe(ref, spec, textAt(attributes, 'PrivateIp'), signal);

@@ -4,32 +4,32 @@ import type { StackResource } from '../../template/stack.ts';
 import { type Disks, disksIn, lettersOf } from './disks.ts';
 import { decodeUserData } from './user-data.ts';
 
-/** What an instance is to be, wherever its template says it. */
+/** An instance's desired configuration, merged from all the places where the template defines it. */
 export interface InstanceSpec {
-  /** The AWS account that owns it: twelve digits. */
+  /** The twelve-digit ID of the owning AWS account. */
   readonly account: string;
-  /** As `ami-0c1e…`. */
+  /** For example `ami-0c1e…`. */
   readonly image: string;
-  /** As `t3.medium`. */
+  /** For example `t3.medium`. */
   readonly type: string;
-  /** Empty: none. */
+  /** Empty if there is none. */
   readonly userData: string;
-  /** `Ref` of its VPC. Empty: it is in none of the template's. */
+  /** `Ref` of the VPC. Empty if no template defines it. */
   readonly vpc: string;
-  /** `Ref` of its subnet. Empty: it names none. */
+  /** `Ref` of the subnet. Empty if none is specified. */
   readonly subnet: string;
   readonly zone: string;
   readonly tags: Readonly<Record<string, string>>;
-  /** Those that come and go with it, without the one that it starts from. */
+  /** The disks that are created and deleted with the instance, excluding the root disk. */
   readonly disks: Disks;
-  /** The letters in the names of volumes that it is attached to from the start. */
+  /** The device name suffixes of the volumes that are attached at launch. */
   readonly volumes: readonly string[];
 }
 
-/** A resource of any stack, by its `Ref`. */
+/** Looks up a resource in any stack by its `Ref`. */
 export type Find = (ref: string) => StackResource | undefined;
 
-/** @param properties of an instance, or of a group and its launch configuration */
+/** @param properties the properties of an instance, or of a group and its launch configuration */
 export function specOf(
   properties: JsonMap,
   { account, region }: Pick<StackContext, 'account' | 'region'>,
@@ -57,7 +57,7 @@ export function specOf(
   };
 }
 
-/** Those of its launch template come first, so that its own count where both have one. */
+/** Launch template tags come first, so that the instance's own tags override them. */
 const tagsIn = (all: JsonMap): readonly Json[] => [
   ...listAt(all, 'TagSpecifications')
     .filter((each) => textAt(each, 'ResourceType') === 'instance')

@@ -23,21 +23,21 @@ import { startAgain } from './start-again.ts';
 export interface InstancesOptions extends Pick<GuestListener, 'answer'> {
   readonly engine: Engine;
   readonly clock: Clock;
-  /** Tells its instances from those of others on the same engine. */
+  /** Distinguishes this region's instances from others on the same engine. */
   readonly owner: string;
   /**
-   * Docker's name for an image of EC2.
+   * Maps an EC2 image ID to a Docker image name.
    *
-   * @param resource the key of the instance's group, or its own id. Empty: it is for something beside instances
+   * @param resource the key of the instance's group, or the instance ID. Empty for helper containers
    */
   imageOf(image: string, resource: string): string;
-  /** What a container needs so that an engine runs in it: part of the Engine API's `HostConfig`. */
+  /** The Engine API `HostConfig` settings that a container needs to run a nested Docker engine. */
   readonly hostConfig: Body;
-  /** The same for a Docker engine that refuses the first, as some refuse privileged containers. */
+  /** Fallback for a Docker engine that rejects `hostConfig`, for example because it forbids privileged containers. */
   readonly lesserConfig?: Body;
-  /** A directory for what failed instances have said. */
+  /** Directory for the logs of failed instances. */
   readonly logs: string;
-  /** Prints a line for the user, when something takes long or failed in the background. */
+  /** Prints a line for the user about a slow operation or a background failure. */
   say(text: string): void;
   readonly closed: AbortSignal;
 }
@@ -45,40 +45,40 @@ export interface InstancesOptions extends Pick<GuestListener, 'answer'> {
 /** An instance of an Auto Scaling group. */
 interface Member {
   readonly id: string;
-  /** Says what it was made from. */
+  /** Identifies the launch settings that the instance was created from. */
   readonly launch: string;
   readonly isRunning: boolean;
 }
 
-/** Containers that behave as EC2's instances do. Each request may come twice. */
+/** Containers that emulate EC2 instances. All operations are idempotent. */
 export interface Machines {
   /**
-   * @param of the Auto Scaling group that it belongs to
-   * @returns its address
+   * @param of the instance's Auto Scaling group
+   * @returns the instance's address
    */
   start(id: string, of: Of | null, spec: InstanceSpec, signal: AbortSignal): Promise<Result<string, string>>;
   remove(id: string, signal: AbortSignal): Promise<Result<void, string>>;
-  /** The instances of a group, also those that were only half made. */
+  /** A group's instances, including partly created ones. */
   list(group: string, signal: AbortSignal): Promise<Result<readonly Member[], string>>;
-  /** Changes what its metadata service says, such as `meta-data/autoscaling/target-lifecycle-state`. */
+  /** Updates an instance's metadata, such as `meta-data/autoscaling/target-lifecycle-state`. */
   tell(id: string, metadata: Metadata): Promise<void>;
 }
 
 export interface Instances extends Machines {
-  /** Lets its metadata service say what it is now, also after a restart of the computer. */
+  /** Updates an instance's metadata from its spec. The update survives a host reboot. */
   describe(id: string, spec: InstanceSpec, address: string, signal: AbortSignal): Promise<Result<void, string>>;
-  /** Whether it is certain that there is no such instance. */
+  /** Whether the instance definitely does not exist. */
   isGone(id: string, signal: AbortSignal): Promise<boolean>;
-  /** Resolves once those of earlier processes are found, and run again if they stopped with the host. */
+  /** Resolves once the instances of earlier processes are rediscovered, and restarted if they stopped with the host. */
   readonly found: Promise<void>;
-  /** Docker's name for the image of instances, once it is there. For what runs beside them and needs Python. */
+  /** Resolves with the name of the instance image once it is available, for helper containers that need Python. */
   image(signal: AbortSignal): Promise<string>;
   readonly signals: Pick<Signals, 'hear' | 'wait'>;
   readonly attachments: Attachments;
 }
 
 interface Of {
-  /** Unique among the groups of all accounts and regions. */
+  /** Unique across all accounts and regions. */
   readonly group: string;
   readonly launch: string;
 }
@@ -88,20 +88,20 @@ const LABEL = {
   instance: 'skep.instance',
   group: 'skep.group',
   launch: 'skep.launch',
-  /** On the container that holds an instance's network: its VPC, and its address there. */
+  /** On an instance's network container: the VPC, and the instance's address in it. */
   network: 'skep.instance-network',
   address: 'skep.instance-address',
-  /** On the container that holds a volume for an instance. */
+  /** On the container that holds a volume attachment. */
   attached: 'skep.attached-to',
 } as const;
-/** Its program answers within 0.5 s; the rest is patience with a busy machine. */
+/** The network container responds within 0.5 s. The rest is headroom for a busy host. */
 const LIMIT_MS = 60_000;
 const RETRY_MS = 1_000;
 
 export function createInstances(options: InstancesOptions): Instances {
   const { engine, clock, owner, imageOf, hostConfig, lesserConfig, say, closed } = options;
   const commandOf = createImages(options);
-  /** What Docker has not refused yet. */
+  /** The most privileged configuration that Docker has not rejected. */
   let accepted = hostConfig;
   const logs = createLogs(engine, options.logs, closed);
   const signals = createSignals(clock, logs.keep);
@@ -110,13 +110,13 @@ export function createInstances(options: InstancesOptions): Instances {
     onSignal(network, to, body) {
       const id = instanceOf(network);
       const failure = signals.hear(id, to, body);
-      // An earlier process may have said it.
+      // An earlier process may already have reported the failure.
       if (failure === null || logs.has(id)) return;
       void logs.keep(id).then((log) => say(`The user data of ${id} failed: ${failure} (${log})`));
     },
   });
 
-  /** @param labels that a container has */
+  /** @param labels the labels to filter by */
   const list = (labels: Labels, signal: AbortSignal): Promise<readonly Row[]> => {
     const label = Object.entries({ [LABEL.owner]: owner, ...labels }).map(([key, value]) => `${key}=${value}`);
     return engine.call({ method: 'GET', path: '/containers/json', query: { all: true, filters: { label } } }, signal);
@@ -127,7 +127,7 @@ export function createInstances(options: InstancesOptions): Instances {
     return rows.map(({ Labels }) => Labels[LABEL.address] ?? '');
   });
 
-  /** An instance may not run before its metadata address is taken. */
+  /** An instance must not start until its network container has bound the metadata address. */
   async function startNetwork(id: string, signal: AbortSignal): Promise<string> {
     const link = await links.open(networkOf(id));
     await startContainer(engine, networkOf(id), signal);
@@ -135,8 +135,8 @@ export function createInstances(options: InstancesOptions): Instances {
   }
 
   /**
-   * Instances go on while no process looks after them, and are found again by the next one. Those that stopped with the host are started
-   * again, also when an earlier process got only half way; groups do that for theirs.
+   * Reattaches to an instance that outlived the previous process. An instance that stopped with the host is restarted,
+   * even if an earlier restart was interrupted. Auto Scaling groups restart their own instances.
    */
   async function findAgain({ State, Labels }: Row): Promise<void> {
     const id = Labels[LABEL.instance] ?? '';
@@ -160,12 +160,12 @@ export function createInstances(options: InstancesOptions): Instances {
       await clock.sleep(RETRY_MS, closed);
     }
   }
-  const found = findAll().catch(() => {}); // closed
+  const found = findAll().catch(() => {}); // fails only when the region closes
 
   /**
-   * Makes a container and starts it, with the rights that Docker does not refuse.
+   * Creates and starts a container, with the privileges that Docker allows.
    *
-   * @param ready what has to be there before it starts
+   * @param ready must resolve before the container starts
    */
   async function run(
     name: string,
@@ -268,6 +268,6 @@ interface Row {
 export const toText = <T>(result: Result<T, Problem>): Result<T, string> =>
   result.ok ? result : fail(describeProblem(result.problem));
 
-/** What making or removing something tells when there is nothing to learn of it. */
+/** The handler result for an operation that returns no attributes. */
 export const withoutAttributes = (result: Result<unknown, string>): Result<HandlerResult, string> =>
   result.ok ? ok({}) : result;

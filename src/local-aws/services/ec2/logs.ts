@@ -5,25 +5,25 @@ import { buffer } from 'node:stream/consumers';
 import type { Engine } from '../../../docker/engine.ts';
 import { onlyFileOf } from '../../../docker/tar.ts';
 
-/** What the user data of instances has said. It is kept here, since an instance may be removed because of it. */
+/** Saves the user data output of instances, because a failure may cause the instance to be deleted. */
 interface Logs {
-  /** Copies it as it is now. Answers where it is, for people. */
+  /** Saves a copy of the current log. Returns its location, as text for the user. */
   keep(id: string): Promise<string>;
   has(id: string): boolean;
 }
 
-/** Writes a log down. Answers where it is, for people. */
+/** Writes a log file. Returns its location, as text for the user. */
 export async function keepLog(file: string, text: string): Promise<string> {
   await mkdir(dirname(file), { recursive: true, mode: 0o700 });
   await writeFile(file, text, { mode: 0o600 });
   return `its log: ${file}`;
 }
 
-/** Where cloud-init has it. */
+/** cloud-init's output log. */
 const LOG = '/var/log/cloud-init-output.log';
 
 export function createLogs(engine: Engine, directory: string, closed: AbortSignal): Logs {
-  /** By instance: two may ask at once. */
+  /** Copies in progress, by instance, shared by concurrent callers. */
   const keeping = new Map<string, Promise<string>>();
   const fileOf = (id: string): string => join(directory, `${id}.log`);
 

@@ -3,9 +3,9 @@ import type { InstanceSpec } from './instance-spec.ts';
 export const regionOf = ({ zone }: Pick<InstanceSpec, 'zone'>): string => zone.replace(/[a-z]$/, '');
 
 /**
- * What EC2's metadata service answers about an instance, by path after `/latest/`.
+ * An instance's EC2 metadata, keyed by the path after `/latest/`.
  *
- * @param address of one that runs. Left out: the service adds it when it starts.
+ * @param address the address of a running instance. If omitted, the metadata service fills it in on startup.
  */
 export function metadataOf(id: string, spec: InstanceSpec, address?: string): Readonly<Record<string, string>> {
   const { account, image, type, vpc, zone, tags, userData } = spec;
@@ -37,14 +37,17 @@ export function metadataOf(id: string, spec: InstanceSpec, address?: string): Re
   };
 }
 
-/** Templates name roles, but no service here reads which one an instance has. */
+/** A fixed role name. Templates define roles, but no emulated service checks an instance's role. */
 const ROLE = 'instance';
 const profileOf = (account: string): string => `arn:aws:iam::${account}:instance-profile/${ROLE}`;
 
-/** The name under which scripts look for the interface. Its own address is Docker's. */
+/** A placeholder under which scripts look up the interface. Docker assigns the real MAC address. */
 const MAC = '02:00:00:00:00:01';
 
-/** AWS's clients expect credentials that expire. These open nothing: the region reads the account from the key's name (src/local-aws/protocol/caller.ts). */
+/**
+ * AWS clients expect credentials with an expiration. These are dummies: the region only reads the account from the
+ * access key ID (src/local-aws/protocol/caller.ts).
+ */
 const credentialsOf = (account: string): object => ({
   Code: 'Success',
   Type: 'AWS-HMAC',

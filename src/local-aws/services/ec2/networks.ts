@@ -8,19 +8,21 @@ import { containersIn, subnetOf } from './addresses.ts';
 import { toText, withoutAttributes } from './instances.ts';
 import { isGone } from './is-gone.ts';
 
-/** For a moment a network keeps the places of containers that were removed. The rest is patience with a busy machine. */
+/** A network briefly retains the endpoints of removed containers. The rest is headroom for a busy host. */
 const LEAVING_MS = 120_000;
-/** A container that still runs in it then is somebody's, and stays. Our choice. */
+/**
+ * A container that is still running on the network after this long belongs to someone else, and is not going to stop.
+ */
 const STAYING_MS = 10_000;
 
-/** A VPC is a network of Docker's, which chooses the range of addresses: two stacks may have the same one in their templates. */
+/** A VPC is a Docker network. Docker chooses the subnet, because two stacks may specify the same CIDR block. */
 export function networkHandlers(engine: Engine, clock: Clock): ResourceHandlers {
   const runs = async (container: string, signal: AbortSignal): Promise<boolean> => {
     const call = { method: 'GET', path: `/containers/${container}/json` } as const;
     const seen = await engine.call<{ State: { Status: string } }>(call, signal).catch(unless(404));
     return seen?.State.Status === 'running';
   };
-  /** @returns the names of the containers that keep it; none: it is gone */
+  /** @returns the names of the containers that block the removal; empty once the network is removed */
   const remove = async (name: string, signal: AbortSignal): Promise<readonly string[]> => {
     const begun = clock.monotonic();
     for (;;) {
@@ -47,7 +49,10 @@ export function networkHandlers(engine: Engine, clock: Clock): ResourceHandlers 
     const call = { method: 'POST', path: '/networks/create', body, limitMs: 15_000 } as const;
     return engine.call<void>(call, signal).catch(unless(409));
   };
-  /** Containers can keep an address only where the range was asked for. So Docker is asked for a free one first. */
+  /**
+   * Docker allows static addresses only on a network with an explicit subnet, so create a temporary network first to
+   * find a free one.
+   */
   const make = async (name: string, signal: AbortSignal): Promise<void> => {
     for (;;) {
       await create(trialOf(name), signal);
@@ -56,7 +61,7 @@ export function networkHandlers(engine: Engine, clock: Clock): ResourceHandlers 
       try {
         return await create(name, signal, { IPAM: { Config: [{ Subnet }] } });
       } catch (error) {
-        // Another network got it in between.
+        // Retry if another network took the subnet in the meantime.
         if (!isSubnetTaken(error)) throw error;
       }
     }

@@ -4,13 +4,13 @@ import type { Find } from './instance-spec.ts';
 
 interface Made {
   readonly userData: string;
-  /** `Ref` of each. Empty: none is named. */
+  /** The `Ref` of each subnet. Empty if none is specified. */
   readonly subnets: readonly string[];
-  /** The launch template and its version, as an instance names them. Groups keep the versions that they use. */
+  /** The launch template and version that an instance references. Groups store the versions that they use. */
   readonly template?: Json | undefined;
 }
 
-/** What people should know of an instance, or of those of a group. Empty: it is as on AWS. */
+/** Describes how an instance, or a group's instances, will differ from AWS. Empty if there is no difference. */
 export function remarksOn({ userData, subnets, template }: Made, find: Find): string {
   const { undone } = bootScript(userData);
   const strange = subnets.filter((subnet) => subnet !== '' && !find(subnet));

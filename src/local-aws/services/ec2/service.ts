@@ -14,7 +14,7 @@ import type { Machines } from './instances.ts';
 
 interface Ec2Options {
   reconcilerOf(caller: Caller): GroupReconciler;
-  /** All that stacks have made. */
+  /** The resources of all stacks. */
   resourcesIn(caller: Caller): readonly StackResource[];
   readonly instances: Machines;
 }
@@ -28,13 +28,13 @@ interface Instance {
   readonly spec: InstanceSpec;
   readonly subnet: string;
   readonly address: string;
-  /** Null: not known. */
+  /** Null if unknown. */
   readonly begunAt: number | null;
-  /** The Auto Scaling group that it belongs to; null: none. */
+  /** The instance's Auto Scaling group, or null. */
   readonly group: string | null;
 }
 
-/** The little of Amazon EC2 that clients of swarms ask for: which instances there are. */
+/** The small subset of Amazon EC2 that swarm clients use, mainly to list instances. */
 export function ec2({ reconcilerOf, resourcesIn, instances }: Ec2Options): Service {
   function listIn(caller: Caller): readonly Instance[] {
     const { context, list } = reconcilerOf(caller);
@@ -63,7 +63,7 @@ export function ec2({ reconcilerOf, resourcesIn, instances }: Ec2Options): Servi
     return [...members, ...others];
   }
 
-  /** The instances with these ids; all of them when there are none. */
+  /** The instances with these IDs, or all instances if `ids` is empty. */
   function namedIn(caller: Caller, ids: readonly string[]): readonly Instance[] {
     const all = listIn(caller);
     const strange = ids.find((id) => !all.some((each) => each.id === id));
@@ -177,7 +177,7 @@ const FILTERS: Filters<Instance> = {
   'vpc-id': ({ spec }) => spec.vpc,
 };
 
-/** One has to pass every filter, each with one of its values. @param tags what `tag:…` asks about */
+/** An item must match every filter, each on at least one value. @param tags returns the tags for `tag:…` filters */
 function filterIn<T>(
   input: JsonMap,
   filters: Filters<T>,
@@ -197,7 +197,7 @@ function filterIn<T>(
   return (one) => tests.every((test) => test(one));
 }
 
-/** A pattern of EC2's, in which `*` is any text and `?` any character. */
+/** Matches an EC2 filter pattern, in which `*` is any string and `?` any character. */
 const fits = (value: string, pattern: string): boolean =>
   new RegExp(
     `^${pattern

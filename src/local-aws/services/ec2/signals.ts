@@ -4,29 +4,29 @@ import { at, type Json, textAt } from '../../template/json.ts';
 import type { StackContext } from '../../template/resource-type.ts';
 import type { HandlerResult } from '../../template/stack.ts';
 
-/** Instances say how they fare: to a wait condition's handle, or to a resource of a stack. */
+/** Success and failure signals that instances send to a wait condition handle or a stack resource. */
 export interface Signals {
   /**
-   * The first signal of an id to a name counts, so it may come again.
+   * Records a signal. Only the first with a given recipient and ID counts, so duplicates are harmless.
    *
-   * @param from the instance that sent it
-   * @param body as JSON, in the form that CloudFormation has for wait conditions
-   * @returns why the user data of that instance failed, when this is the news
+   * @param from the sending instance
+   * @param body JSON in CloudFormation's wait condition format
+   * @returns the reason, if the signal newly reports that the instance's user data failed
    */
   hear(from: string, to: string, body: string): string | null;
-  /** Another instance may have the same names to send to. */
+  /** Discards an instance's signals, because another instance may signal the same recipients. */
   forget(from: string): void;
-  /** Waits until enough of them are good. */
+  /** Waits for enough success signals. */
   wait(waiting: Waiting, signal: AbortSignal): Promise<Result<Heard, string>>;
 }
 
 interface Heard extends HandlerResult {
-  /** How many of them were bad or did not come. Left out: none. */
+  /** The number of failed or missing signals. Omitted if zero. */
   readonly failed?: number;
 }
 
 interface Signal {
-  /** See `addressOf`. An instance's own one: its user data failed. */
+  /** See `addressOf`. A signal addressed to the sending instance itself means that its user data failed. */
   readonly to: string;
   readonly id: string;
   readonly isGood: boolean;
@@ -37,15 +37,17 @@ interface Signal {
 interface Waiting {
   /** See `addressOf`. */
   readonly to: readonly string[];
-  /** Only signals of these instances count, and it is over when the user data of one of them failed. Left out: all count. */
+  /**
+   * Only signals from these instances count, including user data failures. If omitted, signals from any sender count.
+   */
   readonly from?: () => readonly string[];
   readonly count: number;
-  /** How many of them may be bad or not come. Left out: none. */
+  /** How many signals may fail or be missing. Defaults to zero. */
   readonly mayFail?: number;
   readonly limitMs: number;
 }
 
-/** Where a signal goes. Stacks of other accounts and regions may have the same names. */
+/** A signal's recipient, qualified by account and region because stack names are unique only within them. */
 export const addressOf = ({ account, region }: Pick<StackContext, 'account' | 'region'>, name: string): string =>
   `${account}/${region}/${name}`;
 
@@ -53,11 +55,11 @@ const isOwn = (instance: string, to: string): boolean => to.endsWith(`/${instanc
 
 const EVERY_MS = 50;
 
-/** @param logOf says where people find the log of an instance */
+/** @param logOf returns the location of an instance's log, as text for the user */
 export function createSignals(clock: Clock, logOf: (instance: string) => Promise<string>): Signals {
   const heard = new Map<string, readonly Signal[]>();
 
-  /** By their ids. */
+  /** Keyed by signal ID. */
   function find({ to, from: listSenders }: Waiting): ReadonlyMap<string, Signal & { readonly from: string }> {
     const found = new Map<string, Signal & { readonly from: string }>();
     const from = listSenders?.();
@@ -117,18 +119,18 @@ function readBody(body: string): Omit<Signal, 'to'> {
   }
 }
 
-/** How a signal may name a resource: by the name or the id of its stack. */
+/** The addresses of a resource: a signal may identify its stack by name or by ID. */
 export const namesOf = (context: StackContext, resource: string): readonly string[] =>
   [context.stack, context.stackId].map((stack) => addressOf(context, `${stack}/${resource}`));
 
-/** What a resource waits for once it is made. Null: nothing. */
+/** The signals that a resource waits for after creation, or null if it waits for none. */
 export function signalsAwaited(policies: Json): Pick<Waiting, 'count' | 'limitMs'> | null {
   const policy = at(policies, 'CreationPolicy', 'ResourceSignal');
   if (policy === undefined) return null;
   return { count: Number(textAt(policy, 'Count') || 1), limitMs: durationMs(textAt(policy, 'Timeout') || 'PT5M') };
 }
 
-/** As `PT1H30M`, in ms. */
+/** Converts an ISO 8601 duration such as `PT1H30M` to milliseconds. */
 export function durationMs(text: string): number {
   const [, hours = 0, minutes = 0, seconds = 0] = /^PT(?:(\d+)H)?(?:(\d+)M)?(?:(\d+)S)?$/.exec(text) ?? [];
   return ((Number(hours) * 60 + Number(minutes)) * 60 + Number(seconds)) * 1_000;

@@ -1,17 +1,18 @@
 import { startContainer, unless } from '../../../docker/containers.ts';
 import type { Engine } from '../../../docker/engine.ts';
 
-/** Starting instances again takes some seconds; an engine that does not answer delays the end no longer than this. Our choice. */
+/** Restarting instances takes a few seconds. An unresponsive engine delays shutdown by at most this long. */
 export const FOUND_MS = 20_000;
 
-/** Part of what the Engine API says of a container. Times are ISO 8601. */
+/** Part of the Engine API's container inspect response. Times are ISO 8601. */
 interface ContainerState {
   readonly State: { readonly Status: string; readonly StartedAt: string; readonly FinishedAt: string };
 }
 
 /**
- * Starts a container again that ended before the one that it lives in began: so it stopped with the host, whatever else runs again by now.
- * One that was stopped by hand since then stays as it is.
+ * Restarts a container that exited before the container whose namespace it shares last started. Such a container
+ * stopped with the host, whatever has been restarted since. A container that was stopped manually after that is left
+ * stopped.
  */
 export async function startAgain(engine: Engine, name: string, home: string, signal: AbortSignal): Promise<void> {
   const look = (container: string): Promise<ContainerState | undefined> =>

@@ -1,22 +1,25 @@
 import { gunzipSync } from 'node:zlib';
 
-/** How cloud-init treats a part of user data (its docs, "User-data formats"). `other`: it is not done here, or cloud-init does nothing with it. */
+/**
+ * How cloud-init treats a part of the user data (cloud-init docs, "User-data formats"). `other` is either unsupported
+ * in the emulator or ignored by cloud-init.
+ */
 type Kind = 'script' | 'config' | 'boothook' | 'other';
 
 export interface Part {
   readonly kind: Kind;
-  /** What the user gave it for, in cloud-init's words. */
+  /** The part's format, in cloud-init's terms. */
   readonly name: string;
   readonly text: string;
 }
 
-/** Its text, which may be packed. */
+/** Decodes Base64 user data, which may be gzipped. */
 export function decodeUserData(base64: string): string {
   const bytes = Buffer.from(base64, 'base64');
   return (bytes[0] === 0x1f && bytes[1] === 0x8b ? gunzipSync(bytes) : bytes).toString();
 }
 
-/** By their first characters. Longer ones come before those that they begin with. */
+/** Formats by prefix. A longer prefix must precede any prefix that it starts with. */
 const BEGINNINGS: readonly (readonly [string, Kind])[] = [
   ['#!', 'script'],
   ['#cloud-config-archive', 'other'],
@@ -37,18 +40,18 @@ const TYPES: Readonly<Record<string, Kind>> = {
 
 const JINJA = '## template: jinja\n';
 
-/** The parts of user data, in their order. Empty user data has none. */
+/** Splits user data into its parts, in order. Empty user data has no parts. */
 export function readParts(text: string): readonly Part[] {
   if (text.trim() === '') return [];
   if (/^(From |MIME-Version:|Content-Type:)/i.test(text)) return readMessage(text);
-  // Without anything to fill in it is what follows.
+  // A Jinja template without any expressions is equivalent to its body.
   if (text.startsWith(JINJA) && !/\{[{%]/.test(text)) return readParts(text.slice(JINJA.length));
   const [name = 'what begins with neither #! nor #cloud-config', kind = 'other'] =
     BEGINNINGS.find(([beginning]) => text.startsWith(beginning)) ?? [];
   return [{ kind, name, text }];
 }
 
-/** A message of one or more parts, as e-mails have them (RFC 2045 and 2046). */
+/** Parses a MIME message with one or more parts (RFC 2045 and 2046). */
 function readMessage(message: string): readonly Part[] {
   const [, head = '', body = ''] = /^(.*?)\r?\n\r?\n(.*)$/s.exec(message) ?? [];
   const headers = head.replace(/\r?\n[ \t]+/g, ' ');

@@ -13,9 +13,9 @@ import { toText, withoutAttributes } from './instances.ts';
 import { isGone } from './is-gone.ts';
 
 /**
- * Lets an instance have a volume.
+ * Attaches a volume to an instance.
  *
- * @param name unique, and the same each time
+ * @param name unique, and stable across retries
  * @param disk has `Device` and `VolumeId`
  */
 export type AttachVolume = (
@@ -27,7 +27,7 @@ export type AttachVolume = (
 ) => Promise<Result<HandlerResult, string>>;
 
 export function createAttachVolume(engine: Engine, attachments: Pick<Attachments, 'attach'>): AttachVolume {
-  /** Docker would make one that is not there. */
+  /** Check first, because Docker would silently create a missing volume. */
   async function isThere(volume: string, signal: AbortSignal): Promise<boolean> {
     if (!/^vol-\w+$/.test(volume)) return false;
     const call = { method: 'GET', path: `/volumes/${volume}` } as const;
@@ -50,7 +50,7 @@ export function createAttachVolume(engine: Engine, attachments: Pick<Attachments
   };
 }
 
-/** A volume of EC2's is one of Docker's with the same name. */
+/** An EBS volume is a Docker volume with the same name. */
 export function volumeHandlers(
   engine: Engine,
   attach: AttachVolume,
@@ -66,7 +66,7 @@ export function volumeHandlers(
         const isCopy = textAt(properties, 'SnapshotId') !== '';
         return ok(isCopy ? { remark: 'there are no snapshots here, so it is empty' } : {});
       },
-      // Its size counts when it is attached.
+      // The size is applied when the volume is attached.
       update: noUpdate,
       isGone: ({ returnValues: { ref } }, signal) => isGone(engine, `/volumes/${ref}`, signal),
       async delete({ returnValues: { ref } }, signal) {

@@ -9,13 +9,13 @@ export function waitConditionHandlers(signals: Pick<Signals, 'wait'>): ResourceH
     'AWS::CloudFormation::WaitCondition': {
       create({ name, definition: { properties }, policies }, signal, context) {
         const awaited = signalsAwaited(policies);
-        // Then signals name the condition, and it has no handle.
+        // With a creation policy, signals are addressed to the wait condition itself, which has no handle.
         if (awaited) return signals.wait({ to: namesOf(context, name), ...awaited }, signal);
         const to = [addressOf(context, textAt(properties, 'Handle').slice(SIGNALS.length))];
         const limitMs = Number(textAt(properties, 'Timeout')) * 1_000;
         return signals.wait({ to, count: Number(textAt(properties, 'Count') || 1), limitMs }, signal);
       },
-      // Only a new one waits.
+      // A wait condition waits only when it is created.
       update: noUpdate,
       delete: async () => ok({}),
     },

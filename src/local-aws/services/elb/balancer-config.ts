@@ -3,43 +3,46 @@ import type { StackResource } from '../../template/stack.ts';
 import { CLASSIC, isTls, listenersOf, type Pool, poolsIn, type Way } from './listeners.ts';
 import type { Condition, Reply } from './rules.ts';
 
-/** What balancers have to know of an account. */
+/** The account state that load balancers depend on. */
 export interface BalancerContext {
-  /** All that its stacks have. */
+  /** The resources of all stacks in the account. */
   readonly resources: readonly StackResource[];
-  /** The instances in service that groups have registered: with a classic balancer by its name, with a target group by its ARN. */
+  /**
+   * The in-service instances that Auto Scaling groups have registered with a classic load balancer (by name) or a
+   * target group (by ARN).
+   */
   membersOf(ref: string): readonly Member[];
 }
 
 export interface Member {
-  /** As `i-0a1b…`. */
+  /** For example `i-0a1b…`. */
   readonly id: string;
   readonly address: string;
 }
 
-/** An instance that a pool has. */
+/** An instance in a pool. */
 interface Target {
   readonly id: string;
   readonly port: number;
-  /** As `10.0.0.3:80`. */
+  /** For example `10.0.0.3:80`. */
   readonly place: string;
 }
 
-/** What becomes of a connection or a request. */
+/** How a connection or request is routed. */
 interface Route {
   readonly targets: readonly string[];
-  /** Left out: a target answers. */
+  /** A fixed response. Undefined if a target responds. */
   readonly reply?: Reply | undefined;
 }
 
 interface ListenerConfig extends Route {
   readonly isTls: boolean;
   readonly asksAll: boolean;
-  /** Left out: connections are carried whatever is in them. */
+  /** Omitted if connections are forwarded without inspecting their content. */
   readonly rules?: readonly (Condition & Route)[];
 }
 
-/** What manifests/instances/balancer.py reads. */
+/** The configuration that manifests/instances/balancer.py reads. */
 export interface BalancerConfig {
   readonly listeners: Readonly<Record<string, ListenerConfig>>;
   readonly targets: Readonly<Record<string, { isTls: boolean; check: Pool['check'] | null }>>;
@@ -49,7 +52,7 @@ export const find = ({ resources }: BalancerContext, ref: string): StackResource
   resources.find(({ returnValues }) => returnValues.ref === ref);
 
 export function targetsOf({ ref, port, given }: Pool, context: BalancerContext): readonly Target[] {
-  // A target group may have addresses instead of instances.
+  // A target group may list IP addresses instead of instances.
   const addressOf = (id: string): string => textAt(find(context, id)?.returnValues.attributes, 'PrivateIp') || id;
   const all = [
     ...context.membersOf(ref).map(({ id, address }) => ({ id, port, address })),
@@ -83,7 +86,7 @@ export function configOf(balancer: StackResource, context: BalancerContext): Bal
   };
 }
 
-/** `Ref` of the VPC of a balancer. Empty: it is in none of the templates'. */
+/** `Ref` of a load balancer's VPC. Empty if no template defines that VPC. */
 export function vpcOf({ definition: { properties } }: StackResource, context: BalancerContext): string {
   const subnet = listAt(properties, 'Subnets')[0] ?? textAt(properties, 'SubnetMappings', '0', 'SubnetId');
   return textAt(find(context, String(subnet))?.definition.properties, 'VpcId');

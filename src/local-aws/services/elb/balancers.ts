@@ -13,9 +13,9 @@ import { loadBalancing } from './service.ts';
 interface BalancersOptions {
   readonly engine: Engine;
   readonly clock: Clock;
-  /** Docker's name for an image with Python, once it is there. */
+  /** Resolves with the name of a Docker image that has Python, once the image is available. */
   image(signal: AbortSignal): Promise<string>;
-  /** All accounts and regions that may have balancers. */
+  /** All accounts and regions that may have load balancers. */
   owners(): readonly Caller[];
   contextOf(owner: Caller): BalancerContext;
 }
@@ -23,20 +23,20 @@ interface BalancersOptions {
 interface Balancers {
   readonly handlers: ResourceHandlers;
   readonly service: Service;
-  /** Balancers then go on with the targets that they have. */
+  /** After closing, load balancers keep running with their current targets. */
   close(): Promise<void>;
 }
 
-/** How long a balancer may not know of a new instance. Our choice. */
+/** The longest that a load balancer can be unaware of a new instance. */
 const EVERY_MS = 1_000;
-/** How long the end waits for a Docker that hangs. Our choice. */
+/** How long closing waits for an unresponsive Docker engine. */
 const LAST_MS = 5_000;
 
-/** Load balancers, which follow the instances of groups as long as this is open. */
+/** Manages load balancers, and syncs their targets with Auto Scaling groups until closed. */
 export function openBalancers({ engine, clock, image, owners, contextOf }: BalancersOptions): Balancers {
   const forwarders = createForwarders(engine, image);
   const stop = new AbortController();
-  /** What each balancer was told last. */
+  /** The configuration last sent to each load balancer. */
   const told = new Map<string, string>();
 
   async function look(signal: AbortSignal): Promise<void> {
@@ -48,7 +48,7 @@ export function openBalancers({ engine, clock, image, owners, contextOf }: Balan
         const text = JSON.stringify(config);
         if (told.get(name) === text) continue;
         const heard = await answer(name, signal, () => forwarders.tell(name, config, signal));
-        // One that did not hear it is told again.
+        // A failed update is retried on the next sync.
         if (heard.ok) told.set(name, text);
       }
     }

@@ -6,29 +6,30 @@ import { sha256 } from '../../../model/hash.ts';
 import { withHighestFree } from '../ec2/addresses.ts';
 import type { BalancerConfig } from './balancer-config.ts';
 
-/** Where a balancer is. */
+/** Identifies a load balancer's container. */
 export interface ContainerRef {
-  /** Of its container. */
+  /** Container name. */
   readonly name: string;
-  /** Docker's name for the network. */
+  /** Docker network name. */
   readonly network: string;
 }
 
-/** Containers that carry connections, also when skep has ended. */
+/** Proxy containers, which keep forwarding connections after skep exits. */
 export interface Forwarders {
-  /** Runs a balancer, or lets it run. One that is started carries nothing yet. @returns its address */
+  /** Starts a load balancer unless it is already running. A new one has no listeners yet. @returns its address */
   run(container: ContainerRef, signal: AbortSignal): Promise<string>;
   tell(balancer: string, config: BalancerConfig, signal: AbortSignal): Promise<void>;
-  /** The targets that are healthy, as `10.0.0.3:80`. */
+  /** The healthy targets, such as `10.0.0.3:80`. */
   healthy(balancer: string, signal: AbortSignal): Promise<readonly string[]>;
   /**
-   * Lets a port of 127.0.0.1 lead to a port of a balancer.
+   * Publishes a load balancer port on 127.0.0.1.
    *
-   * @param publisher the name of the container that does it. Each port has its own, since the ports of a container cannot change.
-   * @returns the port of 127.0.0.1; null: none is free
+   * @param publisher the name of the publishing container. Each port needs its own, because a container's ports are
+   *   immutable.
+   * @returns the port on 127.0.0.1, or null if none is free
    */
   publish(publisher: string, port: number, to: ContainerRef, signal: AbortSignal): Promise<number | null>;
-  /** The containers that publish ports of a balancer. */
+  /** The containers that publish a load balancer's ports. */
   publishersOf(balancer: string, signal: AbortSignal): Promise<readonly string[]>;
   remove(name: string, signal: AbortSignal): Promise<void>;
 }
@@ -41,14 +42,17 @@ interface ForwarderState {
 
 const PROGRAM = readFileSync(new URL('../../../../manifests/instances/balancer.py', import.meta.url), 'utf8');
 const FILE = '/skep/balancer.json';
-/** On a container that publishes a port. It says to which balancer that leads. */
+/** Label on a publishing container. The value is the load balancer that it forwards to. */
 const PUBLISHER_OF = 'skep.balancer-door';
-/** The last of these lines may be complaints. */
+/** More than one line is read, because the last lines may be error messages. */
 const LINES = 50;
-/** Docker's own network has no names. */
+/** Docker's default bridge network has no DNS for container names. */
 const NAMELESS = 'bridge';
 
-/** Where people look for a port when something else has it, such as 8080 for 80, and then some that hardly anything has. */
+/**
+ * Host ports to try: the port itself, then conventional alternatives such as 8080 for 80, then dynamic ports that are
+ * unlikely to be in use.
+ */
 export const portsFor = (port: number, publisher: string): readonly number[] => [
   ...[0, 8_000, 18_000, 28_000, 38_000].map((more) => port + more).filter((each) => each < 65_536),
   ...Array.from(
@@ -56,13 +60,13 @@ export const portsFor = (port: number, publisher: string): readonly number[] => 
     (_, i) => DYNAMIC + (Number.parseInt(sha256(`${publisher} ${i}`).slice(0, 6), 16) % 16_384),
   ),
 ];
-/** The first port that no service has by right (RFC 6335). */
+/** Start of the dynamic port range, which is not assigned to any service (RFC 6335). */
 const DYNAMIC = 49_152;
 
-/** Docker without root may not open ports below 1024. */
+/** Rootless Docker may be unable to bind ports below 1024. */
 const isRefused = (error: unknown): boolean => isPortTaken(error) || String(error).includes('privileged port');
 
-/** @param imageWithPython answers Docker's name for one that is there */
+/** @param imageWithPython resolves with the name of an available Docker image that has Python */
 export function createForwarders(
   engine: Engine,
   imageWithPython: (signal: AbortSignal) => Promise<string>,
@@ -70,7 +74,7 @@ export function createForwarders(
   const look = (name: string, signal: AbortSignal): Promise<ForwarderState | undefined> =>
     engine.call<ForwarderState>({ method: 'GET', path: `/containers/${name}/json` }, signal).catch(unless(404));
 
-  /** What runs keeps its address when Docker is restarted: templates have it in their outputs, and instances in their user data. */
+  /** The container's address must survive a Docker restart, because stack outputs and instance user data contain it. */
   async function start(
     { name, network }: ContainerRef,
     config: BalancerConfig,
@@ -107,7 +111,7 @@ export function createForwarders(
     async healthy(balancer, signal) {
       const query = { stdout: true, tail: LINES };
       const call = { method: 'GET', path: `/containers/${balancer}/logs`, query } as const;
-      // Between the lines are the frames of Docker's log.
+      // Docker's log frame headers appear between the lines.
       const lines = String(await engine.call(call, signal).catch(unless(404))).match(/\[("[^\]]*)?\]/g);
       return JSON.parse(lines?.at(-1) ?? '[]');
     },

@@ -11,20 +11,20 @@ import { type ContainerRef, type Forwarders, portsFor } from './forwarders.ts';
 import { BALANCER, CLASSIC, isUdp, LISTENER, type Listener, listenersOf } from './listeners.ts';
 import { RULE, undoneActions, undoneConditions } from './rules.ts';
 
-/** The name of the container of a balancer or a listener. */
+/** The container name of a load balancer or listener. */
 export const nameOf = ({ type, key }: StackResource): string =>
   `${type === LISTENER ? 'listener' : 'balancer'}-${key.slice(0, 17)}`;
 
-/** Docker's own network is for what is in no VPC. */
+/** A load balancer outside any VPC uses Docker's default bridge network. */
 const containerOf = (balancer: StackResource, context: BalancerContext): ContainerRef => ({
   name: nameOf(balancer),
   network: vpcOf(balancer, context) || 'bridge',
 });
 
 /**
- * A balancer gets a container in the network of its VPC. A listener that is reached from outside gets a port of 127.0.0.1 too.
+ * Each load balancer gets a container on its VPC's network. An internet-facing listener also gets a port on 127.0.0.1.
  *
- * @param hasBegun is told of each balancer that may carry nothing yet
+ * @param hasBegun called for each load balancer that may have no configuration yet
  */
 export function balancerHandlers(
   forwarders: Forwarders,
@@ -34,11 +34,11 @@ export function balancerHandlers(
   const run: ResourceHandler['create'] = async (resource, signal, context) => {
     const address = await forwarders.run(containerOf(resource, contextOf(context)), signal);
     hasBegun(nameOf(resource));
-    // By its address it is reached from instances and from this machine, without a name server.
+    // Use the IP address as the DNS name, so that instances and this host can connect without a DNS server.
     return ok({ attributes: { DNSName: address, CanonicalHostedZoneName: address } });
   };
 
-  /** @returns what people should know */
+  /** @returns remarks for the user */
   async function open(
     publisher: string,
     { port, protocol }: Pick<Listener, 'port' | 'protocol'>,
@@ -54,7 +54,7 @@ export function balancerHandlers(
     return ok([`port ${port} is 127.0.0.1:${opened} on this machine`, ...lacks]);
   }
 
-  /** Makes a balancer that has its listeners in its own properties. */
+  /** Creates or updates a classic load balancer, whose listeners are among its properties. */
   const settle: ResourceHandler['create'] = async (resource, signal, context) => {
     const running = await run(resource, signal, context);
     if (!running.ok) return running;
@@ -71,7 +71,7 @@ export function balancerHandlers(
     return ok({ ...running.value, remark: remarks.join('; ') });
   };
 
-  /** Makes a listener that is a resource. */
+  /** Creates or updates a listener resource. */
   const listen: ResourceHandler['create'] = async (resource, signal, context) => {
     const { properties } = resource.definition;
     const arn = textAt(properties, 'LoadBalancerArn');
@@ -85,7 +85,7 @@ export function balancerHandlers(
     return ok({ remark: [...opened.value, ...undone].join('; ') });
   };
 
-  /** The balancer reads rules by itself. */
+  /** Only reports unsupported features. Rules are applied through the load balancer's configuration. */
   const judge: ResourceHandler['create'] = async ({ definition: { properties } }) => {
     const asked = undoneConditions(properties);
     const rewrites = listAt(properties, 'Transforms').map((each) => textAt(each, 'Type'));
@@ -111,7 +111,7 @@ export function balancerHandlers(
   };
 }
 
-/** Turns errors of the engine into sentences. */
+/** Converts Docker engine errors into failure messages. */
 function asked(handler: ResourceHandler): ResourceHandler {
   const ask =
     (act: Act): ResourceHandler['create'] =>

@@ -2,42 +2,45 @@ import { type Json, type JsonMap, listAt, textAt } from '../../template/json.ts'
 import type { StackResource } from '../../template/stack.ts';
 import { type Condition, type Reply, replyIn, rulesOf } from './rules.ts';
 
-/** What classic balancers and today's ones have in common. */
+/** The model shared by classic and v2 load balancers. */
 
-/** A port of a balancer. */
+/** A load balancer port. */
 export interface Listener extends Way {
   readonly port: number;
   readonly protocol: string;
-  /** In the order in which they are asked. */
+  /** In evaluation order. */
   readonly rules: readonly (Condition & Way)[];
 }
 
-/** What becomes of connections or requests. */
+/** How connections or requests are routed. */
 export interface Way {
   readonly pools: readonly Pool[];
-  /** Left out: the pools answer. */
+  /** A fixed response. Undefined if the pools respond. */
   readonly reply?: Reply | undefined;
 }
 
-/** Instances that a listener leads to. */
+/** The instances that a listener forwards to. */
 export interface Pool {
-  /** With what groups register their members: the name of a classic balancer, or the ARN of a target group. */
+  /**
+   * The name under which Auto Scaling groups register instances: a classic load balancer's name, or a target group's
+   * ARN.
+   */
   readonly ref: string;
   readonly port: number;
   readonly protocol: string;
   readonly check: Check;
-  /** What the template itself registers: ids of instances, or addresses. */
+  /** Targets that the template registers directly, by instance ID or IP address. */
   readonly given: readonly { readonly id: string; readonly port: number }[];
 }
 
-/** How a target shows that it is healthy. */
+/** A target health check. */
 interface Check {
-  /** Null: the port that gets the connections. */
+  /** Null to check the traffic port. */
   readonly port: number | null;
   readonly isTls: boolean;
-  /** Null: it only has to take a connection. */
+  /** Null if the target only has to accept a connection. */
   readonly path: string | null;
-  /** Ranges of good status codes. */
+  /** Ranges of status codes that count as healthy. */
   readonly codes: readonly (readonly [first: number, last: number])[];
   readonly seconds: number;
 }
@@ -52,7 +55,7 @@ export const isBalancer = ({ type }: StackResource): boolean => type === CLASSIC
 export const isTls = (protocol: string): boolean => /^(HTTPS|SSL|TLS)$/.test(protocol);
 export const isUdp = (protocol: string): boolean => /UDP|QUIC/.test(protocol);
 
-/** @param resources all that the stacks of its account have */
+/** @param resources the resources of all stacks in the account */
 export function listenersOf(
   { type, returnValues, definition }: StackResource,
   resources: readonly StackResource[],
@@ -76,7 +79,7 @@ export function listenersOf(
     }));
 }
 
-/** All instances that a listener may lead to. */
+/** All pools that a listener can forward to. */
 export const poolsIn = ({ pools, rules }: Listener): readonly Pool[] => [
   ...pools,
   ...rules.flatMap((rule) => rule.pools),
@@ -84,7 +87,7 @@ export const poolsIn = ({ pools, rules }: Listener): readonly Pool[] => [
 
 function classicListeners(ref: string, properties: JsonMap): readonly Listener[] {
   const listeners = listAt(properties, 'Listeners');
-  // Without a check of its own, the first port of the instances has to take connections.
+  // The default health check is a TCP connection to the first instance port.
   const target = textAt(properties, 'HealthCheck', 'Target') || `TCP:${textAt(listeners, '0', 'InstancePort')}`;
   const [, kind = '', checked = '', path = null] = /^(\w+):(\d+)(\/.*)?$/.exec(target) ?? [];
   const check: Check = {
@@ -108,7 +111,7 @@ function classicListeners(ref: string, properties: JsonMap): readonly Listener[]
   });
 }
 
-/** ARNs of the target groups that actions lead to. Their weights do not count. */
+/** ARNs of the target groups that the actions forward to. Weights are ignored. */
 const targetGroupsIn = (actions: readonly Json[]): readonly string[] =>
   actions.flatMap((action) => {
     const many = listAt(action, 'ForwardConfig', 'TargetGroups').map((one) => textAt(one, 'TargetGroupArn'));
@@ -127,7 +130,7 @@ export function poolOf({ returnValues: { ref }, definition: { properties } }: St
     port,
     protocol,
     check: {
-      // Else it is `traffic-port`.
+      // A non-numeric value is `traffic-port`.
       port: checked > 0 ? checked : null,
       isTls: isTls(kind),
       path: kind.startsWith('HTTP') ? textAt(properties, 'HealthCheckPath') || '/' : null,

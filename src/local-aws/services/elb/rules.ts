@@ -3,28 +3,28 @@ import type { StackResource } from '../../template/stack.ts';
 
 export const RULE = 'AWS::ElasticLoadBalancingV2::ListenerRule';
 
-/** What a balancer answers by itself. */
+/** A fixed response from the load balancer itself. */
 export interface Reply {
   readonly status: number;
   readonly type: string;
   readonly body: string;
 }
 
-/** Patterns with `*` and `?`, one of which has to fit. None: every request fits. */
+/** Patterns with `*` and `?` wildcards, one of which must match. An empty list matches every request. */
 export interface Condition {
   readonly hosts: readonly string[];
   readonly paths: readonly string[];
 }
 
-/** Which requests to a listener of an application load balancer do not get its default actions. */
+/** An Application Load Balancer rule, which overrides the listener's default actions for matching requests. */
 interface Rule extends Condition {
   readonly actions: readonly Json[];
 }
 
-/** The conditions that are looked at here, with the newer place of their values. */
+/** The supported condition fields, each with the newer property that holds its values. */
 const CONFIGS = { 'host-header': 'HostHeaderConfig', 'path-pattern': 'PathPatternConfig' } as const;
 
-/** The rules of a listener in the order in which they are asked. One that asks what nobody looks at here fits no request. */
+/** A listener's rules in priority order. A rule with an unsupported condition matches no request. */
 export const rulesOf = (listener: string, resources: readonly StackResource[]): readonly Rule[] =>
   resources
     .filter(({ type, stage }) => type === RULE && stage !== 'deleting')

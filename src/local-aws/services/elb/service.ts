@@ -35,7 +35,7 @@ export function loadBalancing(forwarders: Forwarders, contextOf: (owner: Caller)
   }
 
   return {
-    /** Classic balancers and today's ones have this action in common. Their clients read different parts of the answer. */
+    /** The classic and v2 APIs share this action name. Their clients read different fields of the response. */
     DescribeLoadBalancers(input, caller) {
       const context = contextOf(caller);
       const found = asked(input, context.resources.filter(isBalancer), 'LoadBalancer');
@@ -99,7 +99,7 @@ export function loadBalancing(forwarders: Forwarders, contextOf: (owner: Caller)
   };
 }
 
-/** Those that a request names, or all. */
+/** The resources that a request names, or all if it names none. */
 function asked(input: JsonMap, all: readonly StackResource[], what: string): readonly StackResource[] {
   const names = [`${what}Arns`, `${what}Names`, 'Names'].flatMap((key) => listAt(input, key)).map(String);
   const find = (name: string): StackResource => {
@@ -112,7 +112,7 @@ function asked(input: JsonMap, all: readonly StackResource[], what: string): rea
   return names.length > 0 ? names.map(find) : all;
 }
 
-/** The listeners of a classic balancer all lead to the same instances. */
+/** All listeners of a classic load balancer forward to the same instances. */
 const poolsOf = (classic: StackResource): readonly Pool[] => listenersOf(classic, [])[0]?.pools ?? [];
 
 const describe = (one: StackResource, context: BalancerContext): OutputMap => ({

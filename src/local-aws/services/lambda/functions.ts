@@ -18,28 +18,28 @@ interface FunctionsOptions extends Pick<GuestListener, 'answer'> {
   readonly engine: Engine;
   readonly clock: Clock;
   readonly random: Random;
-  /** Tells people what takes long. */
+  /** Reports slow operations to the user. */
   say(text: string): void;
   readonly closed: AbortSignal;
 }
 
-/** What became of a function. */
+/** The outcome of an invocation. */
 export interface FunctionEnd {
-  /** What it put to the event's `ResponseURL`. Empty: nothing. */
+  /** The body that the function PUT to the event's `ResponseURL`. Empty if it sent none. */
   readonly answer: string;
-  /** How it ended, as `ended with 1`. */
+  /** How the function exited, such as `ended with 1`. */
   readonly end: string;
-  /** The last that it printed. */
+  /** The tail of the function's output. */
   readonly output: string;
 }
 
 export interface Functions {
-  /** Resolves once there is an image with Python and Node. */
+  /** Resolves once the image with Python and Node is available. */
   ready(signal: AbortSignal): Promise<unknown>;
   /**
-   * Runs a function for an event, in a container of its own.
+   * Invokes a function with an event, in a dedicated container.
    *
-   * @param container its name. What an earlier process left under it goes first.
+   * @param container the container name. A leftover container of that name is removed first.
    */
   run(
     container: string,
@@ -48,7 +48,7 @@ export interface Functions {
     owner: Caller,
     signal: AbortSignal,
   ): Promise<FunctionEnd>;
-  /** Resolves once all containers are gone, also of functions that were broken off. */
+  /** Resolves once all containers are removed, including those of aborted invocations. */
   close(): Promise<void>;
 }
 
@@ -59,7 +59,7 @@ const PROGRAMS = {
   '/opt/skep/run.py': read('run.py'),
   '/opt/skep/run.js': read('run.js'),
   '/opt/skep/cfnresponse.py': read('cfnresponse.py'),
-  // Node looks in all folders above the code.
+  // Node searches every ancestor directory of the code for modules.
   '/var/node_modules/cfn-response/index.js': read('cfn-response.js'),
 };
 const LANGUAGES = {
@@ -67,14 +67,14 @@ const LANGUAGES = {
   nodejs: { file: '/var/task/index.js', command: ['node', '/opt/skep/run.js'] },
 } as const;
 
-/** The address of manifests/functions/function.py, from inside. */
+/** The address of manifests/functions/function.py inside the container. */
 const HERE = '127.0.0.1';
 const ANSWER = '/ResponseURL';
 
 export function createFunctions(options: FunctionsOptions): Functions {
   const { engine, random, answer } = options;
   const imageOf = createImages(options);
-  /** By container. */
+  /** Keyed by container name. */
   const running = new Map<string, Promise<unknown>>();
 
   const run: Functions['run'] = async (container, what, event, owner, signal) => {
@@ -117,14 +117,14 @@ export function createFunctions(options: FunctionsOptions): Functions {
       await (what.vpc ? withHighestFree(engine, { name: container, network: what.vpc }, start, signal) : start());
       return end;
     } finally {
-      // Also when it is broken off.
+      // Remove the container even after an abort.
       await removeContainer(engine, container, options.closed).catch(() => {});
     }
   };
   return {
     ready: (signal) => imageOf(FUNCTION_IMAGE, signal),
     run(container, ...more) {
-      // One that was broken off may still be going.
+      // An aborted invocation may still be running.
       const before = running.get(container) ?? Promise.resolve();
       const ended = before.catch(() => {}).then(() => run(container, ...more));
       running.set(container, ended);
@@ -139,7 +139,7 @@ const bodyOf = ({ vpc }: InlineFunction): Body => ({
   Entrypoint: ['python3', '/opt/skep/function.py'],
   Cmd: [],
   OpenStdin: true,
-  // It ends with the process that attends to it.
+  // The container exits when the attached process does.
   StdinOnce: true,
   HostConfig: { NetworkMode: vpc || 'none', CapAdd: vpc ? ['NET_ADMIN'] : [], LogConfig: { Type: 'none' } },
 });
@@ -159,7 +159,7 @@ const environmentOf = ({ name, memoryMb, handler, variables }: InlineFunction, {
   ...variables,
 });
 
-/** What a function is told of itself. Each run has a log of its own, as the first one of a function on AWS. */
+/** The Lambda context object. Each invocation gets its own log stream, like a function's first invocation on AWS. */
 const contextOf = ({ name, arn, memoryMb }: InlineFunction, random: Random) => ({
   function_name: name,
   function_version: '$LATEST',

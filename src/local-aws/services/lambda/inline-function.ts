@@ -4,18 +4,18 @@ import type { ResourceDefinition } from '../../template/resolved-template.ts';
 import type { StackResource } from '../../template/stack.ts';
 import type { Find } from '../ec2/instance-spec.ts';
 
-/** A function of AWS Lambda whose code is in its template. */
+/** A Lambda function whose code is inline in its template. */
 export interface InlineFunction {
   readonly name: string;
   readonly arn: string;
   readonly code: string;
   readonly language: Language;
-  /** As `index.handler`. */
+  /** For example `index.handler`. */
   readonly handler: string;
   readonly limitS: number;
   readonly memoryMb: string;
   readonly variables: Readonly<Record<string, string>>;
-  /** `Ref` of its VPC. Empty: it has no network. */
+  /** `Ref` of the function's VPC. Empty if the function has no network. */
   readonly vpc: string;
 }
 
@@ -24,7 +24,7 @@ type Language = 'python' | 'nodejs';
 const languageOf = (runtime: string): Language | null =>
   (['python', 'nodejs'] as const).find((each) => runtime.startsWith(each)) ?? null;
 
-/** Why a function does not run here. Null: it does. */
+/** Why the emulator cannot run a function, or null if it can. */
 export function objectionTo({ name, properties }: Pick<ResourceDefinition, 'name' | 'properties'>): string | null {
   if (at(properties, 'Code', 'ZipFile') === undefined) return `the code of its function ${name} is not in the template`;
   const runtime = textAt(properties, 'Runtime');
@@ -32,7 +32,7 @@ export function objectionTo({ name, properties }: Pick<ResourceDefinition, 'name
   return `its function ${name} is for ${runtime || 'no Runtime'}, and only Python and Node run here`;
 }
 
-/** @param find finds its subnet */
+/** @param find looks up the function's subnet */
 export function readFunction(
   { name, definition: { properties }, returnValues }: StackResource,
   find: Find,
@@ -47,7 +47,7 @@ export function readFunction(
     code: textAt(properties, 'Code', 'ZipFile'),
     language,
     handler: textAt(properties, 'Handler'),
-    // Lambda's own, when a template does not say them.
+    // Lambda's defaults.
     limitS: Number(textAt(properties, 'Timeout') || 3),
     memoryMb: textAt(properties, 'MemorySize') || '128',
     variables: Object.fromEntries(

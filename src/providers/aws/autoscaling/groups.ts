@@ -5,8 +5,8 @@ import {
 } from '@aws-sdk/client-auto-scaling';
 
 /**
- * What a pool's stack sets on its group. CloudFormation compares only what the stack was told. A change that an
- * operator makes on the group itself therefore stays until skep looks for it.
+ * The settings that a pool's stack applies to its group. CloudFormation compares only the stack's inputs, so a manual
+ * change to the group persists until skep detects the drift.
  */
 export interface GroupSettings {
   readonly minSize: number;
@@ -15,48 +15,45 @@ export interface GroupSettings {
   readonly protectsNew: boolean;
   /** Sorted, since AWS lists them in any order. */
   readonly subnets: readonly string[];
-  /** Version of the launch template that new machines are made from; empty: the group has no launch template. */
+  /** Launch template version for new instances. Empty if the group has no launch template. */
   readonly launches: string;
 }
 
-/** An Auto Scaling group as it is. */
+/** The observed state of an Auto Scaling group. */
 export interface Group {
   readonly name: string;
   readonly desired: number;
-  /** Processes that do not run. */
+  /** Suspended scaling processes. */
   readonly suspended: readonly string[];
-  /** The suspended processes that Auto Scaling suspended itself. */
+  /** The subset that Auto Scaling suspended itself (administrative suspension). */
   readonly givenUp: readonly string[];
   readonly settings: GroupSettings;
-  /** ARNs of the target groups of balancers with which it registers its instances. */
+  /** ARNs of the attached load balancer target groups. */
   readonly targetGroups: readonly string[];
-  /** Instances that are not on their way out. */
+  /** Instances that are not terminating or detaching. */
   readonly instances: readonly GroupInstance[];
-  /** Instances that Auto Scaling terminates, while the termination hook holds them. `desired` no longer counts them. */
+  /** Terminating instances that the lifecycle hook still holds. They no longer count toward `desired`. */
   readonly terminating: readonly GroupInstance[];
 }
 
 export interface GroupInstance {
   readonly id: string;
   readonly zone: string;
-  /** Version of its launch template; null: it was made without one. */
+  /** Launch template version. Null if the instance was launched without a template. */
   readonly version: string | null;
-  /** False: the instance is still starting. */
+  /** False while the instance is pending. */
   readonly isInService: boolean;
-  /**
-   * False: the health check says that it does not run, or not well. skep's groups do not replace such instances by
-   * themselves.
-   */
+  /** False if the instance fails its health check. skep's groups do not replace such instances automatically. */
   readonly isHealthy: boolean;
 }
 
-/** DescribeAutoScalingGroups takes no more names (API reference: 50, and 100 with MaxRecords). */
+/** Maximum names per DescribeAutoScalingGroups call (API reference: 50, or 100 with MaxRecords). */
 const NAMES_PER_CALL = 100;
 const LEAVING = /^(Terminat|Detach)/;
-/** In these states the instance is still in its swarm. In `Terminating:Proceed` nothing holds it any more. */
+/** States in which the instance is still in its swarm. In `Terminating:Proceed` the hook has released it. */
 const HELD = /^Terminating(:Wait)?$/;
 
-/** Returns those of the named groups that exist, by name. Rejects with what the SDK throws. */
+/** Returns the named groups that exist, keyed by name. Rejects with SDK errors. */
 export async function listGroups(
   client: AutoScalingClient,
   names: readonly string[],
@@ -91,9 +88,9 @@ const groupOf = (group: AutoScalingGroup): Group => ({
 });
 
 /**
- * Whether Auto Scaling suspended a process itself, as it does when launches failed for a day (User Guide, "Suspend and
- * resume processes"). When a user suspended the process, the reason begins with `User suspended at …`. A missing reason
- * counts as a user's.
+ * Whether Auto Scaling suspended a process itself, as it does after a day of failed launches (User Guide, "Suspend and
+ * resume processes"). A user's suspension has a reason that starts with `User suspended at …`. A missing reason counts
+ * as a user's.
  */
 const isGivenUp = (reason: string): boolean => reason !== '' && !reason.startsWith('User suspended');
 

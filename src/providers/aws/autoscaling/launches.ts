@@ -1,7 +1,7 @@
 import { type AutoScalingClient, DescribeScalingActivitiesCommand } from '@aws-sdk/client-auto-scaling';
 import type { Group } from './groups.ts';
 
-/** A page takes no more (API reference). */
+/** Maximum page size (API reference). */
 const PAGE = 100;
 /**
  * Activities have no field for the instance, but their description always ends with its id (User Guide, "Verify a
@@ -11,13 +11,13 @@ const LAUNCHED = /^Launching a new EC2 instance: (i-[0-9a-f]+)/;
 
 export interface Launches {
   /**
-   * When each instance of the group was asked for, ms since the epoch. Auto Scaling is asked only about instances that
-   * are new here. It forgets activities after six weeks; for older instances this is the time when skep first saw them.
+   * Looks up the launch time of the group's instances, in ms since the epoch. Only uncached instances are queried. Auto
+   * Scaling retains activities for six weeks, so older instances get the time at which skep first saw them.
    */
   of(group: Group, now: number, signal: AbortSignal): Promise<(instance: string) => number>;
 }
 
-/** Rejects with what the SDK throws. */
+/** Rejects with SDK errors. */
 export function createLaunches(client: AutoScalingClient): Launches {
   const known = new Map<string, number>();
   return {

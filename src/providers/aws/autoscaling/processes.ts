@@ -6,9 +6,8 @@ import { answer } from '../problems.ts';
 import type { Group } from './groups.ts';
 
 /**
- * With these processes Auto Scaling removes machines that skep has not drained, or makes machines that skep has not
- * asked for. Launch and Terminate keep running, since skep uses them itself (Amazon EC2 Auto Scaling User Guide, "Types
- * of processes").
+ * Processes that would terminate undrained instances or launch instances that skep did not request. Launch and
+ * Terminate stay active because skep relies on them (Amazon EC2 Auto Scaling User Guide, "Types of processes").
  */
 export const SUSPENDED: readonly string[] = [
   'AZRebalance',
@@ -22,13 +21,13 @@ const missingIn = ({ suspended }: Group): readonly string[] =>
   SUSPENDED.filter((process) => !suspended.includes(process));
 const givenUpIn = ({ givenUp }: Group): readonly string[] => givenUp.filter((process) => !SUSPENDED.includes(process));
 
-/** For people: processes that work against skep and are not suspended. */
+/** Describes the processes that conflict with skep and are not suspended. */
 export function processDifferences(group: Group): readonly string[] {
   const missing = missingIn(group);
   return missing.length > 0 ? [`${group.name}: ${missing.join(', ')} not suspended`] : [];
 }
 
-/** For people: processes that Auto Scaling suspended itself. */
+/** Describes the processes that Auto Scaling suspended itself. */
 export function givenUpDifferences(group: Group): readonly string[] {
   const givenUp = givenUpIn(group);
   return givenUp.length > 0 ? [`${group.name}: Auto Scaling has suspended ${givenUp.join(', ')}`] : [];
@@ -42,7 +41,7 @@ export async function suspendProcesses(client: AutoScalingClient, group: Group, 
   });
 }
 
-/** Resumes what Auto Scaling suspended itself. What an operator suspended stays suspended. */
+/** Resumes the processes that Auto Scaling suspended itself. An operator's suspensions are left in place. */
 export async function resumeProcesses(client: AutoScalingClient, group: Group, signal: AbortSignal): Answer {
   const givenUp = givenUpIn(group);
   if (givenUp.length === 0) return ok(undefined);
@@ -52,7 +51,7 @@ export async function resumeProcesses(client: AutoScalingClient, group: Group, s
   });
 }
 
-/** Whether the group lacks machines because an operator suspended its launches. skep does not undo that. */
+/** Whether the group is below capacity because an operator suspended Launch. skep does not override that. */
 export const isPaused = ({ suspended, givenUp, instances, desired }: Group): boolean =>
   instances.length < desired && suspended.includes('Launch') && !givenUp.includes('Launch');
 

@@ -12,8 +12,8 @@ import type { Group } from './groups.ts';
 import { resumeProcesses, suspendProcesses } from './processes.ts';
 
 /**
- * Sets the group's size to `count`, after it suspended the processes that work against skep. All instances are
- * protected from scale-in, so a number that is too small, or comes late, removes none.
+ * Suspends the processes that conflict with skep, then sets the desired capacity to `count`. All instances have
+ * scale-in protection, so a low or stale count terminates none.
  */
 export async function resizeGroup(client: AutoScalingClient, group: Group, count: number, signal: AbortSignal): Answer {
   const suspended = await suspendProcesses(client, group, signal);
@@ -21,7 +21,7 @@ export async function resizeGroup(client: AutoScalingClient, group: Group, count
   const resumed = count > group.instances.length ? await resumeProcesses(client, group, signal) : ok(undefined);
   if (!resumed.ok) return resumed;
   const AutoScalingGroupName = group.name;
-  // This size was asked for before, so look why the machines do not come.
+  // The capacity is already set, so check for a failed launch.
   if (group.desired === count) return lastLaunch(client, group, signal);
   return answer(`the group ${group.name}`, signal, async () => {
     const command = new SetDesiredCapacityCommand({ AutoScalingGroupName, DesiredCapacity: count });
@@ -30,9 +30,8 @@ export async function resizeGroup(client: AutoScalingClient, group: Group, count
 }
 
 /**
- * Terminates an instance; it was drained before. This also lowers the group's desired capacity, unless that is already
- * lower than the number of instances: Auto Scaling refuses to go below the least size. Succeeds when the instance is
- * already gone.
+ * Terminates a drained instance. Also decrements the desired capacity unless it is already below the instance count,
+ * because Auto Scaling refuses to go below the minimum size. Succeeds if the instance is already gone.
  */
 export function terminateInstance(
   client: AutoScalingClient,
@@ -50,21 +49,21 @@ export function terminateInstance(
   });
 }
 
-/** How many activities are read: in a rollout, some terminations come after the last launch. Our choice. */
+/** Number of scaling activities to read. During a rollout, terminations can follow the last launch. */
 const LAST = 20;
-/** Launches within this time belong together: when one succeeded, another may still have failed. Our choice. */
+/** Launches within this window count as one batch, in which one may fail although another succeeded. */
 const TOGETHER_MS = 60_000;
 
 /**
- * Returns Auto Scaling's own words for the last launch that failed, e.g. that a zone has no such machine. The next try
- * may already run.
+ * Fails with Auto Scaling's message if the latest launch failed, e.g. because a zone lacks the instance type. A retry
+ * may already be running.
  */
 async function lastLaunch(client: AutoScalingClient, { name, instances, desired }: Group, signal: AbortSignal): Answer {
   if (instances.length >= desired) return ok(undefined);
   const command = new DescribeScalingActivitiesCommand({ AutoScalingGroupName: name, MaxRecords: LAST });
   const said = await answer(`the group ${name}`, signal, () => client.send(command, { abortSignal: signal }));
   if (!said.ok) return said;
-  // The latest come first.
+  // Activities are sorted newest first.
   const last = (...codes: readonly string[]): Activity | undefined =>
     said.value.Activities?.find(
       ({ StatusCode = '', Description = '' }) => codes.includes(StatusCode) && !Description.startsWith('Terminating'),

@@ -19,7 +19,7 @@ const NAMES: Readonly<Record<keyof GroupSettings, string>> = {
   launches: 'the version of its launch template',
 };
 
-/** The settings that the stack gives its group, by skep's template and the stack's parameters and outputs. */
+/** The group's expected settings, from skep's template and the stack's parameters and outputs. */
 const settingsIn = ({ parameters, outputs }: Stack): GroupSettings => ({
   minSize: 0,
   healthCheckType: 'EC2',
@@ -29,7 +29,10 @@ const settingsIn = ({ parameters, outputs }: Stack): GroupSettings => ({
   launches: outputs.LaunchTemplateVersion ?? '',
 });
 
-/** For people. Compare only while the stack is at rest: a change of the stack also changes its group. */
+/**
+ * Describes drift in the group's settings. Call only while the stack is stable, because a stack update also changes the
+ * group.
+ */
 export const settingDifferences = ({ name, settings }: Group, stack: Stack): readonly string[] => {
   const wanted = settingsIn(stack);
   return (Object.keys(NAMES) as (keyof GroupSettings)[])
@@ -38,8 +41,8 @@ export const settingDifferences = ({ name, settings }: Group, stack: Stack): rea
 };
 
 /**
- * Whether the group uses another launch template than its stack says. Its machines would then never match, and skep
- * would replace them without end. skep may not correct that: it takes the right to launch instances (User Guide,
+ * Whether the group's launch template differs from the stack's. New instances would never match the spec, so skep would
+ * replace them forever. skep cannot correct this, because that requires permission to launch instances (User Guide,
  * "Control launch template usage").
  */
 export const launchesOther = ({ settings }: Group, stack: Stack): boolean =>
@@ -60,7 +63,7 @@ export async function restoreSettings(
   return update(client, group, { MinSize, MaxSize, HealthCheckType, ...more }, signal);
 }
 
-/** Lets the groups become empty, whatever their least size was. */
+/** Sets each group's minimum size to zero. */
 export async function allowNone(client: AutoScalingClient, groups: readonly Group[], signal: AbortSignal): Answer {
   for (const group of groups.filter(({ settings }) => settings.minSize > 0)) {
     const done = await update(client, group, { MinSize: 0 }, signal);

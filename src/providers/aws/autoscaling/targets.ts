@@ -8,12 +8,12 @@ import type { Problem } from '../../../model/problem.ts';
 import { answer } from '../problems.ts';
 import type { Group } from './groups.ts';
 
-/** Both calls take ten target groups at most (API reference). */
+/** Attach and detach each accept at most ten target groups (API reference). */
 const AT_ONCE = 10;
 
 /**
- * Makes a group register its instances with exactly those of `ours` that are in `wanted`. Target groups of others stay.
- * @param ours every target group of the cluster's balancer, also those that are about to go
+ * Attaches the group to `wanted` and detaches it from the rest of `ours`. Other target groups are left attached.
+ * @param ours all target groups of the cluster's load balancer, including those about to be deleted
  */
 export function setTargets(
   client: AutoScalingClient,

@@ -20,7 +20,7 @@ import { balancerOf, type DesiredBalancer, desiredBalancer, groupsOf, isOwn, tar
 
 /** Elastic Load Balancing's quota for one network load balancer. */
 const MAX_LISTENERS = 50;
-/** A change that failed is tried again after this time; a different change is tried at once. Our choice. */
+/** Delay before retrying a failed change. A different change is attempted immediately. */
 const AGAIN_MS = 600_000;
 
 export interface BalancerOptions {
@@ -31,11 +31,12 @@ export interface BalancerOptions {
 }
 
 /**
- * Keeps a cluster's network load balancer, in a CloudFormation stack of its own. Auto Scaling launches nothing for a
- * group with a target group that is gone. So groups are detached before target groups go, and attached after they came.
+ * Manages a cluster's network load balancer in its own CloudFormation stack. Auto Scaling cannot launch instances for a
+ * group that is attached to a deleted target group, so groups are detached before a target group is deleted, and
+ * attached after it is created.
  */
 export function createBalancer({ owner, cloudformation, autoscaling, clock }: BalancerOptions) {
-  /** Makes the groups register with the target groups that are there and stay. */
+  /** Attaches the Auto Scaling groups to the target groups that exist and will be retained. */
   async function attach(ref: ClusterRef, sweep: Sweep, stays: (name: string) => boolean, signal: AbortSignal): Answer {
     const there = targetsIn(balancerOf(ref, sweep));
     const ours = [...there.values()];
@@ -47,7 +48,7 @@ export function createBalancer({ owner, cloudformation, autoscaling, clock }: Ba
     return ok(undefined);
   }
 
-  /** Takes the balancer away. Succeeds when it is accepted, or there is none. */
+  /** Deletes the load balancer. Succeeds once the deletion is accepted, or if there is none. */
   async function close(ref: ClusterRef, sweep: Sweep, signal: AbortSignal): Answer {
     const stack = balancerOf(ref, sweep);
     if (!stack || !isOwn(stack, ref, owner) || answerTo(stack.status) === 'wait') return ok(undefined);
@@ -55,7 +56,7 @@ export function createBalancer({ owner, cloudformation, autoscaling, clock }: Ba
     return detached.ok ? removeStack(cloudformation, stack, signal) : detached;
   }
 
-  /** Why the same change failed a moment ago. Null: it did not. */
+  /** Returns the cause if the same change failed recently, otherwise null. */
   async function failureOf(desired: DesiredBalancer, stack: Stack, signal: AbortSignal): Promise<string | null> {
     if (!isUnmade(stack.status) && stack.status !== 'UPDATE_ROLLBACK_COMPLETE') return null;
     const failure = await lastFailure(cloudformation, stack.id, signal);
@@ -66,7 +67,7 @@ export function createBalancer({ owner, cloudformation, autoscaling, clock }: Ba
     return failure && isSame && clock.now() - failure.at < AGAIN_MS ? failure.cause : null;
   }
 
-  /** The VPC of a cluster never changes, so a stack that is there keeps the value. */
+  /** A cluster's VPC never changes, so an existing stack reuses its previous value. */
   async function networkOf({ cluster, spec }: ClusterRef, signal: AbortSignal): Promise<string> {
     const given = spec.spec.aws?.network.vpcId;
     if (given) return given;
@@ -78,7 +79,7 @@ export function createBalancer({ owner, cloudformation, autoscaling, clock }: Ba
   return {
     close,
 
-    /** Takes the one action that the balancer needs now, so that it leads `ports` to the nodes. */
+    /** Takes the next step toward forwarding `ports` to the nodes. */
     async follow(
       ref: ClusterRef,
       ports: readonly string[],
@@ -118,7 +119,7 @@ export function createBalancer({ owner, cloudformation, autoscaling, clock }: Ba
   };
 }
 
-/** In the order in which they are tried. */
+/** The variants of the stack, in the order to try them. */
 const variantsOf = (desired: DesiredBalancer): readonly DesiredStack[] =>
   desired.moved ? [desired, desired.moved] : [desired];
 

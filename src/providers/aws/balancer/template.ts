@@ -10,16 +10,19 @@ type Balancer = z.output<typeof awsBalancerSchema>;
 
 export interface Listener {
   readonly port: number;
-  /** Port of the nodes. */
+  /** Target port on the nodes. */
   readonly to: number;
   readonly protocol: 'TCP' | 'UDP' | 'TCP_UDP' | 'TLS';
   readonly certificate: string | null;
   readonly proxyProtocol: boolean;
-  /** The ports of services that it follows, as in `PortsView.open`. Empty: the document declares it. */
+  /**
+   * The published service ports that this listener forwards, as in `PortsView.open`. Empty if the cluster spec declares
+   * the listener.
+   */
   readonly follows: readonly string[];
 }
 
-/** Each port once. TCP and UDP of one port share a listener, since a balancer has only one of each number. */
+/** Returns one listener per port. A load balancer allows only one per port number, so TCP and UDP share it. */
 export function listenersOf({ listeners }: Balancer, followed: readonly string[]): readonly Listener[] {
   const all = new Map<number, Listener>();
   for (const { port, to, certificate, proxyProtocol } of listeners)
@@ -43,14 +46,14 @@ interface Around {
   readonly nodes: string;
 }
 
-/** Names of resources are made of what cannot change on them, so a change never replaces one in place. */
+/** Logical IDs are built from immutable properties, so an update never replaces a resource under the same ID. */
 const carried = ({ protocol }: Listener): string => (protocol === 'TLS' ? 'TCP' : protocol);
 const targetsName = (one: Listener): string =>
   `Targets${one.port}${carried(one).replace('_', '')}${one.to === one.port ? '' : `To${one.to}`}`;
 
-/** The DNS record that a balancer is made with. */
+/** Logical ID of the DNS record that the load balancer is created with. */
 export const FIRST_RECORD = 'Name';
-/** Any other one: the name and the zone of a record cannot change. */
+/** Logical ID of any later record. A record's name and zone are immutable. */
 export const recordName = ({ name, zoneId }: NonNullable<Balancer['dns']>): string =>
   `${FIRST_RECORD}${sha256(`${zoneId} ${name}`).slice(0, 10)}`;
 
@@ -78,7 +81,7 @@ export function balancerTemplate(
     Description: `The load balancer of the cluster ${cluster} of skep.`,
     Parameters: { VpcId: { Type: 'String' } },
     Resources: {
-      // Only the balancer has this group, and it takes connections only at its listeners.
+      // Only the load balancer uses this security group, and it accepts connections only on its listener ports.
       Outside: {
         Type: 'AWS::EC2::SecurityGroup',
         Properties: {
@@ -135,7 +138,8 @@ function targets(cluster: ClusterName, one: Listener) {
   const protocol = carried(one);
   const hasUdp = protocol !== 'TCP';
   const attributes = {
-    // Else a node that calls its own balancer hangs. For UDP, AWS always keeps the client's address.
+    // With client IP preservation, a node's connection to its own load balancer hangs (hairpinning). AWS always
+    // preserves the client IP for UDP.
     ...(!hasUdp && { 'preserve_client_ip.enabled': 'false' }),
     ...(one.proxyProtocol && { 'proxy_protocol_v2.enabled': 'true' }),
     'deregistration_delay.timeout_seconds': '60',
@@ -148,14 +152,17 @@ function targets(cluster: ClusterName, one: Listener) {
     TargetType: 'instance',
     HealthCheckProtocol: 'TCP',
     HealthCheckIntervalSeconds: 10,
-    // UDP cannot be asked. Every node of a swarm answers at this port.
+    // UDP cannot be health-checked, so use a TCP port that every swarm node listens on.
     ...(protocol === 'UDP' && { HealthCheckPort: '7946' }),
     TargetGroupAttributes: Object.entries(attributes).map(([Key, Value]) => ({ Key, Value })),
   };
   return [targetsName(one), { Type: 'AWS::ElasticLoadBalancingV2::TargetGroup', Properties }] as const;
 }
 
-/** Named by its port alone: TCP then becomes TLS in place, where a second listener of that port would fail. */
+/**
+ * The logical ID contains only the port, so that TCP changes to TLS in place. Creating a second listener on that port
+ * would fail.
+ */
 function listener(one: Listener) {
   const Properties = {
     LoadBalancerArn: ref('Balancer'),

@@ -9,9 +9,9 @@ import { balancerStack, baseStack, poolOf, poolStack, TAG, tagsOf, targetsPrefix
 import type { Sweep } from '../sweeps.ts';
 import { balancerTemplate, FIRST_RECORD, type Listener, listenersOf, recordName } from './template.ts';
 
-/** What exists of a cluster's balancer, and what it should be. Pure. */
+/** Pure functions for the observed and desired state of a cluster's load balancer. */
 
-/** Null: there is none, or only as a plan. */
+/** Null if the stack does not exist or is still in review. */
 export function balancerOf({ cluster }: ClusterRef, { stacks }: Sweep): Stack | null {
   const stack = stacks.get(balancerStack(cluster));
   return stack && answerTo(stack.status) !== 'make' ? stack : null;
@@ -20,13 +20,13 @@ export function balancerOf({ cluster }: ClusterRef, { stacks }: Sweep): Stack | 
 export const isOwn = ({ tags }: Stack, { cluster }: ClusterRef, owner: string): boolean =>
   tags[TAG.owner] === owner && tags[TAG.cluster] === cluster;
 
-/** The balancer's target groups, by their names in its template. */
+/** The load balancer's target groups, keyed by logical ID. */
 export const targetsIn = (stack: Stack | null): ReadonlyMap<string, string> =>
   new Map(Object.entries(stack?.outputs ?? {}).filter(([key]) => key.startsWith('Targets')));
 
 /**
- * Those target groups of the cluster's balancer that are gone, or go with a stack that somebody deletes by hand, while
- * the group is still attached to them. Auto Scaling launches nothing for it then.
+ * The cluster's target groups that the group is still attached to, although they are deleted or their stack is being
+ * deleted manually. These block all launches.
  */
 export function lostTargets(ref: ClusterRef, sweep: Sweep, { targetGroups }: Group): readonly string[] {
   const stack = balancerOf(ref, sweep);
@@ -37,13 +37,16 @@ export function lostTargets(ref: ClusterRef, sweep: Sweep, { targetGroups }: Gro
 
 export interface DesiredBalancer extends DesiredStack {
   readonly listeners: readonly Listener[];
-  /** What it is to be where its first DNS record would be replaced: the same with another record. Null: it has none. */
+  /**
+   * The same stack with a new logical ID for the DNS record, for use if the first record would be replaced. Null if
+   * there is no such record.
+   */
   readonly moved: DesiredStack | null;
 }
 
 /**
- * @param followed the ports of services, as in `PortsView.open`
- * Null: the cluster needs no balancer, or its base stack does not say yet where one could be.
+ * Returns null if the cluster needs no load balancer, or if the base stack has no subnet outputs yet.
+ * @param followed the published service ports, as in `PortsView.open`
  */
 export function desiredBalancer(
   ref: ClusterRef,
@@ -55,7 +58,8 @@ export function desiredBalancer(
   const base = sweep.stacks.get(baseStack(ref.cluster));
   const { Subnets = '', WorkerSecurityGroups = '' } = base?.outputs ?? {};
   const listeners = declared ? listenersOf(declared, followed) : [];
-  // Without a port none is made. One that is there keeps its address while a stack is taken down and deployed again.
+  // Do not create a load balancer without ports. Retain an existing one, so that its address survives removing and
+  // redeploying a Docker stack.
   const there = balancerOf(ref, sweep);
   const isWanted = listeners.length > 0 || (declared?.follow && there !== null);
   if (!declared || !isWanted || Subnets === '') return null;
@@ -66,7 +70,7 @@ export function desiredBalancer(
     return {
       name: balancerStack(ref.cluster),
       template,
-      // The template is sent again when its hash differs.
+      // Resend the template when its hash changes.
       own: { url: null, stored: null },
       parameters: {},
       tags: { ...tagsOf(ref, owner), [TAG.template]: sha256(template).slice(0, 20) },
@@ -77,7 +81,7 @@ export function desiredBalancer(
   return moved && isMoved ? { ...moved, listeners, moved: null } : { ...withRecord(FIRST_RECORD), listeners, moved };
 }
 
-/** The groups of the cluster's pools, each with whether the balancer leads to it. */
+/** The Auto Scaling groups of the cluster's pools, and whether the load balancer should forward to each. */
 export function groupsOf(
   ref: ClusterRef,
   { groups, stacks }: Sweep,
@@ -91,7 +95,7 @@ export function groupsOf(
     .map((group) => ({ group, isLedTo: led.includes(group.name) }));
 }
 
-/** Undefined: the cluster has no balancer and wants none. */
+/** Undefined if the cluster has no load balancer and declares none. */
 export function viewPorts(ref: ClusterRef, sweep: Sweep, owner: string): PortsView | undefined {
   const { balancer } = ref.spec.spec.aws ?? {};
   const stack = balancerOf(ref, sweep);

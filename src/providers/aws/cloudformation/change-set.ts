@@ -18,35 +18,32 @@ import { describeChangeSet } from './held.ts';
 import { isOtherTemplate, parametersOfOther, templateInput } from './other-template.ts';
 import type { Stack } from './stacks.ts';
 
-/** CloudFormation has no error code for these, only these fixed sentences (its stand-ins use them too). */
+/** CloudFormation has no error code for an empty change, only these fixed messages. Its emulators use them too. */
 export const NO_CHANGES = /No updates are to be performed|didn't contain changes/;
 
 export interface ChangeSetOptions {
   readonly client: CloudFormationClient;
-  /** ARN of the role that CloudFormation works with. */
+  /** ARN of the CloudFormation service role. */
   readonly role: string;
   readonly term: number;
-  /** Added to the change set's name. Empty: this change set will be executed. */
+  /** Appended to the change set name. Empty for a change set that will be executed. */
   readonly suffix: string;
 }
 
-/**
- * What CloudFormation would change to make a stack as desired. A repeated call continues with the change set that
- * exists.
- */
+/** A change set that brings a stack to its desired state. Repeated calls reuse the existing change set. */
 export interface ChangeSet {
-  /** What is changed, for people. */
+  /** Describes the stack in messages. */
   readonly what: string;
-  /** `same`: there is nothing to change. */
+  /** Returns `same` if there is nothing to change. */
   create(): Answer<'made' | 'same'>;
   /** Returns the change set with all its changes. */
   describe(): Answer<DescribeChangeSetCommandOutput>;
   /**
-   * @param described the change set as it was checked
-   * @param keepsFailure resources that fail stay as they are, instead of being rolled back
+   * @param described the change set that was reviewed
+   * @param keepsFailure disables rollback, which preserves failed resources
    */
   execute(described: DescribeChangeSetCommandOutput, keepsFailure: boolean): Answer;
-  /** Why the change set could not be made. Ask before it is dropped. */
+  /** Explains why creating the change set failed. Call before `drop`. */
   reasons(described: DescribeChangeSetCommandOutput): Promise<string>;
   drop(): Answer;
 }
@@ -89,7 +86,7 @@ export function changeSetFor(
         } catch (error) {
           if (!(error instanceof Error)) throw error;
           if (NO_CHANGES.test(error.message)) return 'same' as const;
-          // The change set exists already, perhaps from a try whose answer was lost.
+          // The change set already exists, possibly from an attempt whose response was lost.
           if (error.name !== 'AlreadyExistsException') throw error;
         }
         return 'made' as const;
@@ -101,8 +98,7 @@ export function changeSetFor(
 
     execute: ({ ChangeSetId = '' }, keepsFailure) =>
       answer(what, signal, async () => {
-        // A change may be made again under the same name, but a stack refuses a token that it has seen
-        // (TokenAlreadyExists).
+        // A change can be repeated under the same name, but a stack rejects a reused token (TokenAlreadyExists).
         const ClientRequestToken = `${token}-${sha256(ChangeSetId).slice(0, 12)}`;
         // Always sent, since AWS documents true as the default.
         const how = { ClientRequestToken, DisableRollback: keepsFailure };
@@ -122,7 +118,7 @@ export function changeSetFor(
 const asParameters = (parameters: DesiredStack['parameters']): Parameter[] =>
   Object.entries(parameters).map(([ParameterKey, ParameterValue]) => ({ ParameterKey, ParameterValue }));
 
-/** All parameters of the stack's own template, so that none falls back to its default. */
+/** Lists every parameter of the stack's current template, so that none reverts to its default. */
 const changedParameters = (stack: Stack, desired: DesiredStack): Parameter[] =>
   Object.keys(stack.parameters).map((ParameterKey) => {
     const ParameterValue = desired.parameters[ParameterKey];
@@ -131,15 +127,15 @@ const changedParameters = (stack: Stack, desired: DesiredStack): Parameter[] =>
       : { ParameterKey, ParameterValue };
   });
 
-/** Limits: the number of reasons, the characters of each, and the pages that are read to find them. Our choice. */
+/** Limits on the number of failure reasons, the length of each, and the event pages to search. */
 const REASONS = 3;
 const LENGTH = 300;
 const PAGES = 5;
 
 /**
- * Why a change set could not be made. What CloudFormation found before it began, e.g. that a name is taken, is only in
- * its events. When these are empty or skep may not read them, the change set's own reason is returned.
- * @param changeSet its ARN: CloudFormation does not find the events by name
+ * Explains why creating a change set failed. Early validation errors, such as a name that is in use, appear only in the
+ * events. Falls back to the change set's status reason if there are no events or skep cannot read them.
+ * @param changeSet the ARN, because CloudFormation cannot look up events by change set name
  */
 async function reasonsOf(
   client: CloudFormationClient,
@@ -163,7 +159,7 @@ async function reasonsOf(
   return read.ok && reasons.size > 0 ? [...reasons].slice(0, REASONS).join('; ') : said;
 }
 
-/** Null: the event stops nothing, or gives no reason. */
+/** Null if the event is only a warning or has no reason. */
 function reasonIn(event: OperationEvent): string | null {
   const { LogicalResourceId, ResourceType, ValidationFailureMode, HookFailureMode } = event;
   const why = event.ValidationStatusReason ?? event.HookStatusReason ?? event.ResourceStatusReason;

@@ -10,22 +10,22 @@ import type { Stack } from './stacks.ts';
 export interface ChangeOptions {
   readonly client: CloudFormationClient;
   readonly clock: Clock;
-  /** ARN of the role that CloudFormation works with. */
+  /** ARN of the CloudFormation service role. */
   readonly role: string;
   readonly term: number;
-  /** Digests of held changes that may be made. */
+  /** Digests of the held changes that an operator has confirmed. */
   readonly confirmed: readonly string[];
 }
 
-/** CloudFormation takes a few seconds to work a change out. Our choice. */
+/** CloudFormation takes a few seconds to compute a change set. */
 const POLL_MS = 500;
-/** After this time the next look continues with the change set that it finds. Our choice. */
+/** After this timeout, the next reconciliation resumes with the existing change set. */
 const LIMIT_MS = 30_000;
 
 /**
- * Makes the stack, or changes it to what is desired, by a change set that skep checks before it is executed. Returns as
- * soon as CloudFormation accepted it; the next look shows the result. A change set that would take something away and
- * is not confirmed is not executed: `held`. A repeated call continues with the change set that exists.
+ * Creates or updates the stack through a change set, which is reviewed before execution. Returns as soon as
+ * CloudFormation accepts it; the next observation shows the result. Returns `held` instead of executing an unconfirmed
+ * destructive change. Repeated calls reuse the existing change set.
  */
 export async function changeStack(
   desired: DesiredStack,
@@ -52,7 +52,7 @@ export async function changeStack(
     if (Status !== 'CREATE_COMPLETE') continue;
     if (ExecutionStatus === 'EXECUTE_IN_PROGRESS') return ok(undefined);
     if (ExecutionStatus !== 'AVAILABLE') {
-      // The change set fits an older state of the stack, or was executed. The next look makes a new one.
+      // The change set is obsolete or was already executed. The next reconciliation creates a new one.
       const dropped = await set.drop();
       return dropped.ok ? fail({ kind: 'conflict', what }) : dropped;
     }

@@ -3,13 +3,13 @@ import { keepQuietAboutNode } from '../node-support.ts';
 import { requestHandler } from '../request-handler.ts';
 import type { Identity } from '../role.ts';
 
-/** CloudFormation answers within 1 s as a rule, a page of many stacks within 3 s. Our choice. */
+/** CloudFormation usually responds within 1 s, or 3 s for a large page of stacks. */
 const REQUEST_MS = 10_000;
 const CONNECT_MS = 1_000;
-/** CloudFormation throttles early; the SDK waits between its tries. */
+/** CloudFormation has low rate limits. The SDK backs off between attempts. */
 const ATTEMPTS = 5;
 
-/** The SDK finds region, credentials and endpoint (also `AWS_ENDPOINT_URL_CLOUDFORMATION`) by its own rules. */
+/** Uses the SDK's default region, credentials and endpoint, including `AWS_ENDPOINT_URL_CLOUDFORMATION`. */
 export function createCloudFormation(identity: Identity = {}): CloudFormationClient {
   keepQuietAboutNode();
   return new CloudFormationClient({

@@ -2,32 +2,31 @@ import { canonicalJson, sha256 } from '../../../model/hash.ts';
 import { digestTag } from '../names.ts';
 import type { Stack } from './stacks.ts';
 
-/** What a stack should be. */
 export interface DesiredStack {
   readonly name: string;
   /**
-   * The template that the stack is made from. The stack keeps it for life, even when later versions of skep bring
+   * The template to create the stack from. The stack retains it permanently, even if a later skep release ships
    * another.
    */
   readonly template: string;
   readonly parameters: Readonly<Record<string, string>>;
-  /** Keyed digests of the secret parameters; the stack's tags hold them too. Absent: there are none. */
+  /** Keyed digests of the secret parameters, also stored in the stack's tags. Undefined if there are none. */
   readonly digests?: Readonly<Record<string, string>>;
   /** The stack has secret values that skep could not read. */
   readonly isUnread?: boolean;
   readonly tags: Readonly<Record<string, string>>;
-  /** Why the stack cannot be as the document says; null or absent: it can. */
+  /** Why the stack cannot match the cluster spec. Null or undefined if it can. */
   readonly fault?: string | null;
-  /** What fails stays as it is, so that it can be examined. Absent: CloudFormation rolls it back. */
+  /** Preserves failed resources for debugging. By default, CloudFormation rolls them back. */
   readonly keepsFailure?: boolean;
-  /** Set when the template is the user's own. skep sends it again when it changes. */
+  /** Set for a custom template, which skep resends whenever it changes. */
   readonly own?: OwnTemplate;
 }
 
 interface OwnTemplate {
-  /** CloudFormation fetches the template from here; null: skep sends the text. */
+  /** The URL that CloudFormation fetches the template from. Null to send the template inline. */
   readonly url: string | null;
-  /** Where skep stores the template first, so that `url` finds it; null: it is there already. */
+  /** The S3 object to upload the template to, which `url` points at. Null if no upload is needed. */
   readonly stored: { readonly bucket: string; readonly key: string } | null;
 }
 
@@ -35,8 +34,8 @@ interface OwnTemplate {
 const HIDDEN = '****';
 
 /**
- * Whether a parameter of a stack is as desired, as far as skep can tell. A hidden value is compared by the digest of the
- * value that CloudFormation last accepted.
+ * Whether a stack parameter has its desired value, as far as skep can tell. A masked value is compared by the digest of
+ * the value that CloudFormation last accepted.
  */
 export function isAsDesired(stack: Stack, { parameters, digests = {} }: DesiredStack, key: string): boolean {
   const [there, digest] = [stack.parameters[key], digests[key]];
@@ -44,9 +43,7 @@ export function isAsDesired(stack: Stack, { parameters, digests = {} }: DesiredS
   return stack.tags[digestTag(key)] === digest && (there === HIDDEN || there === parameters[key]);
 }
 
-/**
- * How a stack differs from what it should be, for people. Parameters that the stack's own template lacks are ignored.
- */
+/** Describes how a stack differs from its desired state. Ignores parameters that the stack's current template lacks. */
 export function differencesFrom(stack: Stack, desired: DesiredStack): readonly string[] {
   const { parameters, digests = {} } = desired;
   const sourced = Object.keys(digests).filter((key) => key in stack.parameters);
@@ -73,11 +70,11 @@ export function differencesFrom(stack: Stack, desired: DesiredStack): readonly s
 }
 
 /**
- * Names the change that makes `stack` as desired. The same change always has the same name. CloudFormation keeps it as
- * the change set's name, and with every event that results from it.
+ * Returns a deterministic name for the change that brings `stack` to its desired state. CloudFormation stores it as the
+ * change set name and on every resulting event.
  */
 export function changeName({ parameters, digests = {}, tags }: DesiredStack, stack: Stack | null): string {
-  // Secret values stay out of the name: they could be guessed from it.
+  // Exclude secret values, which could be guessed from the hash.
   const hidden = Object.fromEntries(
     Object.keys(digests).flatMap((key) => (stack?.parameters[key] ? [[key, HIDDEN]] : [])),
   );

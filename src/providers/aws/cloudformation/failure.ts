@@ -3,20 +3,17 @@ import type { Stack } from './stacks.ts';
 
 /** How the last operation on a stack failed. */
 export interface Failure {
-  /**
-   * The first failure, in CloudFormation's words. Later failures only follow from it: CloudFormation cancels the rest
-   * or rolls it back.
-   */
+  /** CloudFormation's message for the first failure. Later failures result from cancellation or rollback. */
   readonly cause: string;
-  /** The resource's name in the template; null: the stack itself failed. */
+  /** The resource's logical ID. Null if the stack itself failed. */
   readonly resource: string | null;
-  /** When it failed, ms since the epoch. */
+  /** Time of the failure, in ms since the epoch. */
   readonly at: number;
-  /** The token that was given when the operation began; null: none. */
+  /** The operation's client request token, if any. */
   readonly token: string | null;
 }
 
-/** How many pages of a hundred events are read. An operation of skep has fewer than sixty. */
+/** A page has 100 events. An operation started by skep produces fewer than 60. */
 const PAGES = 5;
 const BEGINNINGS: ReadonlySet<string> = new Set([
   'CREATE_IN_PROGRESS',
@@ -28,8 +25,8 @@ const BEGINNINGS: ReadonlySet<string> = new Set([
 const WITH_WAY_BACK: ReadonlySet<string> = new Set([...BEGINNINGS, 'UPDATE_ROLLBACK_IN_PROGRESS']);
 
 /**
- * The first failure of the last operation; null: nothing failed in it. When a deletion is tried again, this is the
- * failure of the try before, until something fails anew. Rejects with what the SDK throws.
+ * Returns the first failure of the last operation, or null if nothing failed. While a deletion is being retried,
+ * returns the previous attempt's failure until a new one occurs. Rejects with SDK errors.
  */
 export async function lastFailure(
   client: CloudFormationClient,
@@ -44,7 +41,7 @@ export async function lastFailure(
     const input = { StackName: stackId, ...(NextToken ? { NextToken } : {}) };
     const answered = await client.send(new DescribeStackEventsCommand(input), { abortSignal: signal });
     for (const event of answered.StackEvents ?? []) {
-      // The latest come first.
+      // Events are sorted newest first.
       const { ResourceStatus = '' } = event;
       if (isDeletionBegun && first === null && ResourceStatus !== 'DELETE_FAILED') return null;
       if (ResourceStatus.endsWith('_FAILED')) first = event;
@@ -59,8 +56,8 @@ export async function lastFailure(
 }
 
 /**
- * What stops a stack that only a person can repair. Where the way back failed, that is what counts, and not the failure
- * that led to it. Rejects with what the SDK throws.
+ * Returns the failure that blocks a stack which needs manual repair. After a failed rollback, this is the rollback's
+ * failure, not the one that triggered it. Rejects with SDK errors.
  */
 export const stoppedBy = (
   client: CloudFormationClient,
@@ -69,7 +66,7 @@ export const stoppedBy = (
 ): Promise<Failure | null> =>
   lastFailure(client, id, signal, status === 'UPDATE_ROLLBACK_FAILED' ? WITH_WAY_BACK : BEGINNINGS);
 
-/** @param failure as `stoppedBy` answers it */
+/** @param failure the result of `stoppedBy` */
 export const describeFailed = ({ status }: Stack, failure: Failure | null): string =>
   failure ? `it is ${status}: ${failure.cause}` : `it is ${status}`;
 

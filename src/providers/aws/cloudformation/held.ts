@@ -11,13 +11,11 @@ import type { StackAnswer } from './stack-status.ts';
 import type { Stack } from './stacks.ts';
 
 /**
- * A held change is a change set that would take away what cannot be made again. It stays in CloudFormation, not
- * executed, until an operator confirms it.
+ * A held change is a change set that would destroy something irreplaceable. It stays in CloudFormation, unexecuted,
+ * until an operator confirms it.
  */
 
-/**
- * What is lost with a resource, for people. These AWS resource types hold something that no template can make again.
- */
+/** Resource types with state that a template cannot recreate, and a description of what is lost. */
 const LOSSES: readonly (readonly [RegExp, string])[] = [
   [/^AWS::AutoScaling::AutoScalingGroup$/, 'its machines, which are not drained'],
   [/^AWS::EC2::(VPC|Subnet)$/, 'the machines in it'],
@@ -31,13 +29,10 @@ const LOSSES: readonly (readonly [RegExp, string])[] = [
 const lossOf = ({ ResourceType = '' }: ResourceChange): string | null =>
   LOSSES.find(([type]) => type.test(ResourceType))?.[1] ?? null;
 
-/** CloudFormation also says `Conditional` for resources that only refer to a resource which changes in place. */
+/** CloudFormation also reports `Conditional` for resources that only reference a resource which is updated in place. */
 const REFERRING: readonly (string | undefined)[] = ['ResourceReference', 'ResourceAttribute'];
 
-/**
- * The properties whose change replaces the resource. When CloudFormation cannot tell yet, these are the properties that
- * change themselves.
- */
+/** The properties that force replacement. For a conditional replacement, only the properties that change directly. */
 const replacingIn = ({ Replacement, Details = [] }: ResourceChange): readonly string[] =>
   Details.flatMap(({ Target: { RequiresRecreation, Name } = {}, ChangeSource }) => {
     const isMeant =
@@ -48,8 +43,8 @@ const replacingIn = ({ Replacement, Details = [] }: ResourceChange): readonly st
   });
 
 /**
- * Whether the change replaces the resource. A possible replacement counts only in a user's own template: in skep's own
- * templates, a group that gets other subnets is known to stay, with its machines.
+ * Whether the change replaces the resource. A conditional replacement counts only for custom templates: in the built-in
+ * ones, changing a group's subnets is known to preserve the group and its instances.
  */
 const isReplaced = (change: ResourceChange, { own }: DesiredStack): boolean =>
   change.Replacement === 'True' ||
@@ -58,15 +53,15 @@ const isReplaced = (change: ResourceChange, { own }: DesiredStack): boolean =>
 const MADE_FROM = ['AWS::AutoScaling::LaunchConfiguration', 'AWS::EC2::LaunchTemplate'];
 
 /**
- * Whether the change affects what machines are made from. A group's update policy would then replace machines without
- * draining them. Changes of tags alone do not count.
+ * Whether the change affects a launch template or launch configuration. A group's update policy would then replace
+ * instances without draining them. Tag-only changes do not count.
  */
 export const isLaunch = ({ Action, ResourceType = '', Scope = ['Properties'] }: ResourceChange): boolean =>
   Action !== 'Add' && MADE_FROM.includes(ResourceType) && Scope.includes('Properties');
 
 /**
- * What a change would take away, one clause for each resource; empty: nothing. For a user's own template this includes
- * resources that the template no longer has, and changes of what machines are made from.
+ * Describes the destructive effects of a change, one clause per resource. For a custom template, this includes removed
+ * resources and launch template changes.
  */
 export function takenBy({ Changes }: DescribeChangeSetCommandOutput, desired: DesiredStack): readonly string[] {
   return (Changes ?? []).flatMap(({ ResourceChange: change }) => {
@@ -94,8 +89,8 @@ const keptOf = ({ PolicyAction }: ResourceChange, loss: string | null): string =
   PolicyAction?.endsWith('Retain') ? 'nothing, the old one is kept and no longer used' : (loss ?? 'what it holds');
 
 /**
- * Whether the change replaces anything. CloudFormation does not replace resources in an operation that is not rolled
- * back ("Stack failure options": no immutable updates).
+ * Whether the change replaces any resource. CloudFormation does not replace resources while rollback is disabled
+ * ("Stack failure options": no immutable updates).
  */
 export const replaces = ({ Changes }: DescribeChangeSetCommandOutput, desired: DesiredStack): boolean =>
   (Changes ?? []).some(({ ResourceChange }) => ResourceChange !== undefined && isReplaced(ResourceChange, desired));
@@ -108,7 +103,7 @@ function digestOf({ ChangeSetId, Changes }: DescribeChangeSetCommandOutput): str
   return sha256(canonicalJson({ ChangeSetId, all: all.sort() })).slice(0, 12);
 }
 
-/** Null: the change takes nothing away. */
+/** Null if the change is not destructive. */
 export function heldIn(
   described: DescribeChangeSetCommandOutput,
   desired: DesiredStack,
@@ -124,16 +119,16 @@ export function heldIn(
   };
 }
 
-/** A stack, what it should be, and how it differs. */
+/** A stack, its desired state, and the differences. */
 interface Differing {
   readonly desired: DesiredStack | null;
   readonly stack: Stack | null;
   readonly answer: StackAnswer;
-  /** What a change of the stack would correct now. */
+  /** The differences that a stack update would correct now. */
   readonly changes: readonly string[];
 }
 
-/** Reads from CloudFormation the held change of this stack; null: there is none. Rejects with what the SDK throws. */
+/** Fetches the stack's held change from CloudFormation, or null if there is none. Rejects with SDK errors. */
 export async function findHeld(
   client: CloudFormationClient,
   { desired, stack, answer, changes }: Differing,
@@ -154,7 +149,7 @@ export async function findHeld(
   }
 }
 
-/** Reads the change set with all pages of its changes. Rejects with what the SDK throws. */
+/** Reads the change set, including all pages of changes. Rejects with SDK errors. */
 export async function describeChangeSet(
   client: CloudFormationClient,
   { name: ChangeSetName, stack: StackName }: { readonly name: string; readonly stack: string },

@@ -3,7 +3,7 @@ import { TAG } from '../names.ts';
 import { type DesiredStack, isAsDesired } from './desired-stack.ts';
 import type { Stack } from './stacks.ts';
 
-/** Whether the user's own template has changed since the stack was made from it. */
+/** Whether the custom template differs from the one that the stack was deployed with. */
 export const isOtherTemplate = (stack: Stack, { own, tags }: DesiredStack): boolean =>
   own !== undefined && stack.tags[TAG.template] !== tags[TAG.template];
 
@@ -11,8 +11,8 @@ export const templateInput = ({ template, own }: DesiredStack) =>
   own?.url ? { TemplateURL: own.url } : { TemplateBody: template };
 
 /**
- * All parameters of the new template: the desired value, else the stack's present value, else the template's default.
- * Rejects with what the SDK throws.
+ * Returns the new template's parameters. Each gets the desired value, else the stack's current value, else the
+ * template's default. Rejects with SDK errors.
  */
 export async function parametersOfOther(
   client: CloudFormationClient,

@@ -9,8 +9,8 @@ import { answer } from '../problems.ts';
 import type { Stack } from './stacks.ts';
 
 /**
- * Begins to delete a stack in any state. skep names the stack by its ARN, so a repeated call cannot delete a later
- * stack with the same name. It sends no token, since the stack would refuse one that it has seen (TokenAlreadyExists).
+ * Starts deleting a stack in any state. Uses the ARN, so that a retry cannot delete a newer stack with the same name.
+ * Sends no token, because the stack would reject a reused one (TokenAlreadyExists).
  */
 export function removeStack(
   client: CloudFormationClient,

@@ -3,19 +3,18 @@ import { AWS_CLI } from '../../../model/commands.ts';
 import { isPoolStack } from '../names.ts';
 
 /**
- * What skep does about a stack that is declared. A stack that is no longer declared is deleted, unless the answer is
- * `wait`.
- * `make`: the stack does not exist, or only as a plan;
- * `change`: the stack is at rest; skep changes it when it is not as declared;
- * `wait`: CloudFormation works on it and accepts nothing else meanwhile;
- * `recreate`: the stack was never completely made and carries no machine, so skep deletes it and makes it again;
- * `person`: only a person can decide how to go on.
+ * The action for a declared stack. A stack that is no longer declared is deleted, unless the action is `wait`.
+ * - `make`: the stack does not exist or is still in review.
+ * - `change`: the stack is stable, and is updated if it differs from the spec.
+ * - `wait`: an operation is in progress, and CloudFormation accepts no other.
+ * - `recreate`: creation failed and the stack has no machines, so skep deletes and recreates it.
+ * - `person`: an operator must intervene.
  */
 export type StackAnswer = 'make' | 'change' | 'wait' | 'recreate' | 'person';
 
 /**
- * Every state that CloudFormation has (AWS CloudFormation User Guide, "Stack status codes"). Termination protection is
- * not a state and changes no answer: `removeStack` turns it off first.
+ * Covers every stack status (AWS CloudFormation User Guide, "Stack status codes"). Termination protection does not
+ * affect the action, because `removeStack` disables it first.
  */
 export const STACK_ANSWERS: Readonly<Record<StackStatus, StackAnswer>> = {
   REVIEW_IN_PROGRESS: 'make',
@@ -48,18 +47,18 @@ export const STACK_ANSWERS: Readonly<Record<StackStatus, StackAnswer>> = {
 };
 
 /**
- * A state that this version of skep does not know is left to a person.
- * @param keepsFailure what could not be made stays, so that it can be examined
+ * An unknown status requires an operator.
+ * @param keepsFailure failed resources are preserved for debugging
  */
 export const answerTo = (status: StackStatus, keepsFailure = false): StackAnswer =>
   keepsFailure && status === 'CREATE_FAILED' ? 'person' : (STACK_ANSWERS[status] ?? 'person');
 
-/** The stack was never completely made. Nothing uses what is in it, and skep deletes it with the stack. */
+/** Whether creating the stack failed. Its resources are unused, so skep deletes them with the stack. */
 export const isUnmade = (status: StackStatus): boolean => STACK_ANSWERS[status] === 'recreate';
 
 /**
- * What a person can do about a stack in a state that skep leaves alone.
- * @param resource what stops it, by its name in the template
+ * Returns the remediation for a stack that needs manual intervention.
+ * @param resource logical ID of the blocking resource
  */
 export function releaseOf(status: StackStatus, stack: string, resource?: string | null): string {
   switch (status) {
@@ -72,7 +71,7 @@ export function releaseOf(status: StackStatus, stack: string, resource?: string 
     case 'CREATE_FAILED':
       return `${AWS_CLI.deleteStack(stack)}, then skep makes it again; or set onStackFailure: Rollback`;
     case 'DELETE_FAILED':
-      // CloudFormation waits in vain for machines that are protected from scale-in.
+      // CloudFormation times out waiting for instances with scale-in protection.
       return isPoolStack(stack)
         ? `${AWS_CLI.deleteGroup(stack)}, which ends its machines, then ${AWS_CLI.deleteStack(stack)}`
         : `${AWS_CLI.deleteStack(stack)}, which ends its machines`;

@@ -8,17 +8,17 @@ import {
 /** A stack as CloudFormation describes it. */
 export interface Stack {
   readonly name: string;
-  /** Its ARN. It differs for each stack that ever had this name. */
+  /** The stack's ARN, which is unique even if the name is reused. */
   readonly id: string;
   readonly status: StackStatus;
   readonly parameters: Readonly<Record<string, string>>;
   readonly outputs: Readonly<Record<string, string>>;
   readonly tags: Readonly<Record<string, string>>;
-  /** CloudFormation does not delete the stack before this protection is off. */
+  /** Whether termination protection is enabled. */
   readonly isProtected: boolean;
 }
 
-/** All existing stacks of the account and region, by name. CloudFormation returns up to 100 a page. */
+/** Lists the stacks of the account and region, keyed by name. CloudFormation returns up to 100 per page. */
 export async function listStacks(
   client: CloudFormationClient,
   signal: AbortSignal,

@@ -5,13 +5,10 @@ import type { Stack } from '../cloudformation/stacks.ts';
 import type { PoolGroup } from '../stacks/pool-groups.ts';
 import type { BoundPool } from './own-stack.ts';
 
-/**
- * DescribeStackResources returns at most this many resources of a stack (API reference). It also returns any other
- * resource when asked for it by name.
- */
+/** DescribeStackResources lists at most this many resources (API reference). Others must be requested by logical ID. */
 const TOLD = 100;
 
-/** Finds the groups of a stack by their logical names. It asks CloudFormation again only when the stack has changed. */
+/** Finds a stack's Auto Scaling groups by logical ID. The ID lookup is cached until the stack changes. */
 export function createBoundGroups(cloudformation: CloudFormationClient, autoscaling: AutoScalingClient) {
   const known = new Map<string, { readonly asked: string; readonly names: ReadonlyMap<string, string> }>();
 
@@ -37,7 +34,7 @@ export function createBoundGroups(cloudformation: CloudFormationClient, autoscal
     return names;
   }
 
-  /** Returns the groups that the stack has. Rejects with what the SDK throws. */
+  /** Returns the groups that exist in the stack. Rejects with SDK errors. */
   return async (stack: Stack, pools: readonly BoundPool[], signal: AbortSignal): Promise<readonly PoolGroup[]> => {
     const wanted = pools.map(({ group }) => group);
     const names = await namesIn(stack, wanted, signal);

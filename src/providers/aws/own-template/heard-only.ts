@@ -3,8 +3,8 @@ import type { Swarm } from '../../provider.ts';
 import { hasOwnTemplate } from './own-stack.ts';
 
 /**
- * Where no agent has ever reported, skep cannot tell whether a swarm exists, so this look fails instead of answering
- * "none".
+ * If no agent has ever reported, skep cannot tell whether a swarm exists, so observing fails instead of returning "no
+ * swarm".
  */
 export const heardOnly = (swarm: Swarm): Swarm => ({
   ...swarm,

@@ -7,13 +7,13 @@ import type { DesiredStack } from '../cloudformation/desired-stack.ts';
 import { baseStack, TAG, tagsOf } from '../names.ts';
 import type { ParameterValues } from './parameter-values.ts';
 
-/** Whether the user's own template makes the cluster, instead of skep's. */
+/** Whether the cluster uses a custom template instead of the built-in ones. */
 export const hasOwnTemplate = ({ spec }: SwarmRef): boolean => spec?.spec.aws?.template != null;
 
-/** A pool that is bound to a group of the user's own template. */
+/** A pool that is bound to an Auto Scaling group in a custom template. */
 export interface BoundPool {
   readonly pool: string;
-  /** Its logical name in the template. */
+  /** The group's logical ID. */
   readonly group: string;
   readonly countParameter: string;
   /** The declared number of machines. */
@@ -30,11 +30,10 @@ export function boundPools({ spec }: ClusterRef): readonly BoundPool[] {
 }
 
 /**
- * What the one stack of a cluster with a user's own template should be. skep sends the template again when it has
- * changed.
- * @param counts the values of the pools' parameters, by pool
+ * The desired state of the single stack of a cluster with a custom template. The template is resent when it changes.
+ * @param counts the values of the count parameters, by pool
  * @param values the values of the other parameters
- * @param specs the specs directory, absolute
+ * @param specs absolute path of the specs directory
  */
 export function ownStack(
   ref: ClusterRef,
@@ -66,10 +65,10 @@ export function ownStack(
   };
 }
 
-/** The address that Amazon S3 gives to an object of a bucket. */
+/** The URL of an S3 object. */
 const urlOf = ({ bucket, key }: { readonly bucket: string; readonly key: string }, region: string): string =>
   `https://${bucket}.s3.${region}.${domainOf(region)}/${key}`;
 
-/** China and the European Sovereign Cloud have domains of their own (botocore's partitions.json). */
+/** China and the European Sovereign Cloud have their own domains (botocore's partitions.json). */
 const domainOf = (region: string): string =>
   region.startsWith('cn-') ? 'amazonaws.com.cn' : region.startsWith('eusc-') ? 'amazonaws.eu' : 'amazonaws.com';

@@ -10,24 +10,24 @@ import { digestTag } from '../names.ts';
 
 type Texts = Readonly<Record<string, string>>;
 
-/** What the parameters of a user's own template should be, without the counts of pools. */
+/** The desired parameters of a custom template, excluding pool counts. */
 export interface ParameterValues {
   readonly values: Texts;
   /**
-   * Keyed digests of the values that come from a source. They show whether a value changed, and nothing else without
-   * the key.
+   * Keyed digests of the values that come from a file or variable. Without the key, they reveal only whether a value
+   * changed.
    */
   readonly digests: Texts;
   /** Tags that hold these digests on the stack. */
   readonly tags: Texts;
   /** Some sources were not read. */
   readonly isUnread: boolean;
-  /** Why a source cannot be read, for people. */
+  /** An error message for each unreadable source. */
   readonly wrong: readonly string[];
 }
 
 export interface ValuesOptions extends SourceOptions {
-  /** Takes the key that the digests of this cluster are made with. */
+  /** Gets or creates the cluster's digest key. */
   readonly digestKey: (
     at: Pick<ClusterRef, 'cluster'> & { readonly term: number },
     signal: AbortSignal,
@@ -35,10 +35,10 @@ export interface ValuesOptions extends SourceOptions {
 }
 
 /**
- * Reads the values of a user's own template. Only a controller that writes reads the sources, and only for a cluster
- * that stays: `skep plan` may run where the sources are missing, and a deletion needs none. In these cases the
- * parameters keep their values.
- * @param there the present tags of the stack
+ * Resolves the parameters of a custom template. Sources are read only by a controller with a term, and not during
+ * deletion: `skep plan` may run without access to them, and a deletion does not need them. In those cases the
+ * parameters retain their values.
+ * @param there the stack's current tags
  */
 export async function parameterValues(
   { cluster, spec, path, term, isGoing = false }: ClusterRef,
@@ -79,19 +79,19 @@ const digestOf = (key: string, name: string, value: string): string =>
     .slice(0, 32);
 
 export interface SourceOptions {
-  /** The specs directory, absolute. */
+  /** Absolute path of the specs directory. */
   readonly specs: string;
-  /** Reads a variable of the environment that skep was started in. */
+  /** Reads an environment variable of the skep process. */
   readonly variable: (name: string) => string | undefined;
 }
 
-/** A character has at most four bytes in UTF-8; two more are for the end of the line. */
+/** Up to four bytes per UTF-8 character, plus two for a trailing CRLF. */
 const MAX_BYTES = MAX_VALUE * 4 + 2;
 
 /**
- * Reads the value of a parameter from the source that the document names, without a file's last line end; else returns
- * why not, for people. An empty source is refused, since a file is empty for a moment while it is written.
- * @param from the file of the document: relative to the specs directory, or absolute
+ * Reads a parameter value from a file or environment variable, or returns an error message. Strips a file's trailing
+ * newline. Rejects an empty source, because a file is briefly empty while it is being written.
+ * @param from path of the cluster spec, absolute or relative to the specs directory
  */
 export async function readSource(
   { fromEnv, fromFile = '' }: ParameterSource,
@@ -113,7 +113,7 @@ type Unread = { readonly why: string };
 
 async function readText(path: string): Promise<string | Unread> {
   const found = await stat(path);
-  // Reading a pipe or a device might never end.
+  // Reading a pipe or device could block forever.
   if (!found.isFile()) return { why: 'is not a regular file' };
   if (found.size > MAX_BYTES) return { why: `is longer than ${MAX_VALUE} characters` };
   const bytes = await readFile(path);

@@ -5,9 +5,9 @@ import { type BoundPool, boundPools, ownStack } from './own-stack.ts';
 import type { ParameterValues } from './parameter-values.ts';
 
 /**
- * The one stack of a cluster whose template is the user's own.
- * @param there undefined: the stack does not exist yet
- * @param hasAgent at least one machine has reported; otherwise skep cannot drain any
+ * Plans the single stack of a cluster with a custom template.
+ * @param there undefined if the stack does not exist yet
+ * @param hasAgent whether any machine has reported. If not, skep cannot drain machines
  */
 export function planOwnStack(
   ref: ClusterRef,
@@ -25,8 +25,8 @@ export function planOwnStack(
 }
 
 /**
- * What the parameter of a pool should say: the declared number. While surplus machines exist and agents can drain them,
- * the parameter keeps its present value; otherwise Auto Scaling would choose which machines go.
+ * The desired value of a pool's count parameter, normally the declared count. While agents can drain surplus machines,
+ * the current value is retained so that Auto Scaling does not choose which to terminate.
  */
 function countOf(
   { pool, count, countParameter }: BoundPool,

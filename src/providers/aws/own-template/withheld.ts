@@ -4,19 +4,16 @@ import type { DesiredStack } from '../cloudformation/desired-stack.ts';
 import type { Stack } from '../cloudformation/stacks.ts';
 import { digestTag } from '../names.ts';
 
-/** AWS's messages may repeat the value of a parameter, whole or cut off, e.g. a password that a database refuses. */
+/** AWS error messages may contain all or part of a parameter value, such as a password that a database rejected. */
 
-/** This many characters of a value in a row already reveal it. Our choice. */
+/** This many consecutive characters of a secret count as a leak. */
 const WINDOW = 8;
 
-/** The secret values of a stack; null: skep does not know all of them, so any message may contain one. */
+/** The stack's secret values. Null if some are unknown, in which case any message may contain one. */
 export const secretsOf = ({ parameters, digests = {}, isUnread = false }: DesiredStack): Secrets =>
   isUnread ? null : Object.keys(digests).map((name) => parameters[name] ?? '');
 
-/**
- * AWS's message about an existing stack, if it may be shown. The message may be older than the present values of the
- * sources.
- */
+/** Redacts an AWS message about an existing stack if necessary. The message may predate the current secret values. */
 export function tellable(words: string, desired: DesiredStack | null, { tags }: Stack): string {
   if (desired === null) return words;
   const isNow = Object.entries(desired.digests ?? {}).every(([name, digest]) => tags[digestTag(name)] === digest);
@@ -25,10 +22,7 @@ export function tellable(words: string, desired: DesiredStack | null, { tags }: 
 
 type Secrets = readonly string[] | null;
 
-/**
- * Returns the text for people. If it may contain a secret value, a note takes its place that says where to find the
- * text.
- */
+/** Returns the text or, if it may contain a secret, a placeholder that says where to find the original. */
 export const withheld = (text: string, values: Secrets): string =>
   values === null || values.some((value) => mentions(oneLine(text), oneLine(value)))
     ? "AWS's words may repeat a parameter whose value comes from a variable or a file, so only the events of the stack show them"

@@ -9,24 +9,20 @@ import { requestHandler } from '../request-handler.ts';
 import type { Identity } from '../role.ts';
 
 /**
- * Templates that are too long to be sent. skep puts them into a bucket of the user, and CloudFormation fetches them
- * there.
+ * Templates that are too large to send inline. skep uploads them to the user's S3 bucket for CloudFormation to fetch.
  */
 export interface StoredTemplates {
-  /**
-   * Puts the template of a stack where its URL says, unless its stack is already made from it. Repeating this changes
-   * nothing, since the object is named by its content.
-   */
+  /** Uploads the template unless the stack already uses it. Idempotent, because the object is content-addressed. */
   put(desired: DesiredStack, stack: Stack | null, signal: AbortSignal): Promise<Result<void, Problem>>;
   close(): void;
 }
 
-/** For at most one megabyte over a slow line. Our choice. */
+/** Allows for up to 1 MB over a slow connection. */
 const REQUEST_MS = 30_000;
 
 /**
- * The SDK finds region, credentials and endpoint (also `AWS_ENDPOINT_URL_S3`) by its own rules. The bucket's own
- * settings decide the encryption.
+ * Uses the SDK's default region, credentials and endpoint, including `AWS_ENDPOINT_URL_S3`. The bucket's settings
+ * determine encryption.
  */
 export function createStoredTemplates(identity: Identity = {}): StoredTemplates {
   let client: Promise<S3Client> | null = null;
@@ -44,7 +40,7 @@ export function createStoredTemplates(identity: Identity = {}): StoredTemplates 
       const at = desired.own?.stored;
       if (!at || (stack !== null && !isOtherTemplate(stack, desired))) return ok(undefined);
       return answer(`the bucket ${at.bucket}`, signal, async () => {
-        // Loaded only when needed: few templates are that long.
+        // Imported lazily, because few templates are this large.
         const { PutObjectCommand } = await import('@aws-sdk/client-s3');
         client ??= createClient();
         const put = new PutObjectCommand({

@@ -9,21 +9,21 @@ import { baseStack, poolStack, tagsOf } from '../names.ts';
 import type { DesiredImage } from '../ssm/images.ts';
 
 /**
- * What the stacks of a cluster should be, according to its spec. skep passes values as parameters; no stack reads
- * another.
+ * Computes a cluster's desired stacks from its spec. Values are passed as parameters, so there are no cross-stack
+ * references.
  */
 
-/** Seven managers or a thousand workers, and the same number again while they are replaced. */
+/** Seven managers or 1000 workers, doubled to allow for replacements. */
 const MAX_SIZE = { manager: '14', worker: '2000' } as const;
 
 export interface StackOptions {
   readonly owner: string;
   readonly table: string;
-  /** ARN of the policy that limits the roles of nodes. Absent: the account was set up before this policy existed. */
+  /** ARN of the permissions boundary for node roles. Undefined if the account was set up before that policy existed. */
   readonly nodeBoundary?: string | undefined;
 }
 
-/** Adds what the document itself does not hold. */
+/** Adds the values that are not in the cluster spec. */
 export interface PoolOptions extends StackOptions {
   readonly image: Pick<DesiredImage, 'id' | 'fault'>;
 }
@@ -43,7 +43,7 @@ export function desiredBase({ cluster, spec }: ClusterRef, { owner, table, nodeB
       SubnetIds: aws?.network.subnetIds.join(',') ?? '',
       DataPathPort: String(swarm.dataPathPort),
       EnableCloudWatchLogs: String(aws?.enableCloudWatchLogs ?? false),
-      // A boundary that exists is never removed.
+      // An existing permissions boundary is never removed.
       ...(nodeBoundary && { NodeBoundary: nodeBoundary }),
       ...(aws?.templateVersion === 2 && { NodePolicies: aws.nodePolicies.join(',') }),
       ...Object.fromEntries(Array.from({ length: MAX_INGRESS }, (_, i) => [`Allow${i + 1}`, ingress[i] ?? ''])),
@@ -60,7 +60,7 @@ export function desiredPools(
   { owner, table, image }: PoolOptions,
 ): readonly DesiredStack[] {
   const { aws, engine } = spec.spec;
-  if (!aws?.image || !aws.agent) return []; // with a user's own template there is no such stack
+  if (!aws?.image || !aws.agent) return []; // a custom template has no pool stacks
   const { agent } = aws;
   const { rootDevice } = aws.image;
   const template = shippedTemplate(aws.templateVersion, 'pool');
@@ -101,8 +101,8 @@ export function desiredPools(
 }
 
 /**
- * Settings for daemon.json. The base stack makes the log group. Streams also have the container's id, since names may
- * repeat.
+ * Settings for daemon.json. The base stack creates the log group. Stream names include the container ID, because
+ * container names can repeat.
  */
 const cloudWatchLogs = (cluster: string, region: string) => ({
   'log-driver': 'awslogs',
@@ -134,8 +134,8 @@ export type TemplateVersion = z.output<typeof awsSchema>['templateVersion'];
 type Part = 'base' | 'pool';
 
 /**
- * Files in manifests/cloudformation, by the version that a document names. Once a release has them they never change
- * (version 1 from 0.4 on): stacks of one cluster are made at different times and must fit together.
+ * The files in manifests/cloudformation for each `templateVersion`. Released templates never change (version 1 since
+ * 0.4), because a cluster's stacks are created at different times and must be compatible.
  */
 export const SHIPPED: Readonly<Record<TemplateVersion, Readonly<Record<Part, string>>>> = {
   1: { base: 'base.yaml', pool: 'pool.yaml' },

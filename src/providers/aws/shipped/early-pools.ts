@@ -3,12 +3,12 @@ import type { DesiredStack } from '../cloudformation/desired-stack.ts';
 import type { Stack } from '../cloudformation/stacks.ts';
 
 /**
- * Pools of clusters that skep 0.3 made. They keep their template, whose boot script starts Docker without the setting that lets an engine
- * from 28 on join older managers: an upgrade would stop at the first new node. skep therefore adds the setting to the script that runs
- * first, `userData.before`, ahead of what the user wrote there.
+ * Pools created by skep 0.3 retain their original template. Its boot script lacks the setting that lets Docker 28 and
+ * later join older managers, so an upgrade would stall at the first new node. skep therefore prepends the setting to
+ * `userData.before`, the script that runs first.
  */
 
-/** Never change this text: stacks that have it would be changed too. */
+/** Never change this text, because that would update every stack that contains it. */
 const SETTING = `#!/bin/sh
 set -e
 at=/etc/systemd/system/docker.service.d
@@ -16,19 +16,20 @@ mkdir -p $at
 printf '[Service]\\nEnvironment=GRPC_ENFORCE_ALPN_ENABLED=false\\n' >$at/skep.conf
 systemctl daemon-reload
 `;
-/** Replaces this file by the user's script, which follows in it, and runs that. */
+/** Replaces this file with the user's script, which is appended to it, and executes that. */
 const THEN = `sed '1,/^exec /d' "$0" >"$0.own"
 chmod 700 "$0.own"
 mv "$0.own" "$0"
 exec "$0"
 `;
 
-/** Whether skep 0.3 made the cluster: the base template has had this parameter since. */
+/** Whether skep 0.3 created the cluster. All later base templates have this parameter. */
 export const isEarly = (base: Stack): boolean => !('SubnetBits' in base.parameters);
 
 /**
- * Adds the setting when the pool's machines change anyway. Otherwise the stack stays as it is: another script makes another version of the
- * launch template, and agents of 0.3 cannot tell that the machines are still up to date, so skep would replace them all.
+ * Adds the setting only if the pool's machines are being replaced anyway. A different script creates a new launch
+ * template version, and 0.3 agents cannot report that their machines are still up to date, so skep would replace them
+ * all.
  */
 export function withSetting(desired: DesiredStack, stack: Stack | undefined): DesiredStack {
   const { MachineHash, UserDataBefore = '' } = desired.parameters;
@@ -40,7 +41,7 @@ export function withSetting(desired: DesiredStack, stack: Stack | undefined): De
   return hasRoom(parameters) ? { ...desired, parameters } : desired;
 }
 
-/** EC2 limits user data. Where the setting does not fit in, the pool does without it, so that machines can still be made. */
+/** EC2 limits the size of user data. If the setting does not fit, it is omitted so that instances can still launch. */
 function hasRoom({
   EngineConfig = '',
   UserDataBefore = '',

@@ -10,9 +10,9 @@ import { desiredBase, desiredPools, type PoolOptions } from './desired-stacks.ts
 import { isEarly, withSetting } from './early-pools.ts';
 
 /**
- * All stacks of a cluster with skep's own templates: the base stack, and one for each pool. The outputs of the base
- * stack tell what the pools need, so the pools' stacks follow once it exists.
- * @param hashes what each machine is made from, by machine id, as far as known
+ * Plans the stacks of a cluster with the built-in templates: the base stack and one per pool. Pool stacks need the base
+ * stack's outputs, so they are planned once it exists.
+ * @param hashes the known machine hashes, by machine ID
  */
 export function planStacks(
   ref: ClusterRef,
@@ -38,9 +38,9 @@ export function planStacks(
 }
 
 /**
- * The stack of a pool that is not declared.
- * @param mayGo false: the base stack does not yet tell what the pools need, so no pool counts as declared and none may
- * be deleted
+ * Plans the stack of an undeclared pool.
+ * @param mayGo false while the base stack's outputs are unavailable. Every pool then appears undeclared, so none may be
+ *   deleted
  */
 function planSurplus({ stack, groups }: ClusterStack, mayGo: boolean): StackPlan {
   const { name, status } = stack;
@@ -49,19 +49,19 @@ function planSurplus({ stack, groups }: ClusterStack, mayGo: boolean): StackPlan
   return { name, desired: null, stack, groups, hasAgent: true, answer: answerTo(status), changes: [], differences };
 }
 
-/** A stack keeps its template, and that of version 1 knows no further policies. */
+/** A stack retains its template, and version 1 does not support additional node policies. */
 const policiesFault = ({ parameters }: DesiredStack, stack: Stack | undefined): string | null =>
   parameters.NodePolicies && stack && !isUnmade(stack.status) && !('NodePolicies' in stack.parameters)
     ? 'its template is of version 1 and gives no nodePolicies: docs/reference/aws-reference.md says how you attach them yourself'
     : null;
 
-/** Parameters by which the base stack gives machines something, and takes it away when they are `false`. */
+/** Base stack parameters that provide a resource to the machines, and remove it when `false`. */
 const GIVEN: readonly string[] = ['EnableCloudWatchLogs'];
 
 /**
- * What the base stack should be for now. A change of the stack takes seconds, a rollout hours, so what machines use
- * stays until the last of them is replaced. Without the log group, for example, no container would start on them.
- * @param hashes what each machine is made from, by machine id; a missing one may be made from anything
+ * Keeps features enabled in the base stack until the last machine that uses them is replaced. A stack update takes
+ * seconds and a rollout takes hours. Without the log group, for example, no container would start on the old machines.
+ * @param hashes machine hashes by machine ID. A machine without one may be outdated
  */
 function withStillUsed(
   desired: DesiredStack,
@@ -74,7 +74,7 @@ function withStillUsed(
   return { ...desired, parameters: { ...desired.parameters, ...Object.fromEntries(used.map((key) => [key, 'true'])) } };
 }
 
-/** Whether a machine of the pool is, or may be, made from something else than declared. */
+/** Whether any machine in the pool is, or may be, outdated. */
 const hasOlder = ({ desired, groups }: StackPlan, hashes: ReadonlyMap<string, string>): boolean =>
   groups
     .flatMap(({ group }) => [...group.instances, ...group.terminating])

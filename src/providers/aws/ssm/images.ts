@@ -9,20 +9,20 @@ import { answer } from '../problems.ts';
 import { requestHandler } from '../request-handler.ts';
 import type { Identity } from '../role.ts';
 
-/** Finds images by parameters of Systems Manager, where AWS and makers of images publish them. */
+/** Resolves AMIs from the Systems Manager parameters in which AWS and other vendors publish them. */
 export interface Images {
-  /** The image id that the parameter holds, read at most once an hour. `refused`: it holds none. */
+  /** Returns the AMI ID in the parameter, cached for an hour. Fails with `refused` if it holds none. */
   named(parameter: string, signal: AbortSignal): Promise<Result<string, Problem>>;
   close(): void;
 }
 
-/** How late skep may report a newer image. Our choice: makers publish one every few weeks. */
+/** Maximum delay in reporting a newer image. Vendors publish one every few weeks. */
 const KNOWN_MS = 3_600_000;
-/** Limit for a call with the SDK's own tries. Systems Manager usually answers within 0.2 s. Our choice. */
+/** Timeout for a call, including SDK retries. Systems Manager usually responds within 0.2 s. */
 const LIMIT_MS = 10_000;
 const IMAGE = /^ami-[0-9a-f]{8,17}$/;
 
-/** The SDK finds region, credentials and endpoint (also `AWS_ENDPOINT_URL_SSM`) by its own rules. */
+/** Uses the SDK's default region, credentials and endpoint, including `AWS_ENDPOINT_URL_SSM`. */
 export function createImages({ clock, ...identity }: Identity & { readonly clock: Clock }): Images {
   const known = new Map<string, { readonly id: string; readonly at: number }>();
   let client: Promise<SSMClient> | null = null;
@@ -32,7 +32,7 @@ export function createImages({ clock, ...identity }: Identity & { readonly clock
       const before = known.get(parameter);
       if (before && clock.monotonic() - before.at < KNOWN_MS) return ok(before.id);
       const what = `the parameter ${parameter}`;
-      // Loaded only when needed: most documents name the image itself.
+      // Imported lazily, because most cluster specs give the AMI ID directly.
       const { GetParameterCommand } = await import('@aws-sdk/client-ssm');
       client ??= createClient(identity);
       const ssm = await client;
@@ -59,15 +59,15 @@ async function createClient(identity: Identity): Promise<SSMClient> {
 
 /** The image that a cluster's machines boot from. */
 export interface DesiredImage {
-  /** Empty: unknown. */
+  /** Empty if unknown. */
   readonly id: string;
-  /** What is wrong with the image in the document; null: nothing. */
+  /** Why the image in the cluster spec is invalid, or null. */
   readonly fault: string | null;
-  /** The image that each parameter names now; empty: there is no parameter, or it could not be read. */
+  /** The current image of each parameter. Empty if there is no parameter or it could not be read. */
   readonly now: Readonly<Record<string, string>>;
 }
 
-/** A parameter is resolved once. The record keeps the image that it named then, whatever the parameter names later. */
+/** A parameter is resolved once. The record pins that image, even if the parameter changes later. */
 export async function imageOf(
   { spec, images: recorded = {} }: ClusterRef,
   images: Pick<Images, 'named'>,

@@ -8,10 +8,10 @@ import { hasOwnTemplate } from '../own-template/own-stack.ts';
 import type { Sweep } from '../sweeps.ts';
 import type { PoolGroup } from './pool-groups.ts';
 
-/** A stack of a cluster that exists. */
+/** An existing stack of a cluster. */
 export interface ClusterStack {
   readonly stack: Stack;
-  /** Empty: the stack has no group, or was never completely made. */
+  /** Empty if the stack has no group or its creation failed. */
   readonly groups: readonly PoolGroup[];
 }
 
@@ -21,7 +21,10 @@ const namedFor = ({ cluster }: ClusterRef, { stacks }: Sweep): readonly Stack[] 
 const isOurs = (ref: ClusterRef, { tags }: Stack, owner: string): boolean =>
   tags[TAG.owner] === owner && tags[TAG.cluster] === ref.cluster && TAG.template in tags === hasOwnTemplate(ref);
 
-/** The stacks of a cluster. The groups of skep's own templates are in the sweep, since they bear the names of their stacks. */
+/**
+ * Returns a cluster's stacks. Groups from the built-in templates are named after their stacks, so the sweep includes
+ * them.
+ */
 export const stacksOf = (ref: ClusterRef, sweep: Sweep, owner: string): readonly ClusterStack[] =>
   namedFor(ref, sweep)
     .filter((stack) => answerTo(stack.status) !== 'make' && isOurs(ref, stack, owner))
@@ -35,18 +38,15 @@ export const stacksOf = (ref: ClusterRef, sweep: Sweep, owner: string): readonly
     });
 
 /**
- * Stacks that exist only as a plan. They are empty, so they count only when the cluster is deleted. CloudFormation
- * gives them their tags later, so until then they are recognised by name: no two clusters of an account have the same.
+ * Stacks that are still in review. They are empty, so they matter only when the cluster is deleted. CloudFormation has
+ * not tagged them yet, so they are matched by name, which is unique in an account.
  */
 export const plannedOf = (ref: ClusterRef, sweep: Sweep, owner: string): readonly Stack[] =>
   namedFor(ref, sweep).filter(
     ({ status, tags }) => status === 'REVIEW_IN_PROGRESS' && (tags[TAG.owner] ?? owner) === owner,
   );
 
-/**
- * Stacks that have the cluster's names but belong to something else. A stack that is only planned belongs to nothing
- * yet.
- */
+/** Unmanaged stacks whose names collide with the cluster's. A stack in review has no owner yet. */
 export const strangersOf = (ref: ClusterRef, sweep: Sweep, owner: string): readonly Stranger[] =>
   namedFor(ref, sweep)
     .filter(({ name }) => !(hasOwnTemplate(ref) && isPoolStack(name)))

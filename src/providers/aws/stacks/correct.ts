@@ -20,18 +20,18 @@ export interface MendOptions {
   readonly autoscaling: AutoScalingClient;
   readonly templates: Pick<StoredTemplates, 'put'>;
   readonly clock: Clock;
-  /** ARN of the role that CloudFormation works with. */
+  /** ARN of the CloudFormation service role. */
   readonly role: string;
   readonly term: number;
   /** Digests of held changes that an operator confirmed. */
   readonly confirmed: readonly string[];
-  /** Collects the changes that were refused, for the next look. */
+  /** Collects rejected changes for the next observation. */
   readonly refusals: Map<string, Refusal>;
 }
 
 /**
- * Takes the one action that a stack needs now. Does nothing while CloudFormation works on the stack, or while only a
- * person can go on. When a change of the stack is held, its other settings are still corrected.
+ * Takes the next step to reconcile a stack. Does nothing while an operation is in progress or manual intervention is
+ * needed. If a stack update is held, the other settings are still corrected.
  */
 export async function correctStack(
   { desired, stack, groups, hasAgent, answer: what, changes }: StackPlan,
@@ -46,7 +46,7 @@ export async function correctStack(
     const done = await setTargets(autoscaling, group, { ours: lostTargets, wanted: [] }, signal);
     if (!done.ok) return done;
   }
-  // CloudFormation deletes a group only when it is empty, and waits in vain while machines still come.
+  // CloudFormation deletes only empty groups, and times out if instances are still being launched.
   const awaiting = desired === null && groups.find(({ group }) => group.desired > 0);
   if (awaiting) return resizeGroup(autoscaling, awaiting.group, 0, signal);
   if (desired === null || (what === 'recreate' && stack))
@@ -77,8 +77,7 @@ async function change(
   const { cloudformation: client, templates, clock, refusals } = options;
   const stored = await templates.put(desired, stack, signal);
   const changed = stored.ok ? await changeStack(desired, stack, { ...options, client }, signal) : stored;
-  // When AWS refuses skep's own template, a later try may succeed. When it refuses the user's template, skep waits for
-  // the user.
+  // A rejected built-in template may succeed on retry. A rejected custom template waits for the user.
   if (desired.own && !changed.ok && changed.problem.kind === 'refused')
     refusals.set(changeName(desired, stack), { why: changed.problem.detail, at: clock.now() });
   return changed;

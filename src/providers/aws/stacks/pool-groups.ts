@@ -8,17 +8,17 @@ import { restoreSettings, settingDifferences } from '../autoscaling/restore.ts';
 import type { Stack } from '../cloudformation/stacks.ts';
 import type { BoundPool } from '../own-template/own-stack.ts';
 
-/** An Auto Scaling group whose machines are a pool. */
+/** The Auto Scaling group of a pool. */
 export interface PoolGroup {
   readonly pool: string;
   readonly group: Group;
-  /** The pool in the user's own template. Null: skep's template made the group. */
+  /** The pool's binding in a custom template. Null for the built-in template. */
   readonly bound: BoundPool | null;
-  /** Target groups that are gone, and to which the group is still attached. */
+  /** Deleted target groups that the group is still attached to. */
   readonly lostTargets: readonly string[];
 }
 
-/** What skep knows of the stack that a group is in. */
+/** The stack that contains a group. */
 interface Around {
   readonly stack: Stack;
   /** Agents can drain the stack's machines. */
@@ -26,15 +26,15 @@ interface Around {
 }
 
 /**
- * The size that the group should have now; the planner may ask for another later. With agents, skep drains surplus
- * machines one by one, so Auto Scaling must not choose any. Without agents, the declared number counts.
+ * The group's desired capacity for now; the planner may resize it later. With agents, skep drains surplus machines one
+ * at a time, so Auto Scaling must not terminate any. Without agents, the declared count applies.
  */
 function sizeOf({ group, bound }: PoolGroup, { hasAgent }: Around): number {
   if (bound === null) return Math.max(group.desired, group.instances.length);
   return hasAgent ? group.desired : bound.count;
 }
 
-/** @param isAtRest false: CloudFormation is changing the stack, and its groups with it */
+/** @param isAtRest false while CloudFormation is updating the stack and its groups */
 export function groupDifferences(its: PoolGroup, around: Around, isAtRest: boolean): readonly string[] {
   const { group, bound, lostTargets } = its;
   const { name, desired, instances } = group;
@@ -51,12 +51,12 @@ export function groupDifferences(its: PoolGroup, around: Around, isAtRest: boole
   return [
     ...(isAtRest && desired !== size ? [`${name}: DesiredCapacity is ${desired}, declared ${size}`] : []),
     ...processDifferences(group),
-    // With an agent, skep resumes them when it asks for machines, and nothing else in the cluster waits for that.
+    // With agents, skep resumes these processes on scale-up, so they do not block the rest of the cluster.
     ...(around.hasAgent ? [] : givenUpDifferences(group)),
   ];
 }
 
-/** Corrects what `groupDifferences` reports about a stack at rest. */
+/** Corrects the drift that `groupDifferences` reports for a stable stack. */
 export async function mendGroup(
   client: AutoScalingClient,
   its: PoolGroup,

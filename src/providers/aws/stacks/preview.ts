@@ -10,8 +10,8 @@ import type { StoredTemplates } from '../s3/stored-templates.ts';
 import type { StackPlan } from './stack-plan.ts';
 
 /**
- * What CloudFormation says about the stacks that differ from the document. For a stack that does not exist yet skep
- * does not ask: the whole template would be made, and a change set would already begin the stack.
+ * Previews the changes to stacks that differ from the cluster spec. New stacks are not previewed: the whole template
+ * would be created, and a change set would already create the stack.
  */
 export async function previewStacks(
   plans: readonly StackPlan[],
@@ -38,13 +38,13 @@ export async function previewStacks(
   return ok(lines);
 }
 
-/** The same as for a change of a stack. */
+/** Same values as for a stack update. */
 const POLL_MS = 500;
 const LIMIT_MS = 30_000;
 
 /**
- * What CloudFormation would do to an existing stack, for people. skep makes a change set with a name of its own, reads
- * it and deletes it; it never executes it, so the stack stays as it is.
+ * Describes what CloudFormation would do to an existing stack. Creates a separately named change set, reads it and
+ * deletes it without executing it.
  */
 export async function previewChange(
   desired: DesiredStack,
@@ -53,7 +53,7 @@ export async function previewChange(
   signal: AbortSignal,
 ): Promise<Result<readonly string[], Problem>> {
   const { clock } = options;
-  // Nothing is executed, so no term is needed as a fence. The clock makes the token different each time.
+  // Nothing is executed, so no fencing term is needed. The timestamp makes the token unique.
   const set = changeSetFor(desired, stack, { ...options, term: clock.now(), suffix: '-plan' }, signal);
   const created = await set.create();
   if (!created.ok) return created;

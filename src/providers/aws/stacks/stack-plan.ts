@@ -6,26 +6,26 @@ import type { ClusterStack } from './cluster-stacks.ts';
 import { groupDifferences, type PoolGroup } from './pool-groups.ts';
 
 /**
- * One stack of a cluster: what it should be, what it is, and what skep does about it. A cluster has several stacks with
- * at most one group each. When its template is the user's own, it has a single stack with all groups.
+ * The desired state, observed state and next action of one stack. With the built-in templates, a cluster has several
+ * stacks with at most one group each. With a custom template, one stack has all groups.
  */
 export interface StackPlan {
   readonly name: string;
-  /** Null: the document no longer declares this stack. */
+  /** Null if the cluster spec no longer declares this stack. */
   readonly desired: DesiredStack | null;
-  /** Null: the stack does not exist yet, or only as a plan. */
+  /** Null if the stack does not exist or is still in review. */
   readonly stack: Stack | null;
   readonly groups: readonly PoolGroup[];
-  /** Agents can drain its machines. False only where the template is the user's own. */
+  /** Whether agents can drain the stack's machines. Can be false only with a custom template. */
   readonly hasAgent: boolean;
   readonly answer: StackAnswer;
-  /** What a change of the stack would correct now, for people. */
+  /** Descriptions of the differences that a stack update would correct now. */
   readonly changes: readonly string[];
-  /** All differences from the document, for people. Empty: the stack is as declared. */
+  /** Descriptions of all differences from the cluster spec. */
   readonly differences: readonly string[];
 }
 
-/** @param there undefined: the stack does not exist yet */
+/** @param there undefined if the stack does not exist yet */
 export function planStack(
   desired: DesiredStack,
   there: ClusterStack | undefined,
@@ -52,8 +52,8 @@ export function planStack(
 }
 
 /**
- * A change of the stack sets the group's size to the pool's parameter. While more machines than that exist, Auto
- * Scaling would remove some.
+ * A stack update sets the group's capacity to the count parameter, so Auto Scaling would terminate any surplus
+ * instances.
  */
 const isCrowded = ({ parameters }: DesiredStack, groups: readonly PoolGroup[]): boolean =>
   groups.some(({ group, bound }) => bound && group.instances.length > Number(parameters[bound.countParameter]));

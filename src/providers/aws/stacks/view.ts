@@ -12,12 +12,10 @@ import { secretsOf, tellable, withheld } from '../own-template/withheld.ts';
 import type { PoolGroup } from './pool-groups.ts';
 import type { StackPlan } from './stack-plan.ts';
 
-/**
- * A change that failed or was refused is tried again after this time; a different change is tried at once. Our choice.
- */
+/** Delay before retrying a failed or rejected change. A different change is attempted immediately. */
 const AGAIN_MS = 600_000;
 
-/** A change that was refused. */
+/** A change that AWS rejected. */
 export interface Refusal {
   readonly why: string;
   /** ms since the epoch */
@@ -28,17 +26,17 @@ export interface ViewOptions {
   readonly client: CloudFormationClient;
   /** ms since the epoch */
   readonly now: number;
-  /** What image references name now. */
+  /** What each image reference currently resolves to. */
   readonly images: SharedInfrastructure['images'];
-  /** By the name of the change. */
+  /** Keyed by change name. */
   readonly refusals: ReadonlyMap<string, Refusal>;
 }
 
 type Stuck = NonNullable<SharedInfrastructure['stuck']>;
 
 /**
- * Asks CloudFormation, for each stack that differs, what is held and why its last change failed. Rejects with what the
- * SDK throws.
+ * Queries CloudFormation for the held change and last failure of each stack that differs from the spec. Rejects with
+ * SDK errors.
  */
 export async function viewStacks(
   plans: readonly StackPlan[],
@@ -56,7 +54,7 @@ export async function viewStacks(
     refusalIn(plans, options) ??
     plans.flatMap((plan) => plan.groups.flatMap((group) => barOf(plan, group) ?? []))[0] ??
     (await failureIn(plans, options, signal));
-  // With a user's template nothing counts as ready while it needs a person: Auto Scaling may remove machines by itself.
+  // A blocked stack with a custom template is never ready, because Auto Scaling may terminate instances on its own.
   const isLost = plans.some(({ answer, desired }) => answer === 'person' || (stuck && desired?.own));
   const isReady = differences.length === 0 && busy.length === 0 && !isLost;
   return {
@@ -73,7 +71,7 @@ export async function viewStacks(
 
 const stuckOf = ({ name }: StackPlan, why: string, release: string): Stuck => ({ why: `${name}: ${why}`, release });
 
-/** Finds a stack that only a person can repair, or that cannot become what the document says. */
+/** Finds a stack that needs manual repair or cannot match the cluster spec. */
 async function faultIn(
   plans: readonly StackPlan[],
   { client }: ViewOptions,
@@ -130,8 +128,8 @@ async function failureIn(
 }
 
 /**
- * Early templates made node roles without a boundary. The role that changes stacks may not give rights to such roles.
- * Null: the change failed for another reason.
+ * Early templates created node roles without a permissions boundary, and the service role may not grant permissions to
+ * such roles. Returns null if the change failed for another reason.
  */
 function releaseOfUnbounded(cause: string, { parameters: { NodeBoundary: boundary } }: DesiredStack): string | null {
   const role = /iam:PutRolePolicy on resource: role (\S+)/.exec(cause)?.[1];
@@ -140,10 +138,10 @@ function releaseOfUnbounded(cause: string, { parameters: { NodeBoundary: boundar
     : null;
 }
 
-/** Why a pool's group does not make machines as declared; null: it does. */
+/** Why a pool's group cannot launch instances as declared, or null. */
 function barOf(plan: StackPlan, { group, bound }: PoolGroup): Stuck | null {
   const { desired, stack, answer, changes } = plan;
-  // A due change of the stack corrects the launch template.
+  // A pending stack update will correct the launch template.
   const isAtRest = answer === 'change' && desired !== null && changes.length === 0;
   if (bound === null && stack && isAtRest && launchesOther(group, stack)) {
     const release = AWS_CLI.setLaunchTemplate(group.name, `${stack.outputs.LaunchTemplateVersion}`);
@@ -156,8 +154,8 @@ const growable = (plans: readonly StackPlan[]): readonly string[] =>
   plans.flatMap((plan) => plan.groups.flatMap((each) => (barOf(plan, each) ? [] : each.pool)));
 
 /**
- * The stacks of a cluster that is being deleted, with what they should have been. skep deletes stacks in any state, so
- * only a failed deletion is reported, also while it is tried again. Rejects with what the SDK throws.
+ * Observes the stacks of a cluster that is being deleted. skep deletes stacks in any state, so only a failed deletion
+ * is reported, including during its retry. Rejects with SDK errors.
  */
 export async function viewGoing(
   client: CloudFormationClient,

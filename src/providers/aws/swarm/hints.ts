@@ -6,12 +6,12 @@ import { viewKey } from '../table/keys.ts';
 import type { Table } from '../table/table.ts';
 import { HEAD } from '../table/view.ts';
 
-/** Our choice: an agent reports anything new within its turn and its watch. */
+/** An agent reports any change within one iteration of its loop and its watch. */
 const FOLLOW_MS = 2_000;
 
 /**
- * Calls back when the view or the wake-up call of a cluster has changed. Reads one small item for each cluster, a hundred in
- * one request. A view that only answers a new look is not a change. Runs until `signal` aborts.
+ * Calls `onHint` when a cluster's view or wake-up signal changes. Reads one small item per cluster, 100 per request. An
+ * identical view that responds to a new poll is not a change. Runs until `signal` aborts.
  */
 export async function followViews(
   { table, clock }: { readonly table: Table; readonly clock: Clock },

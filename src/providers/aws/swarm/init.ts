@@ -7,13 +7,13 @@ import { appoint, readFounding } from '../table/founding.ts';
 import { answerOf } from './requesting.ts';
 import { poll, type TableSwarmOptions, termOf } from './swarm-options.ts';
 
-/** Appoints the founder, unless it is appointed already, and waits until it has founded the swarm. */
+/** Appoints the founder (the bootstrap manager) if necessary, and waits for it to initialize the swarm. */
 export function createInit(swarm: TableSwarmOptions): Swarm['init'] {
   const { table, random, times } = swarm;
 
   /**
-   * Returns the nonce of the present appointment, or appoints the founder. Appointing it again would invalidate the
-   * nonce while the founder works.
+   * Returns the nonce of the current appointment, or appoints the founder. Reappointing would invalidate the nonce
+   * while the founder is working.
    */
   async function appointed(
     ref: SwarmRef,
@@ -27,8 +27,8 @@ export function createInit(swarm: TableSwarmOptions): Swarm['init'] {
     if (!read.ok) return read;
     const now = read.value;
     const before = now?.swarm ?? null;
-    // All machines of the old swarm may be gone. skep founds a second swarm only when an operator gave the old one up,
-    // or when only a founder that is gone was ever in it.
+    // All machines of the old swarm may be gone. A second swarm is initialized only if an operator declared the old one
+    // lost, or if its only member was a founder that no longer exists.
     if (now && before !== null && !givenUp.includes(before) && !givenUp.includes(now.founder))
       return refused(`swarm ${before} of ${cluster} was founded already, by ${now.founder}`);
     if (before === null && now?.founder === founder && now.term === term) return ok(now.nonce);

@@ -9,8 +9,8 @@ import { readHead, readView, type ViewHead } from '../table/view.ts';
 import { poll, type TableSwarmOptions } from './swarm-options.ts';
 
 /**
- * A node's report, and whether the node made it after the look that asked for it. Only then may skep remove anything
- * because of it.
+ * A node's report, and whether it was written after the poll that requested it. Only a fresh report may justify a
+ * removal.
  */
 export interface SeenReport {
   readonly report: Report;
@@ -18,40 +18,41 @@ export interface SeenReport {
 }
 
 interface LastReport {
-  /** Null: there is no readable report. */
+  /** Null if there is no readable report. */
   readonly report: Report | null;
-  /** The node did not answer the last look. */
+  /** The node missed the last poll. */
   readonly isBehind: boolean;
-  /** The node did not answer so many looks that skep no longer waits for it. */
+  /** The node missed so many polls that skep no longer waits for it. */
   readonly isSilent: boolean;
 }
 
-/** A node that did not answer this many looks in a row is silent. Our choice: a restart of its agent takes less. */
+/** A node is unresponsive after more consecutive missed polls than this. An agent restart takes less time. */
 const SILENT_LOOKS = 3;
 /**
- * How long skep waits for a silent node, in ms: two turns of an agent that is back. Its old report does not count as
- * fresh.
+ * How long to wait for an unresponsive node: two loop iterations of an agent that has recovered. Its old report does
+ * not count as fresh.
  */
 const SILENT_MS = 2_000;
 
 export interface Looks {
   /**
-   * Begins a look and returns when every machine that ever reported has answered it, or when the time is over; machines
-   * that were silent before get less time. The reports are in the order of `machines`; null: the machine never
-   * reported. Without a term no look begins, and no report is fresh.
+   * Starts a poll and returns when every machine that has ever reported responds, or on timeout. Unresponsive machines
+   * get a shorter timeout. Results are in the order of `machines`, with null for a machine that has never reported.
+   * Without a term, no poll starts and no report is fresh.
    */
   reports(ref: SwarmRef, machines: readonly MachineId[], signal: AbortSignal): Answer<readonly (SeenReport | null)[]>;
-  /** The last report of a machine, and how far it is behind the looks that asked for it. */
+  /** Returns a machine's last report and how far it lags behind the polls. */
   last(cluster: ClusterName, machine: MachineId, signal: AbortSignal): Answer<LastReport>;
   /**
-   * The view that answers the look of `reports`; each further call begins a new look. Without a term: the last view.
+   * Returns the view for the poll that `reports` started. Each further call starts a new poll. Without a term, returns
+   * the last view.
    */
   view(ref: SwarmRef, signal: AbortSignal): Answer<SwarmView>;
 }
 
 export function createLooks(options: TableSwarmOptions): Looks {
   const { table, arnOf, times } = options;
-  /** Looks that `reports` began and `view` has not used yet. */
+  /** Polls that `reports` started and `view` has not consumed yet. */
   const open = new Map<ClusterName, number>();
 
   async function begin({ cluster, term, spec }: SwarmRef, signal: AbortSignal): Answer<number | null> {
@@ -59,7 +60,7 @@ export function createLooks(options: TableSwarmOptions): Looks {
     const begun = await beginLook(table, cluster, term, signal, spec?.spec.managers.count);
     if (begun.ok) return ok(begun.value.look);
     if (begun.problem.kind !== 'conflict') return begun;
-    // A look that another process began since this call is as good as our own, unless a newer term began it.
+    // A poll that another process started during this call is equally valid, unless it has a newer term.
     const other = await readLook(table, cluster, signal);
     if (!other.ok) return other;
     return other.value && other.value.term <= term ? ok(other.value.look) : begun;
@@ -68,7 +69,7 @@ export function createLooks(options: TableSwarmOptions): Looks {
   return {
     async reports(ref, machines, signal) {
       const { cluster } = ref;
-      if (machines.length === 0) return ok([]); // nothing would answer, and the items of a deleted cluster stay removed
+      if (machines.length === 0) return ok([]); // nobody would respond, and a poll would recreate a deleted cluster's items
       const begun = await begin(ref, signal);
       if (!begun.ok) return begun;
       const look = begun.value;
@@ -118,7 +119,7 @@ export function createLooks(options: TableSwarmOptions): Looks {
     },
   };
 
-  /** Null: the managers have not answered yet, or replaced the view while it was read. */
+  /** Null if the managers have not responded yet, or replaced the view during the read. */
   async function viewOf(cluster: ClusterName, look: number, signal: AbortSignal) {
     const head = await readHead(table, cluster, signal);
     if (!head.ok) return head;

@@ -8,8 +8,7 @@ import { giveUp, type Order, place, readOrder } from '../table/order.ts';
 import { poll, type TableSwarmOptions, termOf } from './swarm-options.ts';
 
 /**
- * Places an order with the managers of a cluster and waits for their answer. A cluster has one order at a time; the
- * others queue.
+ * Submits an order (a swarm write) to a cluster's managers and waits for the result. Orders are serialized per cluster.
  */
 export function createOrdering(options: TableSwarmOptions): (ref: SwarmRef, act: Act, signal: AbortSignal) => Answer {
   const { table, random, times } = options;
@@ -20,19 +19,19 @@ export function createOrdering(options: TableSwarmOptions): (ref: SwarmRef, act:
     return line;
   };
 
-  /** The last order of each cluster that a manager gave by itself and that skep has already planned with. */
+  /** Per cluster, the last manager-initiated order that planning has already accounted for. */
   const known = new Map<ClusterName, string>();
 
   async function order({ cluster, term }: { cluster: ClusterName; term: number }, act: Act, signal: AbortSignal) {
     const last = await readOrder(table, cluster, signal);
     if (!last.ok) return last;
     if (last.value && !isOver(last.value)) {
-      // An earlier controller left this order. skep planned before it ended, so it must plan again.
+      // A previous controller left this order pending. The current plan predates its result, so replan.
       const ended = await end(cluster, last.value.id, term, signal);
       return ended.ok ? fail<Problem>({ kind: 'conflict', what: `the swarm of ${cluster}` }) : ended;
     }
     if (last.value?.by !== undefined && known.get(cluster) !== last.value.id) {
-      // A manager stepped down by itself, perhaps after skep looked at the swarm.
+      // A manager demoted itself, possibly after the swarm was observed.
       known.set(cluster, last.value.id);
       return fail<Problem>({ kind: 'conflict', what: `the swarm of ${cluster}` });
     }
@@ -44,7 +43,7 @@ export function createOrdering(options: TableSwarmOptions): (ref: SwarmRef, act:
     return outcomeOf(cluster, ended.value);
   }
 
-  /** Waits until the order is over, and gives it up when its time is over. Null: another order took its place. */
+  /** Waits for the order to finish, and abandons it on timeout. Returns null if another order replaced it. */
   async function end(cluster: ClusterName, id: string, term: number, signal: AbortSignal) {
     const waited = await poll(
       options,

@@ -7,10 +7,10 @@ import { ask, type NodeRequest, type REQUEST_VERBS } from '../table/request.ts';
 import { poll, type TableSwarmOptions, termOf } from './swarm-options.ts';
 
 type RequestOptions = Pick<NodeRequest, 'security'> & { readonly verb: (typeof REQUEST_VERBS)[number] };
-/** Going on alone first stops all that runs of the old swarm. The limit is the same as for a local engine. */
+/** Forcing a new cluster first stops everything that runs in the old swarm. Same timeout as for a local engine. */
 const FORCE_MS = 60_000;
 
-/** Sends a request to one node and waits until the node's report answers it. */
+/** Sends a request to one node and waits for the response in the node's report. */
 export function createRequesting(
   options: TableSwarmOptions,
 ): (ref: SwarmRef, machine: MachineId, what: RequestOptions, signal: AbortSignal) => Answer {
@@ -27,7 +27,7 @@ export function createRequesting(
   };
 }
 
-/** The node's answer to the request `id`; null: none yet. */
+/** Reads the node's response to request `id`, or null if there is none yet. */
 export async function answerOf(
   { table, arnOf }: TableSwarmOptions,
   cluster: ClusterName,

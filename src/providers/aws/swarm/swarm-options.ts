@@ -4,18 +4,18 @@ import type { ClusterName, MachineId } from '../../../model/ids.ts';
 import type { SwarmRef } from '../../provider.ts';
 import type { Table } from '../table/table.ts';
 
-/** All in ms. Our choice, based on an agent's turn of 1 s and on the time that Docker takes for the same. */
+/** All in ms. Based on the agent's 1 s loop interval and on Docker's own timings. */
 export interface TableSwarmTimes {
-  /** How often skep looks for an answer. */
+  /** Interval between checks for a response. */
   readonly pollMs: number;
   /**
-   * Time for the answer to a look: a turn of an agent that runs, and the time in which an engine without a leader says
-   * so.
+   * Timeout for a response to a poll: one agent loop iteration, plus the time an engine takes to report that it has no
+   * leader.
    */
   readonly lookMs: number;
-  /** After this time an agent no longer begins what it was asked; counted from when it first saw the request. */
+  /** Deadline for an agent to start a request, measured from when it first saw the request. */
   readonly beginMs: number;
-  /** Time to finish what began in time: one call to an engine and its answer. */
+  /** Timeout for finishing a started request: one engine call and its response. */
   readonly doMs: number;
 }
 
@@ -23,20 +23,20 @@ export const TABLE_SWARM_TIMES: TableSwarmTimes = { pollMs: 250, lookMs: 10_000,
 
 export interface TableSwarmOptions {
   readonly table: Table;
-  /** The ARN of the machine's instance. The key of its report contains it. */
+  /** Returns the machine's instance ARN, which is part of its report's key. */
   readonly arnOf: (cluster: ClusterName, machine: MachineId) => string;
   readonly clock: Clock;
   readonly random: Random;
   readonly times: TableSwarmTimes;
 }
 
-/** The term under which the caller writes. Throws when there is none. */
+/** Returns the caller's fencing term. Throws if there is none. */
 export function termOf({ cluster, term }: SwarmRef): number {
   if (term === undefined) throw new Error(`${cluster} is written to without a term`);
   return term;
 }
 
-/** Repeats `ask` until it returns an answer; null when `limitMs` are over. */
+/** Calls `ask` until it returns a non-null value. Returns null after `limitMs`. */
 export async function poll<T>(
   { clock, times }: Pick<TableSwarmOptions, 'clock' | 'times'>,
   limitMs: number,

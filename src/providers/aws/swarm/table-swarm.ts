@@ -7,9 +7,9 @@ import { createRequesting } from './requesting.ts';
 import type { TableSwarmOptions } from './swarm-options.ts';
 
 /**
- * The Docker swarm of a cluster whose nodes cannot be reached from outside. The agents' reports and views answer looks;
- * writes are orders to the managers' agents and requests to single nodes. `via` and `through` are ignored: the leader's
- * agent takes the order, and the table says how to join.
+ * Implements Swarm for nodes that are unreachable from outside. Reads use the agents' reports and views. Writes are
+ * orders to the managers' agents, or requests to individual nodes. `via` and `through` are ignored: the leader's agent
+ * executes orders, and the join details are in the table.
  */
 export function createTableSwarm(options: TableSwarmOptions, looks: Looks): Swarm {
   const order = createOrdering(options);

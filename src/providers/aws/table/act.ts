@@ -7,7 +7,7 @@ import { named } from './field-types.ts';
 const node = { node: named<NodeId>(), version: z.int() };
 const service = { service: z.string(), version: z.int() };
 
-/** Everything that a manager changes in its swarm by order. Versions are those that skep saw when it planned. */
+/** The swarm operations that an order can request. Versions are those that skep observed when planning. */
 const actSchema = z.discriminatedUnion('verb', [
   z.object({
     verb: z.literal('set-node'),
@@ -29,7 +29,7 @@ const actSchema = z.discriminatedUnion('verb', [
 ]);
 export type Act = z.output<typeof actSchema>;
 
-/** Reads the act of an order. An act that only a newer controller knows is refused, and the order's answer says so. */
+/** Parses an order's operation. An operation that only a newer controller supports is refused in the order's result. */
 export function readAct(stored: unknown): Result<Act, Problem> {
   const read = actSchema.safeParse(stored);
   if (read.success) return ok(read.data);

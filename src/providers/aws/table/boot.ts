@@ -9,14 +9,13 @@ import { bootKey } from './keys.ts';
 import type { Table } from './table.ts';
 
 /**
- * How the boot of a machine failed. The boot script itself writes this (manifests/cloudformation/pool.yaml), without an
- * agent.
+ * A machine's boot failure. Written directly by the boot script (manifests/cloudformation/pool.yaml), without an agent.
  */
 export interface BootFailure {
   readonly machine: MachineId;
   /** The step of the script that failed. */
   readonly step: string;
-  /** The last output, without anything that looks like a secret: at most 40 lines of 200 characters. */
+  /** The tail of the output, with likely secrets removed: at most 40 lines of 200 characters. */
   readonly lines: readonly string[];
 }
 
@@ -27,7 +26,7 @@ export const BOOT: ItemFormat<BootFailure> = {
   columns: () => ({}),
 };
 
-/** In the order of the instances; null: the machine reported no failure, or the report cannot be read. */
+/** Results are in the order of the instances, with null if no failure was reported or the item is unreadable. */
 export async function readBootFailures(
   table: Table,
   cluster: ClusterName,
@@ -46,7 +45,7 @@ export async function readBootFailures(
   );
 }
 
-/** For people: the step that failed, and the last line of output. */
+/** Formats the failed step and the last line of output. */
 export function describeBootFailure({ step, lines }: BootFailure): string {
   const last = lines.findLast((line) => line.trim() !== '') ?? 'it said nothing';
   return `its boot failed at "${step}": ${last.trim()}`;

@@ -1,7 +1,7 @@
-/** Attributes beside the body. Conditions compare them, and lists show them. */
+/** Item attributes other than the body, used in conditions and listings. */
 export type Columns = Readonly<Record<string, string | number | boolean>>;
 
-/** A write takes effect only when all parts of its condition hold at once. */
+/** A write succeeds only if all parts of its condition hold. */
 export interface Condition {
   /** Columns that must have this value. */
   readonly is?: Columns;
@@ -9,7 +9,7 @@ export interface Condition {
   readonly lacks?: readonly string[];
   /** Columns that must be at most this; a missing column fails the condition. */
   readonly atMost?: Readonly<Record<string, number>>;
-  /** The condition also holds when the item does not exist. Alone: it holds only then. */
+  /** The condition also holds if the item does not exist. On its own, it requires that the item does not exist. */
   readonly orAbsent?: true;
 }
 
@@ -38,7 +38,7 @@ export function expressionOf({ is = {}, lacks = [], atMost = {}, orAbsent }: Con
     ...lacks.map((column) => `attribute_not_exists(${name(column)})`),
     ...Object.entries(atMost).map(compare('<=')),
   ];
-  // A missing column and a missing item look alike; only `pk` tells them apart.
+  // Only `pk` distinguishes a missing column from a missing item.
   const present = ['attribute_exists(#pk)', ...terms].join(' AND ');
   const absent = 'attribute_not_exists(#pk)';
   const ConditionExpression = !orAbsent ? present : terms.length === 0 ? absent : `${absent} OR (${present})`;

@@ -6,11 +6,11 @@ import { type ItemFormat, readItem, writeItem } from './item.ts';
 import { digestKeyKey } from './keys.ts';
 import type { Table } from './table.ts';
 
-/** The key with which a cluster's controller makes digests of secret values. Only controllers can read it. */
+/** A cluster's HMAC key for digests of secret values. Only controllers can read it. */
 export interface DigestKey {
-  /** Random; made once and kept for the cluster's life. */
+  /** Random. Generated once for the lifetime of the cluster. */
   readonly key: string;
-  /** The term under which it was made. */
+  /** The term in which the key was created. */
   readonly term: number;
 }
 
@@ -24,7 +24,7 @@ export const DIGEST_KEY: ItemFormat<DigestKey> = {
   columns: ({ term }) => ({ term }),
 };
 
-/** Returns the existing key, else stores `made`. When two controllers make one at the same time, both get the first. */
+/** Returns the existing key, or stores `made`. If two controllers race, both get the first key written. */
 export async function takeDigestKey(
   table: Table,
   cluster: ClusterName,

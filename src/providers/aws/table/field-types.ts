@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import type { Problem } from '../../../model/problem.ts';
 
-/** A name that has a type of its own in skep, e.g. a `MachineId`. */
+/** Schema for a branded string type, such as `MachineId`. */
 export const named = <Name extends string>() => z.string().transform((text) => text as Name);
 
 const unknownProblem: Problem = {

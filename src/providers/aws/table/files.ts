@@ -5,13 +5,16 @@ import { folderOf } from './keys.ts';
 import type { Row } from './row.ts';
 import type { Table } from './table.ts';
 
-/** Small files in the table, from which a controller on any host can continue. A compressed file may have 390 KB. */
+/**
+ * Stores small files in the table, so that a controller on any host can take over. The limit is 390 KB after
+ * compression.
+ */
 export interface TableFiles {
   /** All files of a folder, by name. */
   all(folder: string): Promise<ReadonlyMap<string, string>>;
-  /** Null: the file does not exist. */
+  /** Null if the file does not exist. */
   read(folder: string, name: string): Promise<string | null>;
-  /** @param term a file that was written under a later term is not overwritten; null: no check */
+  /** @param term fences the write: a file from a later term is not overwritten. Null disables the check */
   write(folder: string, name: string, text: string, term: number | null): Promise<void>;
   /** Removing a file that does not exist succeeds. `term` works as for `write`. */
   remove(folder: string, name: string, term: number | null): Promise<void>;
@@ -20,7 +23,7 @@ export interface TableFiles {
 const compress = promisify(gzip);
 const expand = promisify(gunzip);
 const textOf = async ({ body }: Row): Promise<string> => (typeof body === 'string' ? body : String(await expand(body)));
-/** The table limits the time of each call itself. */
+/** The table applies its own timeout to each call. */
 const signal = new AbortController().signal;
 
 /** Rejects when a later term has already written the file. */

@@ -6,14 +6,14 @@ import { type ItemFormat, readItem, writeItem } from './item.ts';
 import { foundingKey } from './keys.ts';
 import type { Table } from './table.ts';
 
-/** Which machine may found the swarm of a cluster, and the swarm that it founded. Only one machine ever may. */
+/** The one machine that may initialize a cluster's swarm (the founder), and the resulting swarm. */
 export interface Founding {
   readonly founder: MachineId;
-  /** New with each appointment. It tells the founder after a lost answer whether the item is its own. */
+  /** Unique per appointment. Lets the founder recognize its own item after a lost response. */
   readonly nonce: string;
   readonly term: number;
   readonly options: SwarmInitOptions & LiveSwarmOptions;
-  /** Null: not founded yet. */
+  /** Null until the swarm is initialized. */
   readonly swarm: SwarmId | null;
 }
 
@@ -41,9 +41,9 @@ export const readFounding = (table: Table, cluster: ClusterName, signal: AbortSi
   readItem(table, foundingKey(cluster), FOUNDING, signal);
 
 /**
- * The controller appoints a founder, in place of one that has not founded a swarm. `conflict`: a swarm was founded, or
- * a newer term appointed.
- * @param lost the swarm that was given up as lost; only then is a second one founded
+ * Appoints a founder, replacing any that has not initialized a swarm. Called by the controller. Fails with `conflict`
+ * if a swarm exists or a newer term made an appointment.
+ * @param lost the swarm that was declared lost, which is required to initialize a second one
  */
 export function appoint(
   table: Table,
@@ -59,8 +59,8 @@ export function appoint(
 }
 
 /**
- * The founder publishes the swarm that it made. `conflict`: another founder was appointed since, or the item already
- * names a swarm. After a lost answer that may be this swarm: the item tells.
+ * Publishes the swarm that the founder initialized. Fails with `conflict` if another founder was appointed or the item
+ * already names a swarm. After a lost response that may be this swarm, so read the item to check.
  */
 export function publish(table: Table, cluster: ClusterName, founding: Founding, swarm: SwarmId, signal: AbortSignal) {
   const condition = { is: { nonce: founding.nonce }, lacks: ['swarm'] };

@@ -7,7 +7,7 @@ import type { Table } from './table.ts';
 export interface Told {
   /** ms since the epoch. */
   readonly at: number;
-  /** Null: the event concerns no single cluster. */
+  /** Null if the event is not about one cluster. */
   readonly cluster: string | null;
   readonly level: string;
   readonly code: string;
@@ -15,7 +15,7 @@ export interface Told {
 }
 
 export interface ToldQuery {
-  /** Null: all clusters. */
+  /** Null selects all clusters. */
   readonly cluster: string | null;
   readonly levels: readonly string[];
   /** Only events before this time, ms since the epoch. */
@@ -25,12 +25,12 @@ export interface ToldQuery {
   readonly limit: number;
 }
 
-/** The same time as for the history in a file. */
+/** Same retention as the file-based history. */
 const KEPT_MS = 30 * 24 * 3_600_000;
-/** The table limits the time of each call itself. */
+/** The table applies its own timeout to each call. */
 const signal = new AbortController().signal;
 
-/** @param unique tells apart events of the same ms */
+/** @param unique distinguishes events within the same millisecond */
 export async function tell(table: Table, owner: string, told: Told, unique: string): Promise<void> {
   const { at, cluster, level, code, text } = told;
   const expires = Math.ceil((at + KEPT_MS) / 1_000);

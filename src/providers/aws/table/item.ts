@@ -8,13 +8,12 @@ import type { Row } from './row.ts';
 import type { Table } from './table.ts';
 
 /**
- * The format of one kind of item. Agent and controller may be one minor release apart, in either direction. So a
- * release may add fields: the release before ignores them, and this one treats them as optional, with a meaning for
- * items without them. Every other change needs a new format: one release learns to read it, and only the next release
- * writes it.
+ * The format of one kind of item. Agent and controller may differ by one minor release, in either direction. A release
+ * may therefore add fields: the previous release ignores them, and the new one treats them as optional, with a defined
+ * default. Any other change needs a new format, which one release learns to read before the next release writes it.
  */
 export interface ItemFormat<T> {
-  /** Names the item for people. */
+  /** Describes the item in messages. */
   readonly what: string;
   readonly format: number;
   readonly schema: z.ZodType<T>;
@@ -22,7 +21,7 @@ export interface ItemFormat<T> {
   readonly columns: (value: T) => Columns;
 }
 
-/** Null: the item does not exist. */
+/** Returns null if the item does not exist. */
 export async function readItem<T>(
   table: Table,
   key: Key,
@@ -35,7 +34,7 @@ export async function readItem<T>(
   return row ? decode(format, row) : ok(null);
 }
 
-/** `conflict`: the condition did not hold. */
+/** Fails with `conflict` if the condition does not hold. */
 export async function writeItem<T>(
   table: Table,
   key: Key,
@@ -50,7 +49,7 @@ export async function writeItem<T>(
   return written.value.taken ? ok(undefined) : fail({ kind: 'conflict', what: format.what });
 }
 
-/** @param writer minor version of the skep that writes, e.g. `0.3` */
+/** @param writer minor version of the writing skep, e.g. `0.3` */
 export function encode<T>(format: ItemFormat<T>, value: T, writer: string): Row {
   return {
     columns: { ...format.columns(value), format: format.format, writer },
@@ -58,7 +57,7 @@ export function encode<T>(format: ItemFormat<T>, value: T, writer: string): Row 
   };
 }
 
-/** An item that cannot be understood is `unreadable`; it never counts as missing. */
+/** An item that cannot be parsed is `unreadable`, and is never treated as missing. */
 export function decode<T>({ what, format, schema }: ItemFormat<T>, { columns, body }: Row): Result<T, Problem> {
   const unreadable = (detail: string) => fail<Problem>({ kind: 'unreadable', what, detail });
   const by = `skep ${columns.writer ?? '?'} wrote it`;

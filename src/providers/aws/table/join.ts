@@ -5,14 +5,15 @@ import { joinKey } from './keys.ts';
 import type { Table } from './table.ts';
 
 /**
- * How a worker joins a swarm. The controller may not read this item. The token for managers is nowhere in the table.
+ * The details that a worker needs to join a swarm. The controller is not permitted to read this item. The manager join
+ * token is never stored in the table.
  */
 export interface Joining {
   /** Addresses of all reachable managers, `host:port`. */
   readonly addresses: readonly string[];
   /** A secret. */
   readonly workerToken: string;
-  /** Rises by one with each change. */
+  /** Incremented on each change. */
   readonly revision: number;
 }
 
@@ -27,9 +28,9 @@ export const readJoining = (table: Table, cluster: ClusterName, swarm: SwarmId, 
   readItem(table, joinKey(cluster, swarm), JOINING, signal);
 
 /**
- * A manager writes this before it publishes a new swarm. The leader's agent writes it when the addresses or the token
- * changed. `conflict`: another manager has written since.
- * @param seen null: the item does not exist yet
+ * Written by a manager before it publishes a new swarm, and by the leader's agent when the addresses or token change.
+ * Fails with `conflict` if another manager wrote first.
+ * @param seen null if the item does not exist yet
  */
 export function writeJoining(
   table: Table,

@@ -3,7 +3,7 @@ import { leaseKey } from './keys.ts';
 import type { Row } from './row.ts';
 import type { Table } from './table.ts';
 
-/** The lease of one owner. A swap compares all fields of the lease, so only one of several swaps succeeds. */
+/** One owner's lease. The compare-and-swap checks every field, so only one of several concurrent swaps succeeds. */
 export function createTableLease(table: Table, owner: string): LeaseStore {
   const key = leaseKey(owner);
   return {

@@ -7,14 +7,14 @@ import { lookKey } from './keys.ts';
 import type { Table } from './table.ts';
 
 /**
- * The controller's request to all nodes of a cluster to report. A node that names this look in its report made the
- * report after it.
+ * A poll: the controller's request that all nodes of a cluster report. A report with this poll's number was written
+ * after the poll started.
  */
 export interface Look {
-  /** Rises by one with each look. */
+  /** Sequence number, incremented for each poll. */
   readonly look: number;
   readonly term: number;
-  /** The declared number of managers; missing: the controller did not say. */
+  /** The declared number of managers. Omitted if the controller did not specify it. */
   readonly managers?: number;
 }
 
@@ -29,7 +29,7 @@ export const readLook = (table: Table, cluster: ClusterName, signal: AbortSignal
   readItem(table, lookKey(cluster), LOOK, signal);
 
 /**
- * Begins a new look. `conflict`: another controller began one meanwhile, or holds a newer term.
+ * Starts a new poll. Fails with `conflict` if another controller started one concurrently or has a newer term.
  * @param managers the declared number, if known
  */
 export async function beginLook(

@@ -8,32 +8,31 @@ import { orderKey } from './keys.ts';
 import type { Table } from './table.ts';
 
 /**
- * The one open order to a swarm's managers. `open` → `claimed` → `done`; an open or a claimed order may be given up.
+ * A write for a swarm's managers to execute. There is at most one at a time. It moves through `open` → `claimed` →
+ * `done`, and can be abandoned (`given-up`) while open or claimed.
  */
 export interface Order {
   readonly id: string;
   readonly term: number;
   /** See `readAct`. */
   readonly act: unknown;
-  /**
-   * After this time an agent no longer begins the order: ms on its own clock, counted from when it first saw the order.
-   */
+  /** Deadline for an agent to start the order, in ms on its own clock from when it first saw the order. */
   readonly limitMs: number;
-  /** The manager that ordered its own demotion; missing: the controller ordered. */
+  /** The manager that ordered its own demotion. Omitted for orders from the controller. */
   readonly by?: MachineId;
   readonly state: 'open' | 'claimed' | 'done' | 'given-up';
-  /** Identifies the claim of one agent; new with each try. */
+  /** Identifies an agent's claim. Unique per attempt. */
   readonly claim: string | null;
   readonly answer: Answer | null;
 }
 
-/** The result of an order, and the manager that saw it. */
+/** The result of an order, and the manager that reported it. */
 export interface Answer {
-  /** Null: the swarm accepted the change. */
+  /** Null if the swarm accepted the change. */
   readonly problem: Problem | null;
   readonly through: MachineId;
   readonly swarm: SwarmId | null;
-  /** Version index of the changed object afterwards; null: the object is gone, or the engine was not asked. */
+  /** The object's version index after the change. Null if the object is gone or the engine was not queried. */
   readonly version: number | null;
 }
 
@@ -63,14 +62,14 @@ export const ORDER: ItemFormat<Order> = {
 export const readOrder = (table: Table, cluster: ClusterName, signal: AbortSignal) =>
   readItem(table, orderKey(cluster), ORDER, signal);
 
-/** The condition that the stored order is still as it was seen. */
+/** The condition that the stored order is unchanged since it was read. */
 const asSeen = ({ id, state, claim }: Order) =>
   claim === null ? { is: { id, state }, lacks: ['claim'] } : { is: { id, state, claim } };
 
 /**
- * The controller places an order after the last one is over. A manager that steps down does the same. `conflict`: the
- * last order is not over, or a newer term ordered.
- * @param seen the last order; null: there was none
+ * Places an order once the previous one has finished. Called by the controller, or by a manager that demotes itself.
+ * Throws if `seen` is unfinished. Fails with `conflict` if the stored order has changed or has a newer term.
+ * @param seen the previous order, or null
  */
 export function place(
   table: Table,
@@ -87,23 +86,25 @@ export function place(
 
 const isOver = ({ state }: Order): boolean => state === 'done' || state === 'given-up';
 
-/** An agent claims the order before it begins. `conflict`: another agent claimed it, or the controller gave it up. */
+/**
+ * Claims the order before an agent executes it. Fails with `conflict` if another agent claimed it or the controller
+ * abandoned it.
+ */
 export function claim(table: Table, cluster: ClusterName, order: Order, by: string, signal: AbortSignal) {
   const next: Order = { ...order, state: 'claimed', claim: by };
   return writeItem(table, orderKey(cluster), ORDER, next, asSeen({ ...order, state: 'open', claim: null }), signal);
 }
 
-/** The agent that claimed the order stores its answer. `conflict`: the controller gave the order up meanwhile. */
+/** Stores the result of a claimed order. Fails with `conflict` if the controller has abandoned the order. */
 export function settle(table: Table, cluster: ClusterName, claimed: Order, result: Answer, signal: AbortSignal) {
   const next: Order = { ...claimed, state: 'done', answer: result };
   return writeItem(table, orderKey(cluster), ORDER, next, asSeen({ ...claimed, state: 'claimed' }), signal);
 }
 
 /**
- * The controller stops waiting for an order. An open order has not begun and never will. A claimed order may still take
- * effect; the versions that the swarm compares keep a late change from doing harm. `conflict`: the order moved on
- * meanwhile.
- * @param term of the controller that gives up
+ * Abandons an order. An open order will never start. A claimed order may still take effect, but the swarm's version
+ * checks make a late change harmless. Fails with `conflict` if the order's state has changed.
+ * @param term the term of the controller that abandons the order
  */
 export function giveUp(table: Table, cluster: ClusterName, order: Order, term: number, signal: AbortSignal) {
   const next: Order = { ...order, term, state: 'given-up' };

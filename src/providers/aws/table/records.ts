@@ -9,7 +9,7 @@ import { RECORDS, recordKey } from './keys.ts';
 import type { Row } from './row.ts';
 import type { Table } from './table.ts';
 
-/** The records of one owner. The text of a record holds its own version, and every provider reads it the same way. */
+/** One owner's records. A serialized record includes its format version, and all providers parse it the same way. */
 export function createTableRecords(table: Table, owner: string): Records {
   const reader = createRecordReader();
   const what = (cluster: ClusterName): string => `the record of ${cluster}`;

@@ -21,17 +21,17 @@ import type { Table } from './table.ts';
 
 export interface RemainsOptions {
   readonly table: Table;
-  /** The ARN of the instance that the machine was. */
+  /** Returns the instance ARN of a former machine. */
   readonly arnOf: (cluster: ClusterName, machine: MachineId) => string;
 }
 
-/** How many requests run at once. Our choice: a cluster of 1000 nodes is cleared within seconds. */
+/** Concurrency limit, high enough to clear a 1000-node cluster within seconds. */
 const PARALLEL = 16;
 
 /**
- * Everything that the table holds about a cluster, except its record, in the order in which it may be removed. The
- * requests and the founding name the nodes whose reports must be found, so they are last. The report of an instance
- * that never got a request expires by itself.
+ * Lists all of a cluster's items except its record, in a safe order for deletion. The requests and the founding item
+ * come last, because they are needed to find the nodes' reports. The report of an instance that never received a
+ * request expires by TTL.
  */
 export async function readRemains(
   { table, arnOf }: RemainsOptions,
@@ -60,8 +60,8 @@ export async function readRemains(
 }
 
 /**
- * Removes these items; the machines are gone by then. Repeat until nothing is left. `conflict`: the cluster was made
- * again under a newer term.
+ * Deletes a cluster's leftover items after its machines are gone. Repeat until none remain. Fails with `conflict` if
+ * the cluster was recreated in a newer term.
  */
 export async function clearRemains(
   options: RemainsOptions,
@@ -73,7 +73,7 @@ export async function clearRemains(
   const named = new Set([lookKey, foundingKey, orderKey, digestKeyKey].map((keyOf) => keyOf(cluster).pk));
   const what = `what is left of ${cluster} in the table`;
   const remove = (key: Key): Promise<boolean> => {
-    // Items whose key names a swarm or an instance need no term, and a new cluster writes its view and wake-up call anew.
+    // Items keyed by swarm or instance need no fencing, and a new cluster rewrites its view and wake-up signal.
     const condition = named.has(key.pk) ? { atMost: { term }, orAbsent: true as const } : null;
     return options.table.remove(key, condition, signal).then(({ taken }) => taken);
   };

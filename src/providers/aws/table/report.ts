@@ -11,26 +11,27 @@ import { decode, type ItemFormat, writeItem } from './item.ts';
 import { reportKey } from './keys.ts';
 import type { Table } from './table.ts';
 
-/** What one node reports about itself. Only its own instance can have written it. */
+/** A node's report about itself. Only that instance can write it. */
 export interface Report {
   readonly machine: MachineId;
-  /** The last look that the agent saw before it asked the engine; 0: none. */
+  /** The last poll that the agent saw before it queried the engine, or 0. */
   readonly look: number;
-  /** Private address; null: not known yet. */
+  /** Private address. Null if not known yet. */
   readonly address: string | null;
-  /** Null: the engine does not answer. */
+  /** Null if the engine is unreachable. */
   readonly engine: EngineView | null;
-  /** The last request to the node and its result; null: none. */
+  /** The last request to the node and its result, if any. */
   readonly request: { readonly id: string; readonly problem: Problem | null } | null;
-  /** Null: as far as the node knows, the provider will not take it away. */
+  /** Null unless the node knows that the provider will terminate it. */
   readonly leaving: Leaving | null;
   /**
-   * The machine hash, from the tags that its launch template set. Absent: it has no such tag, or its agent is of 0.3.
+   * The machine hash, from the tags set by the launch template. Omitted if the tag is missing or the agent is version
+   * 0.3.
    */
   readonly hash?: string;
   /**
-   * What its disk holds, as its engine last reported; null: it never did. Missing: the agent's release does not report
-   * this.
+   * The node's local data, as last reported by its engine. Null if the engine never reported it. Omitted by agent
+   * releases that do not support this.
    */
   readonly things?: readonly LocalThing[] | null;
 }
@@ -60,13 +61,14 @@ export const REPORT: ItemFormat<Report> = {
   columns: ({ look }) => ({ look }),
 };
 
-/** A report expires by itself after this time, when its node is gone and no longer renews it. */
+/** A report expires after this time unless its node renews it. */
 const LIFE_MS = 7 * 86_400_000;
 
 /**
- * `conflict`: this node has already answered a newer look, or its report was removed with its cluster.
- * @param from the instance and its clock, ms since the epoch. `isNew` (the default): the report may be the node's
- * first. Otherwise a report must exist, so that one that was cleared does not come back
+ * Fails with `conflict` if this node has already responded to a newer poll, or if its report was deleted with the
+ * cluster.
+ * @param from the instance and its time in ms since the epoch. With `isNew` (the default), this may be the node's first
+ *   report. Otherwise a report must exist, so that a deleted one is not recreated
  */
 export function writeReport(
   table: Table,
@@ -82,7 +84,10 @@ export function writeReport(
   return writeItem(table, reportKey(cluster, from.arn), format, report, condition, signal);
 }
 
-/** In the order of the instances; null: the instance has not reported. A report that cannot be read fails alone. */
+/**
+ * Results are in the order of the instances, with null for an instance that has not reported. An unreadable report does
+ * not fail the others.
+ */
 export async function readReports(
   table: Table,
   cluster: ClusterName,

@@ -5,17 +5,17 @@ import { type ItemFormat, writeItem } from './item.ts';
 import { requestKey } from './keys.ts';
 import type { Table } from './table.ts';
 
-/** What an agent does to its own engine on request. It refuses a verb that it does not know, in its report. */
+/** The operations that an agent performs on its own engine. An agent refuses an unknown verb in its report. */
 export const REQUEST_VERBS = ['join', 'leave', 'force-new'] as const;
 
-/** The controller's request to one node. The node's report holds the answer, under the same id. */
+/** The controller's request to one node. The response is in the node's report, under the same ID. */
 export interface NodeRequest {
   readonly id: string;
   readonly term: number;
   readonly verb: string;
-  /** After this time the agent no longer begins: ms on its own clock, counted from when it first saw the request. */
+  /** Deadline for the agent to start, in ms on its own clock from when it first saw the request. */
   readonly limitMs: number;
-  /** For `force-new`: the security settings that the swarm keeps. Missing: an older skep asked. */
+  /** For `force-new`: the security settings to preserve. Omitted by older controllers. */
   readonly security?: KnownSecurity;
 }
 
@@ -32,7 +32,10 @@ export const REQUEST: ItemFormat<NodeRequest> = {
   columns: ({ id, term }) => ({ id, term }),
 };
 
-/** Replaces any earlier request, since each may be repeated or overtaken. `conflict`: a newer term asked. */
+/**
+ * Overwrites any earlier request, since all requests can be repeated or superseded. Fails with `conflict` if a newer
+ * term wrote one.
+ */
 export function ask(
   table: Table,
   cluster: ClusterName,

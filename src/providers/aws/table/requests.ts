@@ -11,11 +11,11 @@ import type { Random } from '../../../base/random.ts';
 import type { Key } from './keys.ts';
 import { type Attributes, keyOf } from './row.ts';
 
-/** The longest time of one call with the SDK's own tries. DynamoDB usually answers within 10 ms. */
+/** Timeout for a call, including SDK retries. DynamoDB usually responds within 10 ms. */
 const LIMIT_MS = 5_000;
 /** BatchGetItem accepts at most this many keys (Amazon DynamoDB API reference). */
 const KEYS_PER_CALL = 100;
-/** Waits before skep asks again for keys that DynamoDB left out: DynamoDB returns at most 16 MB at a time. */
+/** Backoff before retrying unprocessed keys. DynamoDB returns at most 16 MB per call. */
 const AGAIN_MS = [25, 50, 100, 200, 400, 800] as const;
 
 export interface RequestsOptions {
@@ -24,13 +24,13 @@ export interface RequestsOptions {
   readonly random: Random;
 }
 
-/** Requests that DynamoDB answers in parts. Each rejects with what the SDK throws. */
+/** Paginated and batched DynamoDB reads. All reject with SDK errors. */
 export function createRequests({ client, clock, random }: RequestsOptions, TableName: string) {
-  /** One call, with its limit. */
+  /** Runs one call with a timeout. */
   const limited = <T>(signal: AbortSignal, call: (signal: AbortSignal) => Promise<T>): Promise<T> =>
     withLimit(clock, LIMIT_MS, signal, call);
 
-  /** A query, page by page. Each page is requested only when the caller wants it. */
+  /** Yields the pages of a query, fetching each on demand. */
   async function* pages(
     query: Omit<QueryCommandInput, 'TableName' | 'ExclusiveStartKey'>,
     signal: AbortSignal,

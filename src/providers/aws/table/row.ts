@@ -35,9 +35,7 @@ export function rowOf({ pk, sk, body, ...rest }: Attributes): Row {
   return { columns: Object.fromEntries(columns), body: body?.B ?? body?.S ?? '' };
 }
 
-/**
- * The part of a write that checks the item which it replaces. When the check fails, DynamoDB returns the stored item.
- */
+/** The condition parameters of a write. If the condition fails, DynamoDB returns the stored item. */
 export function conditional(condition: Condition | null) {
   if (!condition) return {};
   const { values, ...expression } = expressionOf(condition);

@@ -4,7 +4,7 @@ import type { Key } from './keys.ts';
 import type { Row } from './row.ts';
 import type { Table } from './table.ts';
 
-/** Reads within this time share one request. It is much shorter than the time between two looks. Our choice. */
+/** Reads within this window share one request. Much shorter than the interval between observations. */
 const GATHER_MS = 10;
 
 interface PendingRead {
@@ -14,9 +14,9 @@ interface PendingRead {
 }
 
 /**
- * The table with the reads of many clusters gathered: one request for each hundred items that are wanted at that
- * moment. IAM allows or denies a request as a whole, so use this only for items that one statement of a policy allows:
- * what clusters report to the controller. `close` rejects reads that still wait.
+ * Wraps the table to batch concurrent reads across clusters, 100 items per request. IAM allows or denies a request as a
+ * whole, so use this only for items that one policy statement covers: the clusters' reports to the controller. `close`
+ * rejects pending reads.
  */
 export function shareReads(table: Table, clock: Clock): Table & { close(): void } {
   const closing = new AbortController();
@@ -42,7 +42,7 @@ export function shareReads(table: Table, clock: Clock): Table & { close(): void 
       return new Promise((resolve, reject) => {
         const stop = (): void => reject(signal.reason);
         if (signal.aborted) return stop();
-        setMaxListeners(0, signal); // many clusters are looked at under one signal
+        setMaxListeners(0, signal); // many clusters share one signal
         signal.addEventListener('abort', stop, { once: true });
         const over =
           <T>(end: (value: T) => void) =>

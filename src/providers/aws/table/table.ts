@@ -4,23 +4,23 @@ import type { Key } from './keys.ts';
 import { createRequests, type RequestsOptions } from './requests.ts';
 import { attribute, attributes, conditional, keyOf, type Row, rowOf } from './row.ts';
 
-/** `stored`: the item that failed the condition; null: there is none. */
+/** `stored` is the item that failed the condition, or null if there is none. */
 type Written = { readonly taken: true } | { readonly taken: false; readonly stored: Row | null };
 
 /**
- * The table of one account and region. Reads are strongly consistent, except `glance`. Rejects with what the SDK
- * throws.
+ * The DynamoDB table of one account and region. Reads are strongly consistent, except `glance`. Rejects with SDK
+ * errors.
  */
 export interface Table {
-  /** Minor version of the skep that writes here, e.g. `0.3`. */
+  /** Minor version of the writing skep, e.g. `0.3`. */
   readonly writer: string;
-  /** In the order of `keys`; null: the item does not exist. Sends one request for each hundred keys. */
+  /** Results are in the order of `keys`, with null for missing items. Sends one request per 100 keys. */
   read(keys: readonly Key[], signal: AbortSignal): Promise<readonly (Row | null)[]>;
-  /** Like `read` for half the price, but the answer may be a moment old. */
+  /** An eventually consistent `read`, at half the cost. */
   glance(keys: readonly Key[], signal: AbortSignal): Promise<readonly (Row | null)[]>;
   /** All items of a partition whose sort key begins with `prefix`, in the order of their sort keys. */
   list(pk: string, prefix: string, signal: AbortSignal): Promise<readonly (Row & { readonly sk: string })[]>;
-  /** Sort keys of all items of a partition. Nothing else is read, so that secrets stay where they are. */
+  /** Lists the sort keys of a partition. Reads no other attributes, to avoid fetching secrets. */
   sortKeys(pk: string, signal: AbortSignal): Promise<readonly string[]>;
   /** The last `limit` items of a partition that `wanted` accepts, newest first. */
   latest(
@@ -29,12 +29,9 @@ export interface Table {
     limit: number,
     signal: AbortSignal,
   ): Promise<readonly Row[]>;
-  /**
-   * Replaces the item. If the answer of a successful write was lost and the SDK sent it again, the write still counts
-   * as taken.
-   */
+  /** Replaces the item. A write still counts as successful if its response was lost and the SDK retried it. */
   write(key: Key, row: Row, condition: Condition | null, signal: AbortSignal): Promise<Written>;
-  /** Removing an item that does not exist counts as taken. */
+  /** Succeeds if the item does not exist. */
   remove(key: Key, condition: Condition | null, signal: AbortSignal): Promise<Written>;
 }
 
@@ -48,8 +45,8 @@ export function createTable({ name: TableName, writer, ...options }: TableOption
   const { get, limited, pages } = createRequests(options, TableName);
 
   /**
-   * Runs a conditional call. When the condition fails, `isOurs` tells from the stored item whether an earlier try of
-   * this call succeeded.
+   * Runs a conditional call. If the condition fails, `isOurs` checks the stored item to see whether an earlier attempt
+   * of this call succeeded.
    */
   async function unlessFailed(call: () => Promise<unknown>, isOurs: (stored: Row | null) => boolean): Promise<Written> {
     try {

@@ -12,21 +12,21 @@ import { type ItemFormat, readItem, writeItem } from './item.ts';
 import { viewKey, viewPartKey } from './keys.ts';
 import type { Table } from './table.ts';
 
-/** Shows whether anything is new. While nothing changes, skep reads only this item of a view. */
+/** Metadata for change detection. While a view is unchanged, skep reads only this item. */
 export interface ViewHead {
-  /** The last look that the agent saw before it asked the swarm. */
+  /** The last poll that the agent saw before it queried the swarm. */
   readonly look: number;
   readonly through: MachineId;
-  /** Digest of the view; equal views have the same. Null: there is no view. */
+  /** Content digest of the view. Null if there is no view. */
   readonly digest: string | null;
   /** Why there is no view. */
   readonly problem: Problem | null;
-  /** Names the parts that hold the view, `count` of them. */
+  /** ID of the set of `count` chunks that hold the view. */
   readonly parts: string;
   readonly count: number;
   /** When the parts were written, ms since the epoch on the writer's clock. */
   readonly writtenAt: number;
-  /** The last text of the wake-up call. */
+  /** The last value of the wake-up signal. */
   readonly ring: string | null;
 }
 
@@ -46,7 +46,7 @@ export const HEAD: ItemFormat<ViewHead> = {
   columns: ({ look, parts }) => ({ look, parts }),
 };
 
-/** Null: the bytes are damaged. */
+/** Returns null if the bytes are corrupt. */
 function unpack(bytes: Uint8Array): unknown {
   try {
     return JSON.parse(gunzipSync(bytes).toString());
@@ -55,16 +55,16 @@ function unpack(bytes: Uint8Array): unknown {
   }
 }
 
-/** A whole item may have 400 KB (DynamoDB's quotas); the rest is for its names and columns. */
+/** DynamoDB limits an item to 400 KB. The remainder is for its keys and columns. */
 const PART_BYTES = 390_000;
-/** Parts that nothing removed expire after this time. Parts in use are written anew long before. */
+/** TTL for orphaned chunks. Chunks in use are rewritten long before they expire. */
 const PART_LIFE_MS = 7 * 86_400_000;
 const FRESH_MS = 86_400_000;
 
 export const readHead = (table: Table, cluster: ClusterName, signal: AbortSignal) =>
   readItem(table, viewKey(cluster), HEAD, signal);
 
-/** Reads the view that a head names. `conflict`: the view was replaced meanwhile, so read the head again. */
+/** Reads the view that a head references. On `conflict` the view was replaced, so reread the head. */
 export async function readView(
   table: Table,
   cluster: ClusterName,
@@ -91,10 +91,10 @@ const viewSchema = z.looseObject({
 });
 
 /**
- * A manager writes what it sees, or why it sees nothing. A view replaces one of the same look or an older one. A
- * problem replaces only an older look's, so that a manager that was cut off does not hide what its leader sees.
- * `conflict`: another manager has written meanwhile.
- * @param parts a name that was never used before
+ * Writes a manager's view, or the problem that prevented it. A view replaces one from the same or an older poll. A
+ * problem replaces only one from an older poll, so that a partitioned manager cannot hide the leader's view. Fails with
+ * `conflict` if another manager wrote first.
+ * @param parts a unique ID for the chunks
  */
 export async function writeView(
   table: Table,
@@ -128,8 +128,8 @@ export async function writeView(
 }
 
 /**
- * Replaces the head and removes the parts that are no longer used. Each set of parts belongs to one head: after a
- * success the old head's parts are unused, after a lost race the new ones.
+ * Replaces the head and deletes unused chunks. Each set of chunks belongs to one head, so this deletes the old set on
+ * success and the new set after a lost race.
  */
 async function replaceHead(
   table: Table,
@@ -141,7 +141,7 @@ async function replaceHead(
 ): Promise<Result<void, Problem>> {
   const condition = seen ? { is: { parts: seen.parts }, atMost: { look: atMost } } : { orAbsent: true as const };
   const written = await writeItem(table, viewKey(cluster), HEAD, next, condition, signal);
-  if (!written.ok && written.problem.kind !== 'conflict') return written; // it is unknown which parts are in use
+  if (!written.ok && written.problem.kind !== 'conflict') return written; // it is unknown which chunks are in use
   const unused = written.ok ? seen : next;
   if (!unused || seen?.parts === next.parts) return written;
   const removed = await answer(HEAD.what, signal, async () => {

@@ -5,11 +5,11 @@ import { wakeupKey } from './keys.ts';
 import type { Table } from './table.ts';
 
 /**
- * Any node may wake the controller when something happened that the swarm does not show. It is only a hint; skep decides
- * nothing by it.
+ * Any node may wake the controller after an event that the swarm does not show. This is only a hint, and no decision
+ * depends on it.
  */
 export interface Wakeup {
-  /** A text that changes with each ring. */
+  /** A value that changes with each wake-up. */
   readonly ring: string;
 }
 

@@ -6,27 +6,27 @@ import type { Clock } from '../../../base/clock.ts';
 import type { AskProgram } from '../cloud.ts';
 import { type ProgramFile, runProgram } from './run-program.ts';
 
-/** Where an operator puts programs, unless the variable SKEP_PROGRAMS names another directory. */
+/** The directory for an operator's plugins, unless SKEP_PROGRAMS overrides it. */
 export const PROGRAMS = '/etc/skep/programs';
 
-/** The programs that come with skep. */
+/** The directory of the bundled plugins. */
 const OURS = fileURLToPath(new URL('../../../../programs', import.meta.url));
 
 /**
- * Finds the program that a document names. A document can only name a program, so people who write documents run no
- * code of their own here. The operator's program counts before skep's of the same name. Null: there is none.
+ * Finds the plugin that a cluster spec names, or returns null. A spec can only name a plugin, so its authors cannot run
+ * their own code here. An operator's plugin overrides a bundled one of the same name.
  *
- * A directory with an OpenTofu module is a program too: skep's `tofu` runs it.
+ * A directory with an OpenTofu module is also a plugin, which the bundled `tofu` runs.
  */
 export function findProgram(name: string, directory: string): ProgramFile | null {
-  const own = resolve(directory, name); // programs run elsewhere
+  const own = resolve(directory, name); // plugins run in a different working directory
   if (isFile(own, constants.X_OK)) return { command: own, args: [] };
   if (isModule(own)) return { command: process.execPath, args: [join(OURS, 'tofu.js'), own] };
   const ours = join(OURS, `${name}.js`);
   return isFile(ours, constants.R_OK) ? { command: process.execPath, args: [ours] } : null;
 }
 
-/** @param env the environment of skep, in which the programs find their credentials */
+/** @param env skep's environment, from which the plugins read their credentials */
 export const programsIn =
   (env: Readonly<Record<string, string | undefined>>, clock: Clock): AskProgram =>
   async (program, asker, request, closing) => {

@@ -3,23 +3,23 @@ import { DESTINATION } from '../../../model/cluster-spec/ssh-destination.ts';
 import type { Cost } from '../../../model/prices.ts';
 
 /**
- * What skep and the program of a cloud say to each other: docs/guides/clouds.md. Both sides ignore fields that they do not
- * know. A field that is missing means "not known", never 0 or none.
+ * The protocol between skep and a cloud provider plugin: see docs/guides/clouds.md. Both sides ignore unknown fields. A
+ * missing field means "unknown", never 0 or none.
  */
 
-/** Rises only when an older program would do harm. */
+/** Incremented only if an older plugin would cause harm. */
 const VERSION = 1;
 
-/** The tags of a machine. Every cloud can keep them: at most 63 characters of a–z, 0–9 and `-`. */
+/** A machine's tags. At most 63 characters of a–z, 0–9 and `-`, which every cloud accepts. */
 export type Tags = Readonly<Record<string, string>>;
 
-/** What the document says below `spec.cloud.machine`. Only the program understands it. */
+/** The spec's `spec.cloud.machine` block. Opaque to skep. */
 export type Settings = Readonly<Record<string, unknown>>;
 
 interface NewMachine {
   readonly name: string;
   readonly zone: string | null;
-  /** For cloud-init. Holds a secret. */
+  /** For cloud-init. Contains a secret. */
   readonly userData: string;
   readonly tags: Tags;
 }
@@ -29,7 +29,7 @@ interface MachineRef {
   readonly name: string;
 }
 
-/** One request is one run of the program. */
+/** Each request is one run of the plugin. */
 export type Request =
   | { readonly do: 'list' | 'about' }
   | { readonly do: 'create'; readonly machine: NewMachine }
@@ -49,59 +49,59 @@ const known = <T extends z.ZodType>(type: T) => type.nullish().transform((value)
 const machineSchema = z.object({
   id: z.string().min(1),
   name: z.string().min(1),
-  /** `failed`: only a part was made or is left, such as a disk. skep deletes it. */
+  /** `failed`: only a part of the machine exists, such as its disk. skep deletes it. */
   state: z.enum(['starting', 'running', 'stopped', 'deleting', 'failed']),
   zone: known(z.string()),
-  /** As `about` calls it. */
+  /** The size name, as in `about`. */
   size: z.string().nullish(),
-  /** Where ssh reaches it. skep could not read its own notes with anything else in them. */
+  /** The SSH destination. Validated because any other value would make skep's persisted state unreadable. */
   address: known(z.string().regex(DESTINATION, 'no address')),
-  /** Where the other machines of the cluster reach it. Null: at `address`. */
+  /** The address that the cluster's other machines use. If null, they use `address`. */
   private: known(z.string().min(1)),
   createdAt: known(z.iso.datetime({ offset: true })),
-  /** When the cloud takes it away. */
+  /** When the cloud will reclaim the machine. */
   ends: known(z.iso.datetime({ offset: true })),
   tags: z.record(z.string(), z.string()),
 });
 
-/** A machine as the program lists it. */
+/** A machine as listed by the plugin. */
 export type ListedMachine = z.output<typeof machineSchema> & {
-  /** What it costs, by what `about` tells. Left out: not known. */
+  /** The cost according to `about`. Undefined if unknown. */
   readonly cost?: Cost;
 };
 
 const listingSchema = z.object({
-  /** Whose machines these are. Other credentials may lead to another account. */
+  /** The account of these machines. Different credentials may select a different account. */
   account: known(z.string().min(1)),
-  // Pages of a cloud's answer may overlap. Of two machines with one name skep deletes one by its id.
+  // Pages of a cloud's response may overlap. Deduplicate by ID, or skep would delete the machine as its own duplicate.
   machines: z.array(machineSchema).transform((all) => [...new Map(all.map((each) => [each.id, each])).values()]),
 });
 
-/** All machines that skep ever tagged in this account, of all owners. */
+/** All machines with skep's tags in this account, of all owners. */
 export type Listing = Omit<z.output<typeof listingSchema>, 'machines'> & {
   readonly machines: readonly ListedMachine[];
-  /** What the cloud offers. Left out: its program does not say. */
+  /** The cloud's catalog. Undefined if the plugin does not report it. */
   readonly about?: About;
 };
 
 /**
- * `refused`: asking again helps only after a change. `full`: no room in this zone. `busy`: later. `denied`: the
- * credentials. `unsupported`: the program does not know the request.
+ * `refused`: a retry helps only after a change. `full`: no capacity in this zone. `busy`: retry later. `denied`:
+ * invalid credentials. `unsupported`: the plugin does not implement the request.
  */
 const ERROR_KINDS = ['refused', 'full', 'busy', 'denied', 'unsupported'] as const;
 
 const sizeSchema = z.object({
   name: z.string().min(1),
-  /** Null: the same in all zones. */
+  /** Null if the same in all zones. */
   zone: known(z.string()),
   cpus: known(z.number()),
   memoryGiB: known(z.number()),
   perHour: known(z.number().min(0)),
-  /** The most that a month costs. Null: the sum of its hours. */
+  /** The monthly price cap. If null, a month costs the sum of its hours. */
   perMonth: known(z.number().min(0)),
   /** ISO 4217. */
   currency: known(z.string().regex(/^[A-Z]{3}$/, 'no currency')),
-  /** Whether there is room for one now. */
+  /** Whether there is currently capacity for this size. */
   available: z.boolean().nullish(),
 });
 export type Size = z.output<typeof sizeSchema>;
@@ -111,18 +111,18 @@ const aboutSchema = z.object({
   sizeIn: known(z.string()),
   sizes: known(z.array(sizeSchema)).transform((sizes) => sizes ?? []),
   zones: known(z.array(z.string())),
-  /** Where machines go for which a document names no zone. */
+  /** The default zone, used if a spec names none. */
   zone: known(z.string()),
   /** The setting that names an image. */
   imageIn: known(z.string()),
   images: known(z.array(z.string())),
-  /** Each is a list of zones whose machines reach each other without the internet. */
+  /** Groups of zones that share a private network. */
   networks: known(z.array(z.array(z.string()))),
-  /** How often skep may ask for the list on its own, in seconds. */
+  /** The minimum interval for polling the listing, in seconds. */
   every: known(z.number().min(0)),
 });
 
-/** What a cloud offers. */
+/** A cloud's catalog. */
 export type About = z.output<typeof aboutSchema>;
 
 const doneSchema = z.object({ id: known(z.string().min(1)) });
@@ -136,17 +136,17 @@ const errorSchema = z.object({
   }),
 });
 
-/** `unclear`: it is not known whether the request took effect, so skep has to look. */
+/** `unclear`: it is unknown whether the request took effect, so skep must check the listing. */
 export interface ProgramError {
   readonly kind: (typeof ERROR_KINDS)[number] | 'unclear';
-  /** For people, without a secret. */
+  /** A user-facing message, without secrets. */
   readonly message: string;
   readonly retryAfterMs: number | null;
 }
 
-/** The program did what it was asked. */
+/** The plugin completed the request. */
 export interface Done {
-  /** Of the machine that was made. Null: the program does not tell. */
+  /** The ID of the created machine. Null if the plugin does not report it. */
   readonly id: string | null;
 }
 
@@ -158,7 +158,7 @@ export type ProgramAnswer =
 
 export const NO_JSON = 'its answer is no JSON';
 
-/** What a program that ended well has answered. Anything that is not a whole answer is `unclear`. */
+/** Parses the output of a plugin that exited with 0. Anything but a complete response is `unclear`. */
 export function parseAnswer(request: Request['do'], text: string): ProgramAnswer {
   let said: unknown;
   try {

@@ -14,19 +14,19 @@ import {
 } from './protocol.ts';
 import { reasonIn, withoutSecrets } from './without-secrets.ts';
 
-/** One question of ours to a cloud takes seconds. To make or end a machine may take minutes. Our choice. */
+/** A cloud query takes seconds, but creating or deleting a machine may take minutes. */
 const LIST_LIMIT_MS = 60_000;
 const ACT_LIMIT_MS = 15 * 60_000;
-/** Time for a program to end in good order. Our choice. */
+/** Grace period for a plugin to exit cleanly. */
 const GRACE_MS = 30_000;
-/** What a program leaves running may keep its output open. Its own answer is there by then. Our choice. */
+/** A plugin's child processes may hold its output open after it exits. Its own response has arrived by this time. */
 const LEFT_OPEN_MS = 1_000;
 const MAX_OUTPUT = 16 * 1024 * 1024;
 const MAX_SAID = 64 * 1024;
-/** So much of an answer that is no JSON shows where it comes from. Our choice. */
+/** How many characters of a non-JSON response are quoted, to show its source. */
 const FIRST_WORDS = 60;
 
-/** How a program is started. */
+/** The command line of a plugin. */
 export interface ProgramFile {
   readonly command: string;
   readonly args: readonly string[];
@@ -35,20 +35,20 @@ export interface ProgramFile {
 interface RunOptions {
   readonly env: Readonly<Record<string, string | undefined>>;
   readonly clock: Clock;
-  /** Called with all that the program writes. */
+  /** Called with all of the plugin's output. */
   readonly hear?: (text: string) => void;
-  /** When the program has to end, in ms. Missing: it has the time that docs/guides/clouds.md tells. */
+  /** The timeout in ms. Defaults to the one in docs/guides/clouds.md. */
   readonly limitMs?: number | undefined;
   /** The time between SIGTERM and SIGKILL. */
   readonly graceMs?: number | undefined;
 }
 
 /**
- * Asks a program one thing, and waits for its end. Never rejects: whatever goes wrong is an answer. When the time is
- * over or `signal` aborts, the program has half a minute to end by itself.
+ * Sends one request to a plugin and waits for it to exit. Never rejects: failures are returned as error responses. On a
+ * timeout or abort, the plugin has 30 s to exit before it is killed.
  */
 export const runProgram = (...how: Parameters<typeof run>): Promise<ProgramAnswer> =>
-  // Node throws some reasons why a program does not start, and tells others later.
+  // Node throws some spawn errors synchronously, and emits others later.
   run(...how).catch((error: Error) => unclear(noStart(error)));
 
 const noStart = ({ message }: Error): string => `it could not be started: ${message}`;
@@ -60,7 +60,7 @@ async function run(
   { env, clock, hear = () => {}, graceMs = GRACE_MS, ...options }: RunOptions,
   signal: AbortSignal,
 ): Promise<ProgramAnswer> {
-  // A group of its own: ^C in a terminal ends skep, and skep then ends the program.
+  // Use a separate process group, so that Ctrl-C reaches only skep, which then terminates the plugin.
   const child = started(
     spawn(command, args, { env: withWayOut(env), cwd: '/', detached: true, stdio: ['pipe', 'pipe', 'pipe'] }),
   );
@@ -71,13 +71,13 @@ async function run(
   }).finally(() => over.abort(NO_LONGER));
   const closeOutput = (): void => [child.stdout, child.stderr].forEach((stream) => void stream.destroy());
   child.once('exit', (code) => {
-    if (code === 0) clock.sleep(LEFT_OPEN_MS, over.signal).then(closeOutput, () => {}); // nothing kept it open
+    if (code === 0) clock.sleep(LEFT_OPEN_MS, over.signal).then(closeOutput, () => {}); // the output closed by itself
   });
   const kill = (how: NodeJS.Signals): void => {
     try {
       if (child.pid !== undefined) process.kill(-child.pid, how);
     } catch {
-      // it has ended
+      // already exited
     }
   };
   let out = '';
@@ -95,7 +95,7 @@ async function run(
     hear(more);
     said = (said + more).slice(-MAX_SAID);
   });
-  child.stdin.on('error', () => {}); // it ended before it read everything, and its answer tells
+  child.stdin.on('error', () => {}); // the plugin exited before reading all input; its response reports why
   child.stdin.end(requestText(asker, request));
 
   const limitMs = options.limitMs ?? (request.do === 'list' || request.do === 'about' ? LIST_LIMIT_MS : ACT_LIMIT_MS);
@@ -113,7 +113,7 @@ async function run(
       return stop();
     })
     .catch(() => (over.signal.aborted ? undefined : stop()))
-    .catch(() => {}); // it ended in time
+    .catch(() => {}); // the plugin exited in time
 
   const failure = await ended;
   if (isTooLong) return unclear('its answer is too long');

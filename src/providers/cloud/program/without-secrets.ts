@@ -1,6 +1,9 @@
-/** A longer text is not for one line of a status. Our choice. */
+/** Longer text does not suit a single status line. */
 const MAX_LENGTH = 300;
-/** Names of variables that hold secrets. A word of up to seven letters would also hide plain words. */
+/**
+ * Names of variables that hold secrets. Values shorter than 8 characters are not redacted, because they would match
+ * ordinary words.
+ */
 const SECRET_NAME = /TOKEN|SECRET|PASS|KEY|CREDENTIAL/i;
 const SECRET_LENGTH = 8;
 
@@ -10,19 +13,19 @@ const PRIVATE_KEY = /-----BEGIN [A-Z ]*PRIVATE KEY-----[\s\S]*?(-----END [A-Z ]*
 
 type Environment = Readonly<Record<string, string | undefined>>;
 
-/** Makes one line of what a program says, without the secrets that it was given. */
+/** Redacts secrets from a plugin's output and reduces it to one line. */
 export const withoutSecrets = (text: string, env: Environment): string =>
   hidden(text, env).replace(/\s+/g, ' ').trim().slice(0, MAX_LENGTH);
 
-/** Why a program failed, by the lines that it wrote for people. Null: it wrote none. */
+/** Extracts the reason for a plugin's failure from its stderr. Null if that is empty. */
 export function reasonIn(said: string, env: Environment): string | null {
-  // A line alone does not show that it is a part of a key.
+  // Redact before splitting, because a single line is not recognizable as part of a key.
   const lines = hidden(said, env)
     .split('\n')
     .filter((line) => line.trim() !== '');
   const last = lines.at(-1);
   if (last === undefined) return null;
-  // Node.js ends with its version. The error stands before the places in the code.
+  // A Node.js crash ends with the version. The error precedes the stack trace.
   const error = last.startsWith('Node.js v') ? lines.findLast((line) => /^\w*Error\b/.test(line)) : undefined;
   return withoutSecrets(error ?? last, env);
 }

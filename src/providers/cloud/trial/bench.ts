@@ -7,38 +7,38 @@ import { type ProgramFile, runProgram } from '../program/run-program.ts';
 import { tagsFor } from '../tags.ts';
 import { userDataOf } from '../user-data.ts';
 
-/** How long skep itself lets a list be late. */
+/** The listing lag that skep tolerates. */
 const LATE_MS = 60_000;
-/** How long a cloud may be busy with what it was asked before. Our choice. */
+/** How long a request is retried while the cloud is busy with earlier ones. */
 const PATIENCE_MS = 300_000;
 const PAUSE_MS = 2_000;
-/** How often a request without a clear answer is repeated, such as after one error 500 of a cloud. Our choice. */
+/** Maximum attempts for a request with an inconclusive response, such as an HTTP 500 from the cloud. */
 const TRIES = 3;
 
-/** The program does something else than docs/guides/clouds.md says. */
+/** The plugin violates docs/guides/clouds.md. */
 export class Wrong extends Error {}
-/** Nothing here shows whether the program does it right. */
+/** The check cannot determine whether the plugin conforms. */
 export class Skipped extends Error {}
 
-/** The machine on which most is tried. */
+/** The machine that most checks use. */
 export interface Made {
   readonly machine: ListedMachine;
-  /** As in `known_hosts`. */
+  /** In `known_hosts` format. */
   readonly hostKey: string;
-  /** How long the program took to make it. */
+  /** How long the plugin took to create it. */
   readonly tookMs: number;
 }
 
-/** What a request has besides, and how the program is run. */
+/** Overrides for a request and for how the plugin is run. */
 interface How {
   readonly owner?: string;
   readonly settings?: Readonly<Record<string, unknown>>;
   readonly env?: Readonly<Record<string, string | undefined>>;
-  /** Fields that no program knows. */
+  /** Extra fields that no plugin knows. */
   readonly more?: object;
-  /** When the program is ended, in ms after its start. */
+  /** When the plugin is terminated, in ms after its start. */
   readonly endAfterMs?: number;
-  /** How long it then has to end by itself. */
+  /** The grace period before it is killed. */
   readonly graceMs?: number;
 }
 
@@ -46,39 +46,39 @@ export interface BenchOptions extends Pick<TrialRequest, 'settings' | 'zone'> {
   readonly file: ProgramFile;
   readonly env: Readonly<Record<string, string | undefined>>;
   readonly clock: Clock;
-  /** A test has a program in its own process. */
+  /** Lets tests run a plugin in-process. */
   readonly run?: typeof runProgram;
 }
 
-/** What the checks of a trial do with the program. */
+/** The harness through which the conformance checks drive the plugin. */
 export interface Bench {
   readonly owner: string;
   readonly clock: Clock;
   readonly env: Readonly<Record<string, string | undefined>>;
   readonly settings: Readonly<Record<string, unknown>>;
-  /** The key of skep's login to the machines. */
+  /** The key that skep uses to log in to the machines. */
   readonly login: HostKey;
-  /** Everything that the program ever wrote. */
+  /** All output of the plugin so far. */
   heard(): string;
-  /** The private keys that it was told. */
+  /** The private keys that the plugin must not print. */
   readonly secrets: readonly string[];
-  /** Names of machines that it was asked for. */
+  /** The names of the requested machines. */
   readonly asked: ReadonlySet<string>;
-  /** Those of them for which it gave no answer. */
+  /** The requested machines for which the plugin gave no conclusive response. */
   readonly unanswered: ReadonlySet<string>;
   ask(request: Request, signal: AbortSignal, how?: How): Promise<ProgramAnswer>;
-  /** Asks again while the cloud is busy, and after an answer that leaves it open what happened, as skep does. */
+  /** Retries while the cloud is busy or the response is inconclusive, as skep does. */
   insist(request: Request, signal: AbortSignal): Promise<ProgramAnswer>;
-  /** A request for a machine whose name ends in `name`, and the host key that it gets. */
+  /** Builds a create request for a machine whose name ends in `name`, with its host key. */
   order(name: string): { readonly request: Extract<Request, { do: 'create' }>; readonly hostKey: HostKey };
-  /** The machines that carry the tag of this trial. */
+  /** Lists the machines that have this trial's tag. */
   ours(signal: AbortSignal): Promise<readonly ListedMachine[]>;
-  /** Waits until the list is as it should be. Answers the machines of the trial at the end. */
+  /** Polls the listing until `isSo` holds or the lag limit passes, and returns the trial's machines. */
   listed(isSo: (ours: readonly ListedMachine[]) => boolean, signal: AbortSignal): Promise<readonly ListedMachine[]>;
   delete(machine: Pick<ListedMachine, 'id' | 'name'>, signal: AbortSignal): Promise<void>;
   /**
-   * The machines whose names begin like this, after a list as late as any before would have them. Call it when they were
-   * deleted: what is there is one too many. They are deleted as well.
+   * Waits out the longest listing lag seen so far, then deletes and returns the machines with this name prefix. Call
+   * this after deleting them: any that remain are duplicates.
    */
   latecomers(prefix: string, signal: AbortSignal): Promise<readonly ListedMachine[]>;
 }
@@ -90,7 +90,7 @@ export function createBench({ file, settings, zone, env, clock, run = runProgram
   const asked = new Set<string>();
   const unanswered = new Set<string>();
   let said = '';
-  /** How long a list took at most to show what had happened. */
+  /** The longest listing lag seen so far. */
   let latestMs = PAUSE_MS;
 
   async function ask(request: Request, signal: AbortSignal, how: How = {}): Promise<ProgramAnswer> {

@@ -4,22 +4,22 @@ import { isPublic } from '../public-address.ts';
 import { type Bench, type Made, Skipped, Wrong } from './bench.ts';
 import { logIn } from './log-in.ts';
 
-/** What a program has to do, in the order in which it is tried. */
+/** The conformance checks for a plugin, in the order in which they run. */
 
-/** At how many moments of its work the program is killed. Our choice. */
+/** The number of points during a create at which the plugin is killed. */
 const MOMENTS = 10;
-/** What skep allows a program that should end. */
+/** The grace period that skep gives a plugin after SIGTERM. */
 const GRACE_MS = 30_000;
 
 export interface Check {
-  /** What the program does, in the third person. */
+  /** The expected behavior, in the third person. */
   readonly what: string;
-  /** Throws what is wrong. */
+  /** Throws if the check fails. */
   run(bench: Bench, signal: AbortSignal, made: Made): Promise<void>;
 }
 
 const FIRST = 'a';
-/** No cloud has such a thing, and none has to look it up elsewhere. */
+/** A value that no cloud accepts or needs to look up externally. */
 const NONSENSE = 'skep: no such thing';
 const NO_CREDENTIALS = 'skepNoSuchCredentials';
 
@@ -33,10 +33,10 @@ function refusedAs(answer: ProgramAnswer, kind: string): string {
 const named = (machines: readonly ListedMachine[], name: string): readonly ListedMachine[] =>
   machines.filter((machine) => machine.name === name && machine.state !== 'deleting');
 
-/** What is tried first. */
+/** The first check. */
 export const LISTS = 'lists machines, and none of an owner that is new';
 
-/** Asks once: a cloud that is busy now is tried another time. */
+/** Does not retry: if the cloud is busy, the trial is run another time. */
 export async function listsNone(bench: Bench, signal: AbortSignal): Promise<true> {
   const answer = await bench.ask({ do: 'list' }, signal);
   if (!('listing' in answer)) throw new Wrong('error' in answer ? answer.error.message : 'it gave no list');
@@ -45,7 +45,7 @@ export async function listsNone(bench: Bench, signal: AbortSignal): Promise<true
   return true;
 }
 
-/** What is tried before anything is made. */
+/** Checks that run before any machine is created. */
 export const BEFORE: readonly Check[] = [
   {
     what: 'ignores fields that it does not know',
@@ -76,7 +76,7 @@ export const BEFORE: readonly Check[] = [
   },
 ];
 
-/** Makes the machine on which the rest is tried. */
+/** Creates the machine for the remaining checks. */
 export async function makeFirst(bench: Bench, signal: AbortSignal): Promise<Made> {
   const { request, hostKey } = bench.order(FIRST);
   const { name, tags } = request.machine;
@@ -95,7 +95,7 @@ export async function makeFirst(bench: Bench, signal: AbortSignal): Promise<Made
   return { machine, hostKey: hostKey.publicKey, tookMs };
 }
 
-/** What is tried with a machine. */
+/** Checks that need a machine. */
 export const AFTER: readonly Check[] = [
   {
     what: 'makes no machine twice that is asked for again, or twice at once',
@@ -204,7 +204,7 @@ export const LAST: readonly Check[] = [
       );
       const told = secrets.find(([, value]) => bench.heard().includes(value));
       if (told) throw new Wrong(`its output has the value of ${told[0]}`);
-      // A program may write it as JSON.
+      // Compare line by line, because a plugin may print the key as JSON.
       const lines = bench.secrets.flatMap((key) => key.split('\n').filter((line) => /^\w/.test(line)));
       if (lines.some((line) => bench.heard().includes(line))) throw new Wrong('its output has the key of a machine');
     },

@@ -7,11 +7,11 @@ import { connectionArgs } from '../../remote/ssh/ssh-args.ts';
 import { LOGIN } from '../user-data.ts';
 import { type Bench, type Made, Wrong } from './bench.ts';
 
-/** How long a machine may take to boot. Clouds take up to two minutes. Our choice. */
+/** Boot timeout. Clouds take up to two minutes. */
 const BOOT_MS = 300_000;
 const PAUSE_MS = 5_000;
 
-/** Waits until skep can log in to the machine with its own keys, and asks it for its name. */
+/** Waits until skep can log in to the machine with its own keys, then verifies the hostname. */
 export async function logIn(bench: Bench, signal: AbortSignal, { machine, hostKey }: Made): Promise<void> {
   const folder = await mkdtemp(join(tmpdir(), 'skep-trial-'));
   try {

@@ -6,14 +6,14 @@ import { type Bench, type BenchOptions, createBench, Skipped, Wrong } from './be
 import { AFTER, BEFORE, LAST, LISTS, LOGIN, listsNone, makeFirst } from './checks.ts';
 
 interface TrialOptions extends Pick<BenchOptions, 'env' | 'clock' | 'run'> {
-  /** Where a path begins. */
+  /** The base directory for a relative plugin path. */
   readonly cwd: string;
 }
 
-/** How many machines a trial has made in all. */
+/** The total number of machines that a trial creates. */
 const MACHINES = 13;
 
-/** Null: there is no such program. */
+/** Returns null if the plugin does not exist. */
 export function createTrial(request: TrialRequest, { cwd, ...options }: TrialOptions): ProgramTrial | null {
   const { program, logsIn } = request;
   const isPath = program.includes('/');
@@ -31,7 +31,7 @@ export function createTrial(request: TrialRequest, { cwd, ...options }: TrialOpt
   };
 }
 
-/** An empty text: the program does not tell. */
+/** Returns an empty string if the plugin reports no price. */
 async function priceOfAll(bench: Bench, { settings, zone }: TrialRequest, signal: AbortSignal): Promise<string> {
   const answer = await bench.ask({ do: 'about' }, signal);
   if (!('about' in answer) || answer.about.sizeIn === null) return '';
@@ -47,7 +47,7 @@ async function run(
   onFinding: (finding: TrialFinding) => void,
   signal: AbortSignal,
 ): Promise<void> {
-  /** Undefined: something was wrong. */
+  /** Returns undefined if the check failed or was skipped. */
   async function look<T>(check: string, work: () => Promise<T>): Promise<T | undefined> {
     try {
       const done = await work();
@@ -59,7 +59,7 @@ async function run(
       return undefined;
     }
   }
-  // Without a list, nothing that is made could be found again.
+  // Without a working listing, created machines could not be found again.
   if (!(await look(LISTS, () => listsNone(bench, signal)))) return;
   for (const { what, run: check } of BEFORE) await look(what, () => check(bench, signal, undefined as never));
   const made = await look('makes a machine, and lists it with its tags', () => makeFirst(bench, signal));
@@ -71,12 +71,12 @@ async function run(
 async function clean(bench: Bench, signal: AbortSignal): Promise<readonly string[]> {
   const { asked, unanswered, owner } = bench;
   if (asked.size === 0) return [];
-  // What was asked for a moment ago may show late.
+  // A recently requested machine may be listed late.
   const isWhole = (names: readonly string[]): boolean => [...unanswered].every((name) => names.includes(name));
   const left: string[] = [];
   const tell = ({ name, id }: ListedMachine, why: string) => left.push(`machine ${name} (${id}): ${why}`);
   for (const machine of await bench.listed((ours) => isWhole(ours.map(({ name }) => name)), signal)) {
-    // A program may list machines of others with a tag that they do not have.
+    // A faulty plugin may list unrelated machines with this tag.
     if (!asked.has(machine.name)) tell(machine, 'it has the tag of this trial, which never asked for it');
     else
       await bench.delete(machine, signal).catch((error) => {

@@ -6,8 +6,8 @@ import { type ContainerRow, type NetworkRow, nameOf } from '../world.ts';
 import { dataRootsOf, type StorageInfo } from './host-facts.ts';
 
 /**
- * The fields of `GET /version` and `GET /info` that skep reads. Fields like `Platform` are empty on engines that
- * distributions build.
+ * The fields that skep reads from `GET /version` and `GET /info`. Fields such as `Platform` are empty in distribution
+ * builds.
  */
 interface Version {
   readonly Version: string;
@@ -28,7 +28,7 @@ interface PortRow extends ContainerRow {
   readonly Ports: readonly { readonly IP?: string; readonly PublicPort?: number; readonly Type: string }[] | null;
 }
 
-/** Time for the engine's first answer. A slow one takes 0.5 s. Our choice. */
+/** Timeout for the engine's first response. A slow engine takes 0.5 s. */
 const FIRST_LIMIT_MS = 3_000;
 
 export interface SeenEngine {
@@ -39,7 +39,7 @@ export interface SeenEngine {
   readonly dataRoots: readonly string[];
 }
 
-/** Reads what the host's engine reports about itself. Changes nothing; rejects as `Engine` does. */
+/** Reads facts about the host's engine. Read-only. Rejects with the errors of `Engine`. */
 export async function readEngineFacts(host: Engine, clock: Clock, signal: AbortSignal): Promise<SeenEngine> {
   const get = <T>(path: string): Promise<T> => host.call({ method: 'GET', path }, signal);
   const version = await host.call<Version>({ method: 'GET', path: '/version', limitMs: FIRST_LIMIT_MS }, signal);
@@ -65,7 +65,7 @@ export async function readEngineFacts(host: Engine, clock: Clock, signal: AbortS
     clockErrorMs: (answered - asked) / 2,
     networks: networks.map(networkOf),
     published: containers.flatMap(portsOf),
-    // One that is locked or starts counts too.
+    // A locked or starting swarm counts too.
     swarm: (info.Swarm?.LocalNodeState || 'inactive') === 'inactive' ? null : { nodes: info.Swarm?.Nodes || null },
   };
   return { facts, kernel: version.KernelVersion, dataRoots: dataRootsOf(info) };

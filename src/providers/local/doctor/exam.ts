@@ -14,11 +14,11 @@ export interface ExamOptions {
   readonly find: (signal: AbortSignal) => Promise<EnginePlace>;
   readonly clock: Clock;
   readonly random: Random;
-  /** Called before something that takes long, e.g. a download. */
+  /** Called before a slow operation, e.g. a download. */
   readonly onProgress: (text: string) => void;
 }
 
-/** Examines the Docker engine of this host, and the host itself. */
+/** Checks the local Docker engine and its host. */
 export function createHostExam({ find, clock, random, onProgress }: ExamOptions): HostExam {
   let place = '';
   let socket = '';

@@ -17,19 +17,22 @@ export interface HostPlace {
   readonly dataRoots: readonly string[];
 }
 
-/** What `GET /info` says of where an engine keeps its data. */
+/** The fields of `GET /info` that show where an engine stores its data. */
 export interface StorageInfo {
   readonly DockerRootDir: string;
   readonly DriverStatus?: readonly (readonly string[])[] | null;
 }
 
-/** A new Docker 29 gives images, and what containers write, to containerd. That has its own root, if it is a service. */
+/**
+ * A fresh Docker 29 stores images and container layers in containerd, which has its own root if it runs as a separate
+ * service.
+ */
 export const dataRootsOf = ({ DockerRootDir, DriverStatus }: StorageInfo): readonly string[] =>
   DriverStatus?.some(([, value]) => value === 'io.containerd.snapshotter.v1')
     ? [DockerRootDir, '/var/lib/containerd']
     : [DockerRootDir];
 
-/** Facts about the host's kernel and disk that the engine does not report. What cannot be read is null or unknown. */
+/** Reads the kernel and disk facts that the engine does not report. Unreadable values are null or `unknown`. */
 export async function readHostFacts({ root, release, dataRoots }: HostPlace): Promise<HostFacts> {
   const text = (path: string): Promise<string | null> => readFile(join(root, path), 'utf8').catch(() => null);
   const number = async (path: string): Promise<number | null> => {
@@ -63,8 +66,8 @@ async function roomAt(root: string, at: string): Promise<HostFacts['disk']> {
 }
 
 /**
- * Where each module shows that it is loaded or built in: a file and the text in it. `sys/module` has every loaded
- * module, but only some of the built-in ones.
+ * For each module, a file and a pattern that show that it is loaded or built in. `sys/module` has every loaded module,
+ * but only some built-in ones.
  */
 const SIGNS: Readonly<Record<KernelModule, readonly [path: string, sign: RegExp]>> = {
   overlay: ['proc/filesystems', /^nodev\s+overlay$/m],

@@ -9,15 +9,18 @@ import { readProgress } from '../../../docker/pull.ts';
 export interface ImageNeeds {
   readonly host: Engine;
   readonly clock: Clock;
-  /** Called before something that takes long, e.g. a download. */
+  /** Called before a slow operation, e.g. a download. */
   readonly onProgress: (text: string) => void;
 }
 
 const PULL_LIMIT_MS = 10 * 60_000;
-/** Time until a pull reports something. A slow registry takes some seconds. Our choice. */
+/** Timeout for a pull's first response. A slow registry takes a few seconds. */
 const PULL_BEGIN_LIMIT_MS = 120_000;
 
-/** Returns where the node image comes from, or `why` it is missing; null: it was not to be pulled. Rejects if the engine does not say. */
+/**
+ * Returns the node image's origin, or `why` it is missing, which is null if `pull` is false. Rejects if the image
+ * cannot be inspected.
+ */
 export async function haveImage(
   { host, clock, onProgress }: ImageNeeds,
   image: string,

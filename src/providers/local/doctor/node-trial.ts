@@ -17,8 +17,8 @@ export interface TrialNeeds extends ImageNeeds {
 }
 
 /**
- * The least options with which engines that refuse `privileged` run swarms with tasks and overlay networks (measured on
- * 20.10 to 28.5). They are tried after the options that the document asks for.
+ * The minimal options for running swarms with tasks and overlay networks on engines that reject `privileged` (measured
+ * on 20.10 to 28.5). Tried after the options in the spec.
  */
 export const LEAST = {
   privileged: false,
@@ -26,18 +26,18 @@ export const LEAST = {
   securityOpt: ['seccomp=unconfined', 'systempaths=unconfined'],
   binds: ['/sys/fs/cgroup:/sys/fs/cgroup:rw'],
 } satisfies Partial<LocalSpec>;
-/** A node's engine answers after 0.6–2 s (measured); a minute is generous. */
+/** A node's engine responds after 0.6–2 s (measured), so a minute is generous. */
 const NODE_LIMIT_MS = 60_000;
 const REMOVAL_LIMIT_MS = 30_000;
-/** No trial takes this long. An older container was left by a trial that was killed. */
+/** No trial takes this long, so an older container was left by one that was killed. */
 const LEFT_AFTER_MS = 10 * 60_000;
 /**
- * The owner label of the trial's container. Owners of clusters have longer or chosen names; and no cluster belongs to
- * this one.
+ * The owner label of the trial container. Cluster owners have longer or user-chosen names, and this owner has no
+ * clusters.
  */
 const OWNER = 'probe';
 
-/** Tests whether the Docker engine here can run a node, by running one. Leaves nothing behind. */
+/** Tests whether the local Docker engine can run a node, by running one and removing it. */
 export async function tryNode(
   needs: TrialNeeds,
   local: LocalSpec,
@@ -55,7 +55,7 @@ export async function tryNode(
 async function runTrial(needs: TrialNeeds, local: LocalSpec, pull: boolean, signal: AbortSignal): Promise<NodeTrial> {
   const image = await haveImage(needs, local.image, pull, signal);
   if ('why' in image) return { kind: 'no-image', why: image.why };
-  await removeLeft(needs, signal).catch(() => signal.throwIfAborted()); // the next trial tries again
+  await removeLeft(needs, signal).catch(() => signal.throwIfAborted()); // the next trial retries
   const reasons: string[] = [];
   for (const further of local.privileged ? [{}, LEAST] : [{}]) {
     const how = Object.keys(further).length > 0 ? ' without privileged' : '';
@@ -67,7 +67,7 @@ async function runTrial(needs: TrialNeeds, local: LocalSpec, pull: boolean, sign
   return { kind: 'fails', why: reasons.join('; without privileged: ') };
 }
 
-/** Null: the engine in the node started and answered. Otherwise the reason why not. */
+/** Returns null if the node's engine started and responded, or else the reason for the failure. */
 async function runOne(needs: TrialNeeds, local: LocalSpec, signal: AbortSignal): Promise<string | null> {
   const { host, clock, random } = needs;
   const name = `skep-probe-${random.id(6)}`;
@@ -75,7 +75,7 @@ async function runOne(needs: TrialNeeds, local: LocalSpec, signal: AbortSignal):
     await runContainer(host, name, await containerFor(name, local, clock.now()), signal);
     return await waitForEngine(needs, name, signal);
   } catch (error) {
-    // Only the engine's own refusal is a result.
+    // Only an error from the engine itself is a trial result.
     if (!(error instanceof EngineError)) throw error;
     return describeError(error);
   } finally {
@@ -84,7 +84,7 @@ async function runOne(needs: TrialNeeds, local: LocalSpec, signal: AbortSignal):
   }
 }
 
-/** A node as skep makes it, but without a network. */
+/** The container options of a regular node, but without a network. */
 async function containerFor(name: string, local: LocalSpec, createdAt: number): Promise<Record<string, unknown>> {
   const request = { id: name as MachineId, pool: 'probe', zone: 'a', hash: 'v1:probe' };
   const facts = { owner: OWNER, cluster: name as ClusterName, request, address: '', createdAt };

@@ -1,7 +1,7 @@
 import { networkText } from '../../../model/cluster-spec/network.ts';
 import type { HostFacts } from '../../../model/hosts/host-facts.ts';
 
-/** Reads two files of /proc/net. Linux writes their numbers in hex, and addresses in the host's byte order. */
+/** Parsers for two files in /proc/net. Numbers are in hex, and addresses are in host byte order. */
 
 /** /proc/net/route: the IPv4 routes of the main table, without the default route. */
 export function parseRoutes(text: string): HostFacts['routes'] {
@@ -18,8 +18,8 @@ export function parseRoutes(text: string): HostFacts['routes'] {
 const LISTEN = '0A';
 
 /**
- * /proc/net/tcp and tcp6: the ports that are listened on. An IPv6 wildcard address also counts as the IPv4 one, which
- * is true unless IPV6_V6ONLY is set.
+ * /proc/net/tcp and tcp6: the listening ports. An IPv6 wildcard address also counts as the IPv4 one, which holds unless
+ * IPV6_V6ONLY is set.
  */
 export function parseListening(text: string): NonNullable<HostFacts['listening']> {
   return rowsOf(text).flatMap(([, local = '', , state]) => {

@@ -8,13 +8,16 @@ import { NeedsRoot } from '../ssh/run-script.ts';
 import type { SshTarget } from '../ssh/ssh-args.ts';
 import type { Tunnels } from '../ssh/tunnels.ts';
 
-/** Measured: about a second, and ten where ways are closed. Our choice. */
+/** Measured: the probes take about 1 s, or 10 s if paths are blocked. */
 const LIMIT_MS = 30_000;
 
-/** What is known of a server where the user may not be root. Always this same object. */
+/** The result for a server where the user cannot become root. Callers compare it by identity. */
 export const WITHOUT_ROOT = noFindings('not-root');
 
-/** Asks a server about its networks. Rejects with a sentence for people. Without root there it knows nothing. */
+/**
+ * Runs the network probes on a server. Rejects with a user-facing message. Returns `WITHOUT_ROOT` if the user cannot
+ * become root.
+ */
 export function askNetwork(
   tunnels: Pick<Tunnels, 'read'>,
   way: SshTarget,

@@ -8,39 +8,42 @@ import type { Infrastructure } from '../../provider.ts';
 import type { Connections } from '../connections.ts';
 import { roomIn } from './parse-signs.ts';
 
-/** A disk that is full is often slow too. Our choice. */
+/** A full disk is often slow too. */
 const LIMIT_MS = 60_000;
-/** The engine walks through all files of its volumes to say their sizes, so it is rarely asked. Our choice. */
+/** The engine scans every file in its volumes to compute their sizes, so this is done rarely. */
 const VOLUMES_MS = 6 * 3_600_000;
 
-/** Images that services left on servers, where the document lets skep remove them. */
+/** Tracks and removes unused service images, if the cluster spec enables it. */
 export interface Images {
-  /** What to do with each answer to `SIGNS_SCRIPT`: it says how full the disk is. Undefined: nothing. */
+  /**
+   * Returns a handler for the output of `SIGNS_SCRIPT`, which includes the disk usage. Undefined if image cleanup is
+   * disabled.
+   */
   looking(cluster: ClusterName, machine: MachineId, spec: ClusterSpec): ((signs: string) => Promise<void>) | undefined;
-  /** As it was seen last. Undefined: not known yet. */
+  /** The last observed disk usage. Undefined if not known yet. */
   diskOf(cluster: ClusterName, machine: MachineId): DiskUse | undefined;
   readonly removeImages: NonNullable<Infrastructure['removeImages']>;
 }
 
 interface DiskHistory {
-  /** Left out: images were removed since. */
+  /** Undefined if images have been removed since the last measurement. */
   readonly disk?: DiskUse;
-  /** Since when each image is unused, by the monotonic clock. */
+  /** When each image became unused (monotonic clock). */
   readonly unusedSince: ReadonlyMap<string, number>;
-  /** When the volumes were measured last, by the monotonic clock. Left out: never. */
+  /** When the volumes were last measured (monotonic clock). Undefined if never. */
   readonly measuredAt?: number;
   readonly volumes: DiskUse['volumes'];
 }
 const NOTHING: DiskHistory = { unusedSince: new Map(), volumes: [] };
 
 interface Listeners {
-  /** A disk is fuller than the document allows. */
+  /** Called when disk usage exceeds the spec's threshold. */
   onFull(cluster: ClusterName): void;
-  /** There is more room on a server than was seen last. */
+  /** Called when space has been freed on a server. */
   onRoom(cluster: ClusterName, machine: MachineId): void;
 }
 
-/** @param closing ends all questions */
+/** @param closing aborts all requests */
 export function createImages(
   connections: Pick<Connections, 'to'>,
   { onFull, onRoom }: Listeners,
@@ -56,7 +59,7 @@ export function createImages(
   ): Promise<Pick<DiskHistory, 'measuredAt' | 'volumes'>> {
     const now = clock.monotonic();
     if (measuredAt !== undefined && now - measuredAt < VOLUMES_MS) return { measuredAt, volumes };
-    // Images matter more, so a disk that takes too long for this is no obstacle.
+    // Images matter more, so a timeout here is ignored.
     return { measuredAt: now, volumes: await volumesOn(engine, closing).catch(() => volumes) };
   }
 
@@ -90,7 +93,7 @@ export function createImages(
       answer(machine, signal, async () => {
         const key = keyOf(cluster, machine);
         const { disk: _, ...before } = known.get(key) ?? NOTHING;
-        // What Docker keeps is in use, so it is counted anew.
+        // An image that Docker refuses to remove is in use, so its unused time starts over.
         const unusedSince = new Map([...before.unusedSince].filter(([id]) => !images.includes(id)));
         known.set(key, { ...before, unusedSince });
         if (await removeLeft(connections.to(cluster, machine), images, signal)) onRoom(cluster, machine);
@@ -98,7 +101,7 @@ export function createImages(
   };
 }
 
-/** The fields that skep reads of `GET /images/json`. */
+/** The fields that skep reads from `GET /images/json`. */
 interface ImageRow {
   readonly Id: string;
   readonly RepoTags: readonly string[] | null;
@@ -107,14 +110,14 @@ interface ImageRow {
 }
 
 /**
- * Images that Docker can pull again, that nobody tagged, and that no container has. An engine that keeps images in
- * containerd lists those of services as `name:tag@digest` among the tags. Before API 1.43 a missing tag is `<none>:<none>`.
+ * Lists the images that can be pulled again, have no tag and are not used by a container. With the containerd image
+ * store, service images appear among the tags as `name:tag@digest`. Before API 1.43, a missing tag is `<none>:<none>`.
  */
 async function leftImages(engine: Engine, signal: AbortSignal): Promise<readonly Omit<LeftImage, 'unusedMs'>[]> {
   const get = <T>(path: string, query = {}): Promise<T> =>
     engine.call({ method: 'GET', path, query, limitMs: LIMIT_MS }, signal);
   const rows = await get<readonly ImageRow[]>('/images/json');
-  // Listed last, since an image may have got a container meanwhile. Whatever names an image there counts.
+  // List containers last, because one may have been created meanwhile. Any mention of an image counts as a use.
   const containers = JSON.stringify(await get('/containers/json', { all: true }));
   return rows.flatMap(({ Id, RepoTags, RepoDigests, Size }) => {
     const digests = (RepoDigests ?? []).flatMap((name) => /@(sha256:\w+)$/.exec(name)?.[1] ?? []);
@@ -124,7 +127,7 @@ async function leftImages(engine: Engine, signal: AbortSignal): Promise<readonly
   });
 }
 
-/** The engine walks through all files of its volumes for this. */
+/** Expensive: the engine scans every file in its volumes. */
 async function volumesOn(engine: Engine, signal: AbortSignal): Promise<DiskUse['volumes']> {
   interface Row {
     readonly Name: string;
@@ -137,7 +140,7 @@ async function volumesOn(engine: Engine, signal: AbortSignal): Promise<DiskUse['
   return (Volumes ?? []).map(({ Name, UsageData }) => ({ name: Name, size: UsageData?.Size ?? 0 }));
 }
 
-/** Returns whether any is gone. An image that is used or tagged by now stays. */
+/** Returns whether any image was removed. Skips images that have since been used or tagged. */
 async function removeLeft(engine: Engine, ids: readonly string[], signal: AbortSignal): Promise<boolean> {
   let isRoomier = false;
   for (const { id } of await leftImages(engine, signal)) {

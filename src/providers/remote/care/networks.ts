@@ -21,7 +21,7 @@ interface NetworksNeeds {
   readonly tunnels: Tunnels;
   readonly hints: Pick<Hints<ClusterName>, 'give' | 'areHeard'>;
   readonly clock: Clock;
-  /** Ends all questions. */
+  /** Aborts all probes. */
   readonly closing: AbortSignal;
 }
 
@@ -30,12 +30,12 @@ export interface Networks extends Pick<NetworkWatch, 'of'> {
   readonly examine: NonNullable<Provider['examineNetworks']>;
 }
 
-/** A few writes into tables. Our choice. */
+/** A repair only writes a few FDB and neighbor entries. */
 const MEND_MS = 30_000;
 
-/** Looks at the networks of a swarm from the servers themselves, by ssh, and puts their tables right. */
+/** Probes a swarm's overlay networks from its servers over SSH, and repairs their FDB and neighbor tables. */
 export function createNetworks({ places, connections, tunnels, hints, clock, closing }: NetworksNeeds): Networks {
-  /** sudo refuses the user there, and tells the administrators each time. So skep asks it once. */
+  /** Hosts where sudo denied the user. Each denial notifies the administrators, so skep tries only once. */
   const withoutRoot = new Set<string>();
 
   function placeOf(cluster: ClusterName, machine: MachineId): SshMachine {
@@ -44,7 +44,7 @@ export function createNetworks({ places, connections, tunnels, hints, clock, clo
     return place;
   }
 
-  /** The manager that last told what should be there. */
+  /** The manager that last reported the expected network state. */
   const managers = new Map<ClusterName, MachineId>();
 
   const watch = createNetworkWatch({
@@ -81,7 +81,7 @@ export function createNetworks({ places, connections, tunnels, hints, clock, clo
         `the data path address of ${unknown.name} is unknown, so no entry was written: restart the task instead`,
       );
     const those = networks.filter(({ id }) => entries.some(({ network }) => network === id));
-    // Only beside the entries of other tasks it shows whether one leads astray.
+    // A misdirected entry can only be detected by comparison with those of other tasks.
     const all = services.flatMap(({ tasks }) =>
       tasks.flatMap((task) =>
         those.flatMap(({ id: network }): readonly EntryAsked[] => {

@@ -5,18 +5,18 @@ import { MOST_AHEAD_S, type Sign } from '../../../model/hosts/signs.ts';
 import { oncePerCheck, parseSkipped, type SkippedCheck, skipAll } from '../../../model/hosts/skipped-check.ts';
 import { timeInWords } from '../../../model/iso-time.ts';
 
-/** Below this part of its memory, or of its inodes, a server begins to fail. Our choice. */
+/** A server starts to fail when less than this fraction of its memory or inodes is free. */
 const LEAST_PART = 0.05;
-/** So many failures of a disk within an hour are no accident. Our choice. */
+/** This many I/O errors in an hour indicate a failing disk. */
 const MOST_ERRORS = 3;
-/** Docker renews a certificate when about half of its life is left. */
+/** Docker normally renews a certificate when about half of its lifetime remains. */
 const LEAST_LIFE = 0.1;
-/** Those on a network of the swarm start when the node is active again, some seconds after its engine. Our choice. */
+/** Containers on a swarm network start only when the node is active again, a few seconds after its engine. */
 const LONG_OFF_S = 120;
 
 /**
- * Judges what `SIGNS_SCRIPT` answered. A missing fact is no sign: see `skippedIn`.
- * @param now skep's own time when the answer came, in ms since the epoch
+ * Derives host conditions from the output of `SIGNS_SCRIPT`. A missing fact yields no condition: see `skippedIn`.
+ * @param now skep's time when the output arrived, in ms since the epoch
  */
 export function parseSigns(text: string, now: number): readonly Sign[] {
   return factsIn(text).flatMap(({ name, said }) => JUDGES[name]?.(said, now) ?? []);
@@ -44,11 +44,11 @@ const factsIn = (text: string): readonly { readonly name: string; readonly said:
   });
 
 /**
- * How much room the disk with Docker's images has, in bytes, without what is reserved there: `df` counts like that too.
- * Null: the server did not say it.
+ * The size and free space of the disk that holds Docker's images, in bytes. Excludes reserved blocks, as `df` does.
+ * Null if the server did not report it.
  */
 export function roomIn(text: string): Pick<DiskUse, 'total' | 'free' | 'imagesAt'> | null {
-  // Images have the last one, if they have a disk of their own.
+  // If images have a separate disk, it is reported last.
   const [, free, used, at] = [...text.matchAll(/(?:^|\t)disk \d+ (\d+) (\d+) ?([^\t]*)/g)].at(-1) ?? [];
   if (!free || !used) return null;
   const room = { total: (Number(used) + Number(free)) * 1024, free: Number(free) * 1024 };

@@ -1,24 +1,28 @@
 import { CANARY } from '../engine/install-script.ts';
 import { NOT_BACK, noteOwn, START_OWN, WRITE_STARTER } from '../engine/own-containers.ts';
 
-/**
- * Where a server notes its last restart: its name, how far it is, and why it failed. The file outlives a boot.
- */
+/** Records the server's last reboot: its ID, its phase and any failure. The file survives a reboot. */
 const STATE = '/var/lib/skep/restart';
-/** A boot clears it. So it tells whether the server has restarted since it was told to. */
+/** Cleared at boot, so it shows whether the requested reboot has happened. */
 const MARK = '/run/skep-restart';
-/** Containers that people started there and that run before the restart, or are to run again since an earlier stop. */
+/**
+ * Standalone containers to start after the reboot: those that were running, and those still pending from an earlier
+ * engine stop.
+ */
 const OWN = '/var/lib/skep/containers';
 
-/** Prints `NAME asked`, `NAME back`, `NAME over` or `NAME back WHY`. Any user may ask. Nothing: skep never restarted the server. */
+/**
+ * Prints `NAME asked`, `NAME back`, `NAME over` or `NAME back WHY`, or nothing if skep never rebooted the server. Does
+ * not need root.
+ */
 export const RESTART_STATE = `read -r name is why 2>/dev/null <${STATE} || exit 0
 [ "$is" != asked ] || [ "$(cat ${MARK} 2>/dev/null)" = "$name" ] || is=back
 echo "$name $is $why"
 `;
 
 /**
- * What would keep the server from coming back, or would be cut off by a restart. Ends with `no REASON`. The kernel cuts
- * names of programs off after 15 characters.
+ * Checks for anything that would prevent the server from coming back, or that a reboot would interrupt. Fails with `no
+ * REASON`. The kernel truncates process names to 15 characters.
  */
 export const BARS = `
 command -v systemctl >/dev/null || no "it has no systemctl, which skep needs to restart it"
@@ -33,8 +37,8 @@ newest=$(ls /boot/vmlinuz-[0-9]* 2>/dev/null | sed 's/.*vmlinuz-//' | sort -V | 
 `;
 
 /**
- * Restarts a server, once for each name. The next call after the boot starts what people ran there, and tries the
- * engine. Prints `asked`, `over` or `failed WHY`.
+ * Reboots a server, once per `name`. The next call after the boot tests the engine and starts the standalone
+ * containers. Prints `asked`, `over` or `failed WHY`.
  */
 export const restartScript = (name: number): string => `set -u
 # Any user may ask how far it is.

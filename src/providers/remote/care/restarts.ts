@@ -12,16 +12,16 @@ import { RESTART_STATE, restartScript } from './restart-script.ts';
 import type { Signs } from './signs.ts';
 
 const LOOK_MS = 10_000;
-/** The engine starts, and then a container. Our choice. */
+/** Allows for starting the engine and then a container. */
 const LIMIT_MS = 180_000;
 
 export interface Restarts {
-  /** How far the last restart is. Undefined: there was none, or the server cannot be asked. */
+  /** The phase of the last reboot. Undefined if there was none or the server is unreachable. */
   stateOf(host: SeenHost, member: ListedMember | null, signal: AbortSignal): Promise<Machine['restart']>;
   readonly restartMachine: NonNullable<Infrastructure['restartMachine']>;
 }
 
-/** Restarts servers that were there before skep. */
+/** Reboots servers that skep did not create. */
 export function createRestarts(places: SshMachines, tunnels: Tunnels, signs: Signs): Restarts {
   return {
     async stateOf({ id, place, engine, silence }, member, signal) {
@@ -42,7 +42,7 @@ export function createRestarts(places: SshMachines, tunnels: Tunnels, signs: Sig
   };
 }
 
-/** Reads what `RESTART_STATE` prints. */
+/** Parses the output of `RESTART_STATE`. */
 export function parseRestart(text: string): Machine['restart'] {
   const [, at, is, failed] = /^(\d+) (asked|barred|back|over) ?(.*)$/.exec(text) ?? [];
   if (at === undefined) return undefined;

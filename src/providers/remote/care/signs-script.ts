@@ -4,8 +4,8 @@ import { ROOT } from '../engine/switch-scripts.ts';
 import { BARS } from './restart-script.ts';
 
 /**
- * Sets `system`, as /etc/os-release names it and its relatives, and how the server updates itself: `installs` when it
- * installs updates, `restarts` when it then restarts.
+ * Sets `system` to the distribution and its relatives from /etc/os-release. Sets `installs` if the server installs
+ * updates automatically, and `restarts` if it then reboots.
  */
 const UPDATES = String.raw`
 system=$(. /etc/os-release 2>/dev/null; echo " $ID $ID_LIKE ")
@@ -36,9 +36,9 @@ tell restarts "$restarts"
 `;
 
 /**
- * A restart is needed only when something can be named that waits for it: the exit code of dnf alone is also that of a
- * missing command, or of a mirror that does not answer. Plain Debian writes no file for a new kernel. A server whose
- * running kernel is not below /boot gets it from elsewhere, as containers do.
+ * A reboot is reported as required only if a package that needs it can be named: dnf returns the same exit code for a
+ * missing command or an unreachable mirror. Plain Debian writes no marker file for a new kernel. If the running kernel
+ * is not in /boot, it is supplied externally, as in a container.
  */
 const RESTART = String.raw`
 reboot=
@@ -73,7 +73,7 @@ locked=$(awk '!/^ *#/ && NF > 1 && $3 ~ /^(none|-|)$/ && $4 !~ /noauto|keyscript
 tell console "$locked"
 `;
 
-/** Counts only what the server knows already, and asks no mirror. */
+/** Counts pending security updates from cached metadata, without contacting a mirror. */
 const WAITING = String.raw`
 said=
 case $system in
@@ -96,9 +96,9 @@ esac
 `;
 
 /**
- * `root` is where the engine keeps its data. A new Docker 29 gives images, and what containers write, to containerd, which
- * may have a disk of its own: facts about that end with its place. A user who is not root sees no kernel log, no
- * certificate and no state of disks.
+ * `root` is the engine's data root. A fresh Docker 29 stores images and container layers in containerd, which may be on
+ * a separate disk; facts about that disk end with its path. A non-root user cannot read the kernel log, the certificate
+ * or the disk health.
  */
 const HEALTH = String.raw`
 [ "$(id -u)" = 0 ] || skip certificate,kernel-log not-root
@@ -145,8 +145,8 @@ esac
 `;
 
 /**
- * Asks a server for its signs, and changes nothing there. The answer is one line, which `parseSigns` reads. Runs as root,
- * or as another user, who sees less.
+ * Collects a server's host conditions. Read-only. Prints one line, which `parseSigns` parses. Runs as root, or with
+ * fewer checks as another user.
  */
 export const SIGNS_SCRIPT = String.raw`export LC_ALL=C
 renice -n 19 -p $$ >/dev/null 2>&1

@@ -11,45 +11,45 @@ import type { Tunnels } from '../ssh/tunnels.ts';
 import { parseSigns, skippedIn } from './parse-signs.ts';
 import { SIGNS_SCRIPT } from './signs-script.ts';
 
-/** A question costs a server about a second of its CPU. Our choice. */
+/** One check costs a server about a second of CPU time. */
 const EVERY_MS = 15 * 60_000;
-/** People mend what a server shows, and want to see that. Our choice. */
+/** Shorter while a server has conditions, so that operators see their fix confirmed. */
 const SICK_EVERY_MS = 5 * 60_000;
 const LIMIT_MS = 120_000;
-/** Each question is a process of ssh on skep's own machine. Our choice. */
+/** Each check is a local ssh process. */
 const AT_ONCE = 4;
 
-/** What the systems of servers show. No look waits for it: it has what was answered last. */
+/** The servers' host conditions. Checks run in the background, and observations get the last result. */
 export interface Signs {
   /**
-   * @param since a server that was last asked before this time is asked now, in ms since the epoch
-   * @param onAnswer gets all that the server answers, when it was asked because of this call
+   * @param since check now if the last check was before this time, in ms since the epoch
+   * @param onAnswer receives the script's full output if this call started a check
    */
   of(cluster: ClusterName, way: SshTarget, since: number, onAnswer?: (text: string) => Promise<void>): readonly Sign[];
-  /** The checks that could not run when the server was last asked. */
+  /** The checks that could not run last time. */
   skipped(cluster: ClusterName, way: SshTarget): readonly SkippedCheck[];
-  /** The next look asks the server anew, and its signs count until then. */
+  /** Makes the next observation check the server again. The current conditions remain until then. */
   askAgain(cluster: ClusterName, way: SshTarget): void;
-  /** The server has changed: the next look asks it anew. */
+  /** Discards the cached result because the server has changed. The next observation checks it again. */
   forget(cluster: ClusterName, way: SshTarget): void;
 }
 
 interface SignHistory {
   signs: readonly Sign[];
   skipped: readonly SkippedCheck[];
-  /** By the monotonic clock. */
+  /** Monotonic clock. */
   askedAt: number;
-  /** The same in ms since the epoch. */
+  /** The same time, in ms since the epoch. */
   askedWhen: number;
-  /** Whether little memory was available. A single time means nothing. */
+  /** Whether memory was low at the last check. A single low sample is ignored. */
   wasShort: boolean;
-  /** sudo refuses the user there, and tells the administrators each time. So skep asks it once. */
+  /** True if sudo denied the user. Each denial notifies the administrators, so skep tries only once. */
   asUser: boolean;
 }
 
 const keyOf = (cluster: ClusterName, way: SshTarget): string => JSON.stringify([cluster, way]);
 
-/** @param closing ends all questions */
+/** @param closing aborts all checks */
 export function createSigns(
   tunnels: Tunnels,
   hints: Pick<Hints<ClusterName>, 'give' | 'areHeard'>,
@@ -102,7 +102,7 @@ export function createSigns(
       const isDue = clock.monotonic() - host.askedAt >= everyMs || host.askedWhen < since;
       if (hints.areHeard() && isDue) {
         Object.assign(host, { askedAt: clock.monotonic(), askedWhen: clock.now() });
-        // A server that does not answer keeps its signs: the look itself says that it is silent.
+        // An unreachable server keeps its conditions. The observation reports it as unreachable.
         ask(cluster, way, host)
           .then(onAnswer)
           .catch(() => {});

@@ -3,28 +3,28 @@ import { compareVersions, isIn, whyNot } from '../../../model/swarm/harmful-engi
 
 /** What skep knows about a host before it changes the host's engine. */
 export interface EngineFacts {
-  /** The version that runs. Null: no engine runs there. */
+  /** The running version. Null if no engine is running. */
   readonly runs: string | null;
-  /** The version that apt would install. Null: skep has to ask Docker's own repository first. */
+  /** The version that apt would install. Null if Docker's own repository must be queried first. */
   readonly offered: string | null;
   readonly driver: string;
   readonly liveRestore: boolean;
   /** Overlay networks with the option `encrypted`. */
   readonly encrypted: readonly string[];
-  /** How far the host's clock is ahead of skep's, in ms. Negative: it is behind. */
+  /** How far the host's clock is ahead of skep's, in ms. Negative if it is behind. */
   readonly aheadMs: number;
 }
 
 /**
- * Parses the words that `checkScript` prints after `facts`. Null: an upgrade already runs there.
- * @param now ms since the epoch, when the words came in
+ * Parses the fields that `checkScript` prints after `facts`. Returns null if an upgrade is already running.
+ * @param now when the output arrived, in ms since the epoch
  */
 export function parseFacts(words: string, now: number): EngineFacts | null {
   const [time, offer, runs = '-', driver = '', live, encrypted = ''] = words.split(' ');
   if (!time || offer === undefined) return null;
   return {
     runs: runs === '-' ? null : numbersOf(runs),
-    // The package's name, an epoch and the version: docker-ce:5:28.5.2-1~debian.12~bookworm
+    // Package name, epoch and version: docker-ce:5:28.5.2-1~debian.12~bookworm
     offered: numbersOf(offer.replace(/^[^:]*:(\d+:)?/, '')),
     driver,
     liveRestore: live === 'true',
@@ -33,26 +33,29 @@ export function parseFacts(words: string, now: number): EngineFacts | null {
   };
 }
 
-/** The numbers at the start of a version such as `28.5.2+dfsg4`. Null: there are none. */
+/** The numeric prefix of a version such as `28.5.2+dfsg4`, or null if there is none. */
 const numbersOf = (version: string): string | null => /^\d+(\.\d+)*/.exec(version)?.[0] ?? null;
 
 /**
- * The greatest difference of the clocks. Certificates of a swarm are valid from an hour before they are made, so a
- * clock that is further behind accepts none. Our choice: far below that.
+ * Swarm certificates are backdated by one hour, so a host whose clock is further behind rejects them all. This limit is
+ * well below that.
  */
 const CLOCK_MS = 300_000;
 
-/** From which version on an engine does not start with a storage driver (docs.docker.com/engine/deprecated). */
+/** The Docker version that removed each storage driver (docs.docker.com/engine/deprecated). */
 const REMOVED_DRIVERS: Readonly<Record<string, string>> = { aufs: '24', overlay: '24', devicemapper: '25' };
 
-/** Encrypted overlay networks pass no data between these releases and all others (release notes of Docker 29.2.1). */
+/**
+ * These releases cannot exchange traffic with any other release on encrypted overlay networks (Docker 29.2.1 release
+ * notes).
+ */
 const OTHER_KEYS = [
   { from: '25.0.13', until: '25.0.15' },
   { from: '28.2.2', until: '28.3.0' },
   { from: '29.0.0', until: '29.2.1' },
 ];
 
-/** What would go wrong with the wanted engine, and what the operator can do. Null: no known problem. */
+/** Describes what would break with the desired engine, and the remediation. Null if there is no known problem. */
 export function breakAhead({ runs, offered, driver, liveRestore, encrypted, aheadMs }: EngineFacts): string | null {
   if (Math.abs(aheadMs) > CLOCK_MS) {
     const far = `${Math.round(Math.abs(aheadMs) / 60_000)} min ${aheadMs > 0 ? 'ahead of' : 'behind'}`;

@@ -1,18 +1,17 @@
 import { ROOT } from './switch-scripts.ts';
 
 /**
- * The volume marks an engine that has not started a container since its packages changed. Until it has, skep lets no
- * tasks onto the node.
+ * A marker volume for an engine that has not started a container since its packages changed. skep allows no tasks on
+ * the node while it exists.
  */
 export const UNPROVEN = 'skep-unproven';
 
 /**
- * Scripts that ask a host, as root, about its engine and about the packages for another version. They use plain sh and
- * apt. When something prevents the change, the scripts end with `no REASON`, which is one line for people and says what
- * to do.
+ * Root scripts that inspect a host's engine and the packages available for another version, using plain sh and apt. If
+ * something blocks the change, they exit with `no REASON`, a one-line message that includes the remediation.
  */
 
-/** Sets `package`, and `version`, which is empty when only Docker's own repository may have it. */
+/** Sets `package` and `version`. `version` is empty if only Docker's own repository may have it. */
 export const FIND = String.raw`
 command -v apt-get >/dev/null ||
   no "it has no apt, and skep installs and upgrades Docker on Debian and Ubuntu only: do it there by hand, or leave spec.engine.version out"
@@ -101,8 +100,8 @@ get() { fetch || { renew; [ -n "$version" ] || lacks; plan; fetch; }; }
 `;
 
 /**
- * The new engine reads the settings of the old one. Options that no longer exist keep it from starting. From version 23
- * on, an engine can check its settings itself. Where there are only those of its package, nothing has to be checked.
+ * Validates the current daemon configuration against the new engine, which would not start with options that were
+ * removed. `dockerd --validate` exists since version 23. Skipped if the configuration is the package default.
  */
 const SETTINGS = `
 pid=$(systemctl show -p MainPID --value docker.service 2>/dev/null)
@@ -126,10 +125,10 @@ fi
 `;
 
 /**
- * Prints `no REASON`, or `facts` and the words that `parseFacts` reads. Changes only the lists of apt. While an upgrade
- * runs there, it prints no reason against it. During the pause after an installation that failed, it prints what that
- * said (see `installScript`), unless people have corrected the packages.
- * @param since failures before this time no longer count, in ms since the epoch
+ * Prints `no REASON`, or `facts` followed by the fields for `parseFacts`. Changes only apt's package lists. Reports no
+ * blocker while an upgrade is running. During the backoff after a failed installation, repeats that failure (see
+ * `installScript`), unless an operator has fixed the packages.
+ * @param since ignore failures before this time, in ms since the epoch
  */
 export const checkScript = (want: string, since: number): string => `want=${want} patience=60
 exec 3>&1 >/dev/null

@@ -13,8 +13,8 @@ import { type InstallEngine, isUnproven } from './install-engine.ts';
 const LIMIT_MS = 5_000;
 
 /**
- * Makes sure that a new host has an engine. If the document has `spec.engine.version`, skep installs Docker on a host
- * without it, and in place of another version where engines are not upgraded later.
+ * Ensures that a new host has an engine. If `spec.engine.version` is set, installs Docker on a host that lacks it. If
+ * the provider does not upgrade engines in place, also replaces a different version.
  */
 export type EnsureEngine = (
   cluster: ClusterName,
@@ -35,7 +35,7 @@ export interface EnsureEngineOptions {
 export function createEnsureEngine(options: EnsureEngineOptions): EnsureEngine {
   const { places, connections, tunnels, installEngine, upgradesEngines } = options;
 
-  /** Whether an earlier attempt installed the engine, and the engine has started no container yet. */
+  /** Whether an earlier attempt installed the engine, but it has not started a container yet. */
   async function isHalfDone(cluster: ClusterName, machine: MachineId, signal: AbortSignal): Promise<boolean> {
     const unproven = await answer(machine, signal, () => isUnproven(connections.to(cluster, machine), signal));
     return unproven.ok && unproven.value;

@@ -11,12 +11,12 @@ import { UNPROVEN } from './check-script.ts';
 import { installScript } from './install-script.ts';
 import { parseFailure, type UpgradeBlockers } from './upgrade-blockers.ts';
 
-/** The time to fetch packages, wait for other users of apt (5 min), install, and start. Our choice. */
+/** Allows for downloading packages, waiting for apt's lock (5 min), installing and starting. */
 const LIMIT_MS = 900_000;
 
 /**
- * Gives a host the declared engine: upgrades the engine, or installs one if there is none. If this already runs there,
- * from before a restart of skep, it waits for that.
+ * Installs or upgrades a host's engine to the declared version. If an installation is still running from before skep
+ * restarted, waits for that one.
  */
 export type InstallEngine = (
   place: SshMachine,
@@ -50,8 +50,8 @@ export const createInstallEngine =
   };
 
 /**
- * Whether the engine has not started a container since its packages changed. This lists the volumes, since a manager that
- * is asked for one that it does not have also asks the swarm, which may fail.
+ * Whether the engine has not started a container since its packages changed. Lists the volumes instead of inspecting
+ * one, because a manager looks up an unknown volume in the swarm, which may fail.
  */
 export async function isUnproven(engine: Engine, signal: AbortSignal): Promise<boolean> {
   return (await listVolumes(engine, { name: [UNPROVEN] }, signal)).some(({ Name }) => Name === UNPROVEN);

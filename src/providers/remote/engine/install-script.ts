@@ -5,8 +5,8 @@ import { NOTE_OWN, START_OWN } from './own-containers.ts';
 import { ROOT } from './switch-scripts.ts';
 
 /**
- * Adds Docker's own repository, as docs.docker.com/engine/install describes it. apt fetches the key itself, since the
- * host may have no curl.
+ * Adds Docker's apt repository, as described at docs.docker.com/engine/install. apt downloads the key, because the host
+ * may not have curl.
  */
 const REPOSITORY = `
 if [ -z "$version" ]; then
@@ -31,9 +31,9 @@ fi
 `;
 
 /**
- * With these settings, Docker 28 and newer can join swarms with older managers (their renewed certificates lack ALPN).
- * It also still answers clients that Docker 29 would refuse as too old, such as Traefik before 3.6.1. skep writes the
- * file only once, so changes by an operator stay, and files with later names win.
+ * Compatibility settings. They let Docker 28 and newer join swarms with older managers (whose renewed certificates lack
+ * ALPN), and keep serving clients that Docker 29 would reject as too old, such as Traefik before 3.6.1. The drop-in is
+ * written only once, so an operator's edits persist, and drop-ins that sort later override it.
  */
 export const BRIDGES = `
 bridges=/etc/systemd/system/docker.service.d/10-skep.conf
@@ -48,7 +48,7 @@ fi
 `;
 
 /**
- * An engine may answer and still start no container, so this starts a test container. The container is made from the
+ * Starts a test container, because an engine can respond and still fail to start containers. The container uses the
  * host's own files, so it needs no registry.
  */
 export const CANARY = `
@@ -68,8 +68,8 @@ docker volume rm ${UNPROVEN} >/dev/null 2>&1
 `;
 
 /**
- * apt runs this when it has its locks and all packages, right before it changes the first one. So an engine never
- * stands still while apt waits, and not at all when apt refuses.
+ * A hook that apt runs once it has its locks and all packages, just before it changes the first one. The engine
+ * therefore keeps running while apt waits, and is never stopped if apt fails earlier.
  */
 const STOP = `
 cat >$at/stop <<'STOP'
@@ -81,8 +81,8 @@ STOP
 `;
 
 /**
- * Some packages start the engine, and some fail when it does not start. With this condition a start does nothing and
- * succeeds. A mask would not hold for a unit below /etc.
+ * Keeps the engine stopped during the upgrade. Some packages start it, and some fail if it does not start. With this
+ * systemd condition, a start succeeds as a no-op. Masking would not work for a unit in /etc.
  */
 const KEEP_OFF = `
 off=/run/skep-engine/off
@@ -150,8 +150,8 @@ ${START_OWN}
 `;
 
 /**
- * For a host that is new in the cluster. If an operator switched its Docker off, or left containers in it, skep must
- * not start it.
+ * Checks for a host that is new to the cluster. skep must not start a Docker that an operator disabled or left
+ * containers in.
  */
 const NEW = `
 if [ ! -e ${BEGUN} ] && [ -n "$(installed "$package")" ] && ! systemctl is-active --quiet docker.service; then
@@ -162,10 +162,10 @@ touch ${BEGUN}
 `;
 
 /**
- * Installs or upgrades an engine, and starts a test container. This happens in a systemd unit, which goes on when ssh
- * or skep ends, and the script waits for the end of that unit. If such a unit already runs, the script only waits for
- * it. The last line is `done`, or why it failed. Before a reason, `later TIME` says when skep may try again, in seconds
- * since the epoch.
+ * Installs or upgrades an engine, and starts a test container. The work runs in a systemd unit, which survives the exit
+ * of ssh or skep, and the script waits for that unit. If the unit is already running, the script only waits. The last
+ * line is `done` or the reason for the failure. A `later TIME` prefix gives the earliest retry time, in seconds since
+ * the epoch.
  */
 export const installScript = (want: string, isNew: boolean): string => `set -u
 at=/run/skep-engine

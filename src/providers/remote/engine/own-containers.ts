@@ -1,16 +1,17 @@
 /**
- * Containers on a host that no swarm made. They stop with the engine, and Docker starts only those again that have a
- * restart policy. It does not start those on a network of the swarm, whatever their policy, while the node is drained. So
- * skep notes which of them run before it stops an engine, and the host starts them until they run.
+ * Standalone containers are those that are not swarm tasks. They stop with the engine, and Docker restarts only those
+ * with a restart policy. Those on a swarm network do not start while the node is drained, regardless of policy. skep
+ * therefore records the running ones before it stops an engine, and the host retries them until they run.
  */
 
-/** Those that do not run again yet. Below /run, since every other reboot ends these containers too. */
+/** The containers that have not been restarted yet. In /run, because any other reboot would stop them too. */
 export const NOT_BACK = '/run/skep-containers';
 const STARTER = '/run/skep-start-containers';
 
 /**
- * Writes the script that starts them, until all run. On a drained node Docker takes up to 20 s to refuse each, so nothing
- * waits for it, and they start together. The list changes only when one more runs: its age tells how long they are off.
+ * Writes the script that retries the containers until all are running. On a drained node Docker takes up to 20 s to
+ * reject each start, so they are started in parallel and nothing waits for the script. The list is rewritten only when
+ * a container starts, so its age shows how long they have been down.
  */
 export const WRITE_STARTER = `
 cat >${STARTER} <<'STARTER'
@@ -32,14 +33,23 @@ done
 STARTER
 `;
 
-/** An engine that is stopped already adds nothing, so a list from an interrupted attempt stays. */
+/**
+ * Appends the running standalone containers to `list`. A stopped engine adds nothing, so the list from an interrupted
+ * attempt is preserved.
+ */
 export const noteOwn = (list: string): string =>
   `timeout 10 docker ps --no-trunc --format '{{.ID}} {{.Label "com.docker.swarm.task.id"}}' 2>/dev/null | awk 'NF == 1' >>${list}`;
 
-/** For scripts that stop an engine. Nothing may start containers meanwhile, or change the list. */
+/**
+ * For scripts that stop an engine. Stops the starter first, so that nothing starts containers or changes the list
+ * meanwhile.
+ */
 export const NOTE_OWN = `systemctl stop skep-containers.service 2>/dev/null
 ${noteOwn(NOT_BACK)}
 ${WRITE_STARTER}`;
 
-/** In a unit of its own, it needs neither skep nor a login any more. It has no quotes, since scripts put some around it. */
+/**
+ * Runs the starter in its own systemd unit, independent of skep and the SSH session. Must not contain quotes, because
+ * scripts embed it in quoted strings.
+ */
 export const START_OWN = `[ ! -s ${NOT_BACK} ] || systemd-run --quiet --collect --unit=skep-containers sh ${STARTER}`;

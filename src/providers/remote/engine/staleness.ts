@@ -12,7 +12,7 @@ import type { UpgradeBlockers } from './upgrade-blockers.ts';
 
 const UNPROVEN_ENGINE = 'its new engine has not started a container yet';
 
-/** What differs between a host's engine and the declared one. Null: nothing, or skep cannot tell. */
+/** How a host's engine differs from the declared one. Null if it matches or skep cannot tell. */
 export type Staleness = (
   cluster: ClusterName,
   host: SeenHost,
@@ -22,7 +22,9 @@ export type Staleness = (
 ) => Promise<Machine['stale'] | null>;
 
 export function createStaleness(places: SshMachines, connections: Connections, blockers: UpgradeBlockers): Staleness {
-  /** Whether packages of the engine changed, and it has not started a container since, as far as skep can tell. */
+  /**
+   * Whether the engine's packages changed and it has not started a container since. Assumes so if the request fails.
+   */
   async function isHalfDone(
     cluster: ClusterName,
     { engine, id }: SeenHost,

@@ -13,15 +13,15 @@ import { wayTo } from '../ssh/ssh-args.ts';
 import type { Tunnels } from '../ssh/tunnels.ts';
 import { BASE, startScript, stopScript } from './switch-scripts.ts';
 
-/** An engine gives its tasks 10–15 s to end. Our choice, for a busy machine. */
+/** An engine gives its tasks 10–15 s to stop. The timeout allows for a busy machine. */
 const SWITCH_LIMIT_MS = 150_000;
 const FILE_LIMIT_MS = 30_000;
-/** Raft alone is 64 MB or more. Our choice, for a slow line. */
+/** The Raft log alone is at least 64 MB. The timeout allows for a slow link. */
 const COPY_LIMIT_MS = 10 * 60_000;
 
 const KEY = '$root/swarm/certificates/swarm-node.key';
 
-/** If the engine was started meanwhile, it writes there, and what skep read is worthless. */
+/** A running engine writes to the swarm state, which would invalidate what skep read. */
 const OFF = `! runs || no "its engine runs: it must be stopped"`;
 
 const READ = `${BASE}${OFF}
@@ -30,17 +30,17 @@ tar -cf - -C "$root" swarm || no "its swarm state could not be read"
 ${OFF}
 `;
 
-/**
- * The data that skep sends stays in a directory beside the real one until it is complete. So a broken line leaves no
- * half swarm.
- */
+/** Extracts the upload into a staging directory, so that a dropped connection leaves no partial swarm state. */
 const RECEIVE = `${BASE}${OFF}
 [ ! -e "$root/swarm/docker-state.json" ] || no "it has swarm state already"
 rm -rf "$root/skep-restore"; umask 077; mkdir -p "$root/skep-restore"
 tar -xpf - -C "$root/skep-restore" || no "its disk did not take the swarm state"
 `;
 
-/** State without `docker-state.json` may be the last that is left of a swarm, see `setsAside`. So it stays on the disk. */
+/**
+ * Existing state without `docker-state.json` may be the last copy of a swarm (see `setsAside`), so it is renamed
+ * instead of deleted.
+ */
 const PUT_IN = `${BASE}${OFF}
 [ ! -e "$root/swarm/docker-state.json" ] || no "it has swarm state already"
 [ -e "$root/skep-restore/swarm/docker-state.json" ] || no "what was sent holds no swarm state"
@@ -60,16 +60,16 @@ type Ports = Pick<
 
 export interface SwarmStates extends Ports {
   /**
-   * Whether an engine that is in no swarm managed a swarm that is still on its disk. Also false when skep cannot be
-   * root there.
+   * Whether an engine that is not in a swarm still has a manager's swarm state on disk. False if skep cannot become
+   * root.
    */
   managed(machine: MachineId, signal: AbortSignal, cluster: ClusterName): Promise<boolean>;
   /**
-   * Whether autolock encrypted the node's keys on its disk. Also false when skep cannot be root there: the record has
-   * this fact too.
+   * Whether autolock has encrypted the node's keys on disk. False if skep cannot become root; the record also holds
+   * this fact.
    */
   hasLockedKeys(machine: MachineId, signal: AbortSignal, cluster: ClusterName): Promise<boolean>;
-  /** Removes the swarm from the disk of a machine whose engine skep stopped, and starts that engine. */
+  /** Deletes the swarm state of a machine whose engine skep stopped, then starts the engine. */
   startAnew(cluster: ClusterName, machine: MachineId, signal: AbortSignal): Promise<Result<void, Problem>>;
 }
 
@@ -97,7 +97,7 @@ export function createSwarmStates(places: SshMachines, tunnels: Tunnels, failpoi
   const run = (cluster: ClusterName, machine: MachineId, script: string, limitMs: number, signal: AbortSignal) =>
     on(cluster, machine, signal, async (way): Promise<void> => void (await tunnels.run(way, script, limitMs, signal)));
 
-  /** Null: the file does not exist, or skep may not read it. */
+  /** Returns null if the file does not exist or cannot be read. */
   async function fileOf(cluster: ClusterName, machine: MachineId, path: string, signal: AbortSignal) {
     const script = `${BASE}cat "${path}"\n`;
     const read = await on(cluster, machine, signal, async (way) =>
@@ -139,7 +139,7 @@ export function createSwarmStates(places: SshMachines, tunnels: Tunnels, failpoi
       const plain = unlocked(found.value, unlockKey);
       if (plain === null) return refused('the unlock key does not fit');
       if (plain === found.value) return ok(false);
-      // The old key stays beside the new one.
+      // The old key is retained as a backup.
       const receive = `${BASE}umask 077; cat >"${KEY}.skep"\n`;
       const sent = await on(cluster, machine, signal, (way) =>
         tunnels.run(way, receive, FILE_LIMIT_MS, signal, Readable.from([plain])),

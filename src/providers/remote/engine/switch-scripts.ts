@@ -2,26 +2,26 @@ import { OFF_MARKS } from '../ssh/ssh-args.ts';
 import { NOTE_OWN, START_OWN, WRITE_STARTER } from './own-containers.ts';
 
 /**
- * Scripts that run on a host, as root. They stop its engine so that nothing starts it, and undo that. They use a
- * condition in a drop-in. A masked service would work too, but the condition has advantages: it also works for a unit
- * below /etc, it says in plain words that skep did it and how to undo it, and it is only a file to remove.
+ * Root scripts that stop a host's engine so that nothing can start it, and start it again. They use a condition in a
+ * systemd drop-in instead of masking the service: a drop-in also works for a unit in /etc, can explain that skep
+ * stopped the engine and how to undo it, and is undone by removing a file.
  */
 
 /**
- * If skep dies in the middle of a backup, the engine starts by itself after this time. Our choice: no work on a stopped
+ * If skep crashes during a backup, the engine starts automatically after this many minutes. No operation on a stopped
  * engine may take longer.
  */
 const BACK_WITHIN_MIN = 20;
 
 const [UNTIL_BOOT, FOR_GOOD] = OFF_MARKS;
 
-/** Sets `root`, the directory where the engine keeps its data. */
+/** Sets `root` to the engine's data root. */
 export const ROOT = String.raw`root=$(sed -n "s/.*\"data-root\" *: *\"\([^\"]*\)\".*/\1/p" /etc/docker/daemon.json 2>/dev/null | head -n 1)
 [ -n "$root" ] || root=$(systemctl show -p ExecStart --value docker.service | sed -n "s/.*--data-root[= ]\([^ ;]*\).*/\1/p")
 [ -n "$root" ] || root=/var/lib/docker
 `;
 
-/** The start of every script: where the engine keeps its data, and how a script ends with a reason. */
+/** The preamble of every script: finds the data root and defines `no`, which exits with a reason. */
 export const BASE = `
 export DOCKER_HOST=unix:///var/run/docker.sock
 no() { echo "$1" >&2; exit 1; }
@@ -44,8 +44,8 @@ const starting = (marks: readonly string[]): readonly string[] => [
 
 export interface Stop {
   /**
-   * True: the engine stays stopped until `startScript` runs, also after a reboot. False: only until then, until the
-   * next boot, or for `BACK_WITHIN_MIN` minutes.
+   * If true, the engine stays stopped until `startScript` runs, even across reboots. If false, it also starts at the
+   * next boot or after `BACK_WITHIN_MIN` minutes.
    */
   readonly isForGood: boolean;
   /** The reason, for an operator who finds the engine stopped. */

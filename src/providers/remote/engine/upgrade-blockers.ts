@@ -7,27 +7,25 @@ import type { Tunnels } from '../ssh/tunnels.ts';
 import { breakAhead, parseFacts } from './breaks.ts';
 import { checkScript } from './check-script.ts';
 
-/** apt may first have to fetch its lists, and the packages. Our choice. */
+/** apt may first have to download its package lists and the packages. */
 const LIMIT_MS = 300_000;
-/** How long a look at the cluster waits for the answer. Our choice. */
+/** How long an observation waits for the result. */
 const PATIENCE_MS = 20_000;
-/**
- * How long an answer counts. Operators remove what prevents an upgrade, but each question costs a login. Our choice.
- */
+/** How long results are cached. Blockers expire sooner because operators fix them, but each check costs a login. */
 const GOOD_MS = 300_000;
 const BAD_MS = 30_000;
 const AWAITS = 'fetches packages, to see whether Docker can be upgraded there';
 
 export interface UpgradeBlocker {
-  /** What prevents the upgrade, and what the operator can do. Null: nothing prevents it. */
+  /** What blocks the upgrade, and the remediation. Null if nothing does. */
   readonly said: string | null;
-  /** What skep waits for before the server can say it. Left out: it has said it. */
+  /** What the check is still waiting for. Undefined once it has finished. */
   readonly awaits?: string;
-  /** False: skep cannot get in, and `said` is ssh's own message. */
+  /** False if the SSH login failed. `said` is then ssh's error message. */
   readonly isReached: boolean;
-  /** When skep tries again, in ms since the epoch. Left out: as soon as nothing prevents it. */
+  /** When skep retries, in ms since the epoch. Undefined if it retries as soon as nothing blocks the upgrade. */
   readonly triesAgainAt?: number;
-  /** Why the last attempt failed, when nothing prevents another one. Left out: none failed. */
+  /** Why the last attempt failed, if nothing blocks another one. Undefined if none failed. */
   readonly failed?: string;
 }
 
@@ -37,27 +35,27 @@ export function parseFailure(text: string): UpgradeBlocker {
   return { said: said ?? text, isReached: true, ...(next && { triesAgainAt: Number(next) * 1_000 }) };
 }
 
-/** What prevents another engine on a host. skep asks before it drains any host for it. */
+/** Preflight checks for changing a host's engine. skep runs them before it drains any host. */
 export interface UpgradeBlockers {
-  /** @param since upgrades that failed before this time no longer count, in ms since the epoch */
+  /** @param since ignore upgrades that failed before this time, in ms since the epoch */
   of(way: SshTarget, want: string, since: number, signal: AbortSignal): Promise<UpgradeBlocker>;
-  /** Notes that an upgrade was tried and failed, so that skep does not try again at once. */
+  /** Records a failed upgrade, so that it is not retried immediately. */
   note(way: SshTarget, want: string, failure: UpgradeBlocker): void;
-  /** Notes that an upgrade succeeded. */
+  /** Records a successful upgrade. */
   forget(way: SshTarget, want: string): void;
 }
 
 interface PendingCheck {
   readonly answer: Promise<UpgradeBlocker>;
-  /** Until when the answer counts, by the monotonic clock. Null: skep still waits for the answer. */
+  /** When the result expires (monotonic clock). Null while the check is running. */
   until: number | null;
   readonly since: number;
 }
 
-/** @param closing ends all questions. A question goes on after the end of the look that asked it */
+/** @param closing aborts all checks. A check outlives the observation that started it */
 export function createUpgradeBlockers(tunnels: Tunnels, clock: Clock, closing: AbortSignal): UpgradeBlockers {
   const known = new Map<string, PendingCheck>();
-  /** Why upgrades failed, until they succeed. */
+  /** The reason for each failed upgrade, until it succeeds. */
   const failures = new Map<string, string>();
   const keyOf = (way: SshTarget, want: string): string => JSON.stringify([way, want]);
 

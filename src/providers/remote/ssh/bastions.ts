@@ -8,29 +8,29 @@ import { createKeptLogins, type Login } from './kept-logins.ts';
 import { bastionsOf, connectionArgs, type SshTarget } from './ssh-args.ts';
 import { whySilent } from './why-silent.ts';
 
-/** How long a bastion may take to let skep in. The same as for a host. Our choice. */
+/** The same login timeout as for a host. */
 const LIMIT_MS = 15_000;
 
 interface Bastion extends Login {
-  /** Where the open ssh takes further connections, as its option ControlPath. */
+  /** The ControlPath of the master connection. */
   readonly control: string;
 }
 
 /**
- * skep logs in once at each bastion, and that login carries the connections to all hosts behind it. So a bastion has no
- * crowd of logins to refuse, and one that refuses is asked once for all its hosts.
+ * One multiplexed connection per bastion carries the connections to all hosts behind it. This avoids flooding a bastion
+ * with logins, and a bastion that denies the login is tried once for all its hosts.
  */
 export interface Bastions {
   /**
-   * Logs in at the bastion of a way, if it has one. Of several, it is the first that lets skep in. Returns the way by
-   * this one, and where its open ssh takes connections. Rejects with a sentence for people.
+   * Logs in to the target's bastion, if any. With several, uses the first that accepts the login. Returns the target
+   * routed through that bastion, and the bastion's ControlPath. Rejects with a user-facing message.
    */
   before(way: SshTarget): Promise<{ readonly way: SshTarget; readonly via: string | null }>;
   close(): Promise<void>;
 }
 
 export function createBastions(
-  /** Gives a new path for a socket. */
+  /** Returns a new socket path. */
   newSocket: () => Promise<string>,
   clock: Clock,
   signal: AbortSignal,
@@ -38,7 +38,7 @@ export function createBastions(
 ): Bastions {
   const kept = createKeptLogins<Bastion>(clock);
 
-  /** @param jump as after `ssh -J`: behind a comma is the next one on the way */
+  /** @param jump as for `ssh -J`: a comma-separated chain of hops */
   function reach(jump: string, config: string | null): Promise<Bastion> {
     const key = JSON.stringify([jump, config]);
     return kept.find(key) ?? kept.keep(key, enter(jump, config));
@@ -47,14 +47,14 @@ export function createBastions(
   async function enter(jump: string, config: string | null): Promise<Bastion> {
     const [, first = null, last = jump] = /^(.*),([^,]*)$/.exec(jump) ?? [];
     const via = first === null ? null : (await reach(first, config)).control;
-    // An identity file of the document is for the hosts, as it is with `ssh -J`.
+    // As with `ssh -J`, the spec's identity file applies only to the hosts.
     const options = { user: null, identityFile: null, config, jump: null };
     const way: SshTarget = { ssh: last, hostKey: null, options, name: last };
     return openBastion(way, via, `${await newSocket()}.ssh`);
   }
 
   async function openBastion(way: SshTarget, via: string | null, control: string): Promise<Bastion> {
-    // ssh runs the local command as soon as it is in. Many bastions run no command themselves.
+    // LocalCommand signals a successful login, because many bastions allow no remote commands.
     const options = ['ControlMaster=yes', `ControlPath=${control}`, 'PermitLocalCommand=yes', 'LocalCommand=echo in'];
     const first = ['-N', ...options.flatMap((option) => ['-o', option])];
     const child = run('ssh', [...first, ...connectionArgs(way, { known: null, via })], {

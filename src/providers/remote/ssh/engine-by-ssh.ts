@@ -7,15 +7,15 @@ import { started } from '../../../base/started.ts';
 import { lastLine, tailOf } from '../../../base/tail.ts';
 import { asSocket } from '../../../docker/exec-stream.ts';
 
-/** How long skep waits for the engine at the other end, over a login that is open. Our choice, for a slow way. */
+/** Timeout for the remote engine to respond over an open SSH connection. Allows for a slow link. */
 const LIMIT_MS = 20_000;
 /** How many characters of ssh's error output are kept. */
 const MAX_DETAIL = 300;
 
 /**
- * A command that prints `skep` and the API version of the engine there in one line, then carries the Docker API. A user
- * who may not use the engine's socket goes through sudo, which must not ask for a password.
- * @param flags which engine it is. Default: what the docker client there takes
+ * A command that prints `skep` and the engine's API version on one line, then proxies the Docker API. If the user
+ * cannot access the engine's socket, it falls back to passwordless sudo.
+ * @param flags selects the engine. Defaults to that of the remote docker client
  */
 export const dialCommand = (flags = ''): string =>
   `sh -c 'd="docker${flags}"; v="version --format {{.Server.APIVersion}}"; a=$($d $v 2>/dev/null) || { d="sudo -n $d"; a=$($d $v); } && echo "skep $a" && exec $d system dial-stdio'`;
@@ -29,8 +29,8 @@ export interface SshOptions {
 }
 
 /**
- * Runs ssh, and returns a stream to the machine's engine as soon as that engine has answered. Closing the stream ends
- * ssh. Rejects with a sentence for people.
+ * Runs ssh and returns a stream to the machine's engine once the engine has responded. Closing the stream kills ssh.
+ * Rejects with a user-facing message.
  */
 export async function engineBySsh(
   args: readonly string[],
@@ -45,7 +45,7 @@ export async function engineBySsh(
     child.once('close', (code) => reject(new Error(lastLine(said()) || `ssh ended with ${code}`)));
   });
   failed.catch(() => {}); // the race below reports it; later the stream just ends
-  stdin.on('error', () => {}); // the end of ssh reports it
+  stdin.on('error', () => {}); // reported when ssh exits
   try {
     await withLimit(clock, LIMIT_MS, signal, () => Promise.race([greeting(stdout), failed]));
   } catch (error) {
@@ -54,14 +54,14 @@ export async function engineBySsh(
     throw error instanceof NoAnswerInTime ? new Error(lastLine(said()) || error.message) : error;
   }
   const stream = asSocket(Duplex.from({ readable: stdout, writable: stdin }));
-  stream.on('error', () => {}); // the end of the stream reports it
+  stream.on('error', () => {}); // reported when the stream closes
   stream.once('close', () => child.kill());
   return stream;
 }
 
 /**
- * Reads the line with the engine's version and not one byte more: the bytes after it belong to the engine. The login
- * shell may print text before that line.
+ * Reads up to the end of the version line and no further, because the following bytes are the engine's. The login shell
+ * may print text before that line.
  */
 async function greeting(stdout: NonNullable<ChildProcess['stdout']>): Promise<void> {
   let line = '';

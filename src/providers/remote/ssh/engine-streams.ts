@@ -7,17 +7,17 @@ import { dialCommand, engineBySsh } from './engine-by-ssh.ts';
 import { runSsh } from './run-ssh.ts';
 import { ENGINE, overLogin } from './ssh-args.ts';
 
-/** How long ssh may take to make a socket, and an engine to say its first word. Our choice. */
+/** Timeout for ssh to create the socket, and for the engine's first response. */
 const LIMIT_MS = 5_000;
 
 export interface EngineStreamsOptions {
-  /** Whether this user may use Docker's socket there. */
+  /** Whether the user can access the remote Docker socket. */
   readonly isOpen: boolean;
-  /** The path of the local socket that ssh makes for the engine. */
+  /** The path of the local socket that ssh forwards to the engine. */
   readonly socket: string;
-  /** Where the open ssh takes further work: see `Tunnel`. */
+  /** The ControlPath of the master connection: see `Tunnel`. */
   readonly control: string;
-  /** Whether an engine listens there that this user may use. */
+  /** Whether a remote engine is listening and accessible to the user. */
   readonly listens: () => Promise<boolean>;
   readonly clock: Clock;
   readonly signal: AbortSignal;
@@ -25,8 +25,8 @@ export interface EngineStreamsOptions {
 }
 
 /**
- * Opens streams to the engine of a host, over the ssh that is open. ssh carries them to Docker's socket. Where the
- * server forbids that, `docker system dial-stdio` there carries them, as it does for Docker's own client.
+ * Opens streams to a host's engine over the master connection, by forwarding Docker's socket. If the server forbids
+ * forwarding, falls back to `docker system dial-stdio`, as the Docker CLI does.
  */
 export function createEngineStreams(options: EngineStreamsOptions): () => Promise<Duplex> {
   const { isOpen, socket, control, listens, clock, signal, run } = options;
@@ -48,12 +48,12 @@ export function createEngineStreams(options: EngineStreamsOptions): () => Promis
     });
   }
 
-  /** The server says only when the socket is used whether it forwards it. */
+  /** Whether the server allows forwarding only shows when the socket is used. */
   async function choose(): Promise<() => Promise<Duplex>> {
     if (!isOpen) return dial;
     await forward();
     if (await speaks(socket, clock, signal)) return () => connected(socket);
-    // ssh gives the same reason for an engine that does not listen and for a socket that the server may not carry.
+    // ssh reports the same error for an engine that is not listening and for forbidden forwarding.
     if (!(await listens())) throw new Error('its engine ended a moment ago');
     let first: Duplex | null = await dial();
     return async () => {
@@ -78,17 +78,17 @@ const connected = (socket: string): Promise<Duplex> =>
   new Promise((resolve, reject) => {
     const connection = connect(socket);
     connection.once('connect', () => resolve(connection));
-    // The socket's own error would not help the operator, since the socket stands for the host.
+    // An error about the local socket would not help the operator.
     connection.once('error', () => reject(new Error('its ssh connection ended a moment ago')));
   });
 
-/** Whether an engine answers behind the socket. An engine that takes long counts as one. */
+/** Whether an engine responds on the socket. A timeout counts as a slow engine. */
 async function speaks(socket: string, clock: Clock, signal: AbortSignal): Promise<boolean> {
   const connection = connect(socket);
   const answer = new Promise<boolean>((resolve) => {
     connection.once('data', () => resolve(true)).once('close', () => resolve(false));
   });
-  connection.on('error', () => {}); // it closes
+  connection.on('error', () => {}); // handled by the close event
   connection.write('HEAD /_ping HTTP/1.1\r\nHost: docker\r\n\r\n');
   try {
     return await withLimit(clock, LIMIT_MS, signal, () => answer);

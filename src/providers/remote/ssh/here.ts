@@ -7,14 +7,15 @@ import { readScript, runScript, type ScriptOptions } from './run-script.ts';
 import type { SshTarget } from './ssh-args.ts';
 import type { Tunnels } from './tunnels.ts';
 
-/** Runs what ssh would run on a server in a shell on this machine. */
+/** Runs the remote command of an ssh invocation in a local shell. */
 const inShell: Spawn = (_ssh, args, options) => spawn('sh', ['-c', args.at(-1) ?? ''], options);
 
 /**
- * The same tunnels, of which one leads to this machine without ssh: a server need not be able to log in at itself.
+ * Wraps `tunnels` so that the local machine is reached without SSH, because a server may not be able to log in to
+ * itself.
  *
- * @param here what people would type after `ssh` for it
- * @param socket of the engine here
+ * @param here the SSH destination of the local machine
+ * @param socket the local engine's socket
  */
 export function withHere(tunnels: Tunnels, here: string, socket: string, clock: Clock): Tunnels {
   const isHere = (way: SshTarget): boolean => way.ssh === here;

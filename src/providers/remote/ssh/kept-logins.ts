@@ -1,10 +1,10 @@
 import type { Clock } from '../../../base/clock.ts';
 
-/** How long a failed login counts. All questions of one look share one attempt. Our choice. */
+/** How long a failed login is cached, so that all requests of one observation share one attempt. */
 const RETRY_MS = 3_000;
 /**
- * How long a refused login counts: at first, and at most. OpenSSH 9.8 counts 5 s for each failed login, and from 15 s on
- * refuses the whole address, with everybody behind it (sshd_config: PerSourcePenalties). Our choice.
+ * Initial and maximum backoff after a denied login. OpenSSH 9.8 adds a 5 s penalty per failed login, and at 15 s blocks
+ * the source address for all its users (sshd_config: PerSourcePenalties).
  */
 const REFUSED_MS = 15_000;
 const MAX_REFUSED_MS = 60_000;
@@ -18,24 +18,24 @@ export interface Login {
 interface CachedLogin<T> {
   readonly login: Promise<T>;
   hasFailed: boolean;
-  /** Until when a failure counts, by the monotonic clock. */
+  /** When a failure expires (monotonic clock). */
   until: number;
-  /** The login that was refused, as `user@host`, at the host itself or a bastion before it. Null: none was. */
+  /** The `user@host` whose login was denied, at the host or at a bastion. Null if none was. */
   refusedBy: string | null;
 }
 
 /**
- * Logins that are opened once, and kept until they end. This is only a cache: a lost connection costs 0.6 s. Where a
- * login was refused, skep waits longer each time. A bastion that refuses is tried by one of its hosts for all.
+ * Caches SSH connections until they close. Reconnecting costs 0.6 s. Denied logins are retried with exponential
+ * backoff. If a bastion denies the login, only one of its hosts retries on behalf of all.
  */
 export interface KeptLogins<T extends Login> {
-  /** Null: there is none, or it failed and may be tried again. */
+  /** Returns null if there is no login, or it failed and may be retried. */
   find(key: string): Promise<T> | null;
-  /** Keeps a login that is being opened. */
+  /** Caches a pending login. */
   keep(key: string, login: Promise<T>): Promise<T>;
   hasFailed(key: string): boolean;
   forget(key: string): void;
-  /** Ends all of them. */
+  /** Closes all connections. */
   close(): Promise<void>;
 }
 
@@ -61,7 +61,7 @@ export function createKeptLogins<T extends Login>(clock: Clock): KeptLogins<T> {
     keep(key, login) {
       const before = all.get(key)?.refusedBy ?? null;
       const refusal = before === null ? undefined : refusals.get(before);
-      // All others that were refused there wait for what becomes of this attempt.
+      // All other logins that were denied there wait for the result of this attempt.
       if (refusal) refusal.until = Number.POSITIVE_INFINITY;
       const kept: CachedLogin<T> = { login, hasFailed: false, until: 0, refusedBy: null };
       all.set(key, kept);
@@ -75,7 +75,7 @@ export function createKeptLogins<T extends Login>(clock: Clock): KeptLogins<T> {
           kept.until = clock.monotonic() + RETRY_MS;
           kept.refusedBy = refuserIn(error.message, before);
           if (before !== null && before !== kept.refusedBy) refusals.delete(before);
-          // Those that were refused at the same time count as one.
+          // Concurrent denials count as one.
           if (kept.refusedBy !== null && (refusal || !refusals.has(kept.refusedBy))) refuse(kept.refusedBy);
         },
       );
@@ -90,7 +90,7 @@ export function createKeptLogins<T extends Login>(clock: Clock): KeptLogins<T> {
   };
 }
 
-/** An ssh server that refuses an address as a whole closes each connection without a word. */
+/** An SSH server that has blocked an address closes its connections without a message. */
 const refuserIn = (message: string, before: string | null): string | null =>
   /(\S+@\S+): Permission denied \(/.exec(message)?.[1] ??
   (/Connection (closed|reset) by/.test(message) ? before : null);

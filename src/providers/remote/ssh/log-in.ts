@@ -11,15 +11,15 @@ import { knownHostsOf, notedKey, notingKeys } from './shown-key.ts';
 import { bastionsOf, type SshSession, type SshTarget } from './ssh-args.ts';
 
 interface Prepared {
-  /** By one bastion, if there are several. */
+  /** The target, routed through a single bastion if it has several. */
   readonly way: SshTarget;
   readonly socket: string;
   readonly how: SshSession;
 }
 
-/** Logs in to hosts, by way of their bastions. Nothing here is kept but the logins at bastions. */
+/** Logs in to hosts through their bastions. Only the bastion connections are cached here. */
 export interface LogIns {
-  /** Gives `act` what an ssh to the host needs. */
+  /** Calls `act` with everything that ssh needs to connect to the host. */
   prepared<T>(way: SshTarget, act: (at: Prepared) => Promise<T>): Promise<T>;
   open(way: SshTarget): Promise<Tunnel>;
   /** Also returns the host's key, if known_hosts lacks it. */
@@ -29,8 +29,8 @@ export interface LogIns {
 
 export function createLogIns(clock: Clock, signal: AbortSignal, spawn?: Spawn): LogIns {
   /**
-   * The directory of the sockets, with mode 0700 and a short name: the path of a socket can have 108 bytes, and ssh
-   * needs 17 of them.
+   * The socket directory, with mode 0700. Its name is short because a socket path is limited to 108 bytes, of which ssh
+   * needs 17.
    */
   let directory: Promise<string> | null = null;
   let count = 0;
@@ -42,16 +42,16 @@ export function createLogIns(clock: Clock, signal: AbortSignal, spawn?: Spawn): 
   const bastions = createBastions(newSocket, clock, signal, spawn);
 
   /**
-   * Logs in at the bastion. Gives `act` a new path for a socket, and a file with the host's key if the document has the
-   * key. ssh reads that file only while it logs in, and a silent host is tried four times a minute, for weeks. So the
-   * file goes again.
+   * Logs in to the bastion, then calls `act` with a new socket path and, if the spec has the host key, a known_hosts
+   * file. ssh reads that file only during login. It is deleted afterwards, because an unreachable host may be retried
+   * four times a minute for weeks.
    */
   async function prepared<T>(wanted: SshTarget, act: (at: Prepared) => Promise<T>): Promise<T> {
     const { way, via } = await bastions.before(wanted);
     const socket = await newSocket();
     if (way.hostKey === null) return act({ way, socket, how: { known: null, via } });
     const known = `${socket}.key`;
-    // The pattern `*` fits every name that the host has on the way there, so only this key counts.
+    // The pattern `*` matches any name or alias of the host, so only the key is checked.
     await writeFile(known, `* ${way.hostKey}\n`);
     try {
       return await act({ way, socket, how: { known, via } });
@@ -60,19 +60,20 @@ export function createLogIns(clock: Clock, signal: AbortSignal, spawn?: Spawn): 
     }
   }
 
-  /** @param first options of ssh that count before all others */
+  /** @param first ssh options that take precedence over all others */
   async function enter({ way, socket, how }: Prepared, first: readonly string[] = []): Promise<Tunnel> {
     try {
       return await openTunnel({ way, socket, how, first }, clock, signal, spawn);
     } catch (error) {
       if (how.via === null || !hasSilence(error, 'no-way')) throw error;
-      // The bastion tells its own ssh why it does not get to the host, and not this one. A login of its own hears it.
+      // The bastion reports why it cannot reach the host only to the master connection. Log in separately to get that
+      // error.
       const alone = { way, socket: await newSocket(), how: { ...how, via: null }, first };
       return openTunnel(alone, clock, signal, spawn);
     }
   }
 
-  /** A bastion may let skep in, and through to no host. Then the next one is tried. */
+  /** If a bastion accepts the login but cannot reach the host, tries the next one. */
   const open = (way: SshTarget): Promise<Tunnel> =>
     prepared(way, async (at) => {
       const others = bastionsOf(way).filter((bastion) => !bastionsOf(at.way).includes(bastion));
@@ -84,11 +85,11 @@ export function createLogIns(clock: Clock, signal: AbortSignal, spawn?: Spawn): 
       }
     });
 
-  /** Logs in only once: a key that known_hosts lacks is noted on the way. */
+  /** Records an unknown host key during the login, so that one login is enough. */
   const openNoting = (way: SshTarget): Promise<{ readonly tunnel: Tunnel; readonly hostKey: string | null }> =>
     prepared(way, async (at) => {
       const file = `${at.socket}.shown`;
-      // When ssh does not even read its configuration, the login says why.
+      // If ssh cannot read its configuration, the login reports why.
       const files = await knownHostsOf(way, { clock, signal, ...(spawn && { run: spawn }) }).catch(() => '');
       const first = notingKeys(file, files);
       const tunnel = await enter(at, first);

@@ -2,29 +2,29 @@ import { Transform } from 'node:stream';
 import { systemRandom } from '../../../base/random.ts';
 
 /**
- * Data that a command prints at the other end of ssh. ssh gives each command to the user's login shell, and that shell
- * may print text of its own before and after it: bash reads `~/.bashrc` for such commands too, and fish and csh read
- * their settings always. So the command prints a mark where its data begins, and again where it ends.
+ * Extracts a remote command's output. ssh runs commands through the user's login shell, which may print its own text
+ * before and after: bash reads `~/.bashrc` for such commands too, and fish and csh always read their configuration. The
+ * command therefore prints a marker at the start and end of its data.
  */
 export interface MarkedData {
-  /** The data alone. The caller ends this stream. */
+  /** The data between the markers. The caller ends this stream. */
   readonly data: Transform;
-  /** Where in the output the stream is. Data that ends `within` was cut off. */
+  /** The position in the output. Data that ends `within` was truncated. */
   place(): 'before' | 'within' | 'after';
 }
 
-/** Text that the data cannot have by chance. */
+/** A random marker that cannot occur in the data by chance. */
 export const newMark = (): string => `skep-${systemRandom.id(20)}`;
 
 /**
- * @param onData is called once, when the first byte of the data is there
- * @param flaw says, when all that was printed has been looked through, why the data is none. Null: it is whole
+ * @param onData called once, at the first byte of data
+ * @param flaw called after all output has been processed; returns why the data is invalid, or null if it is complete
  */
 export function markedData(mark: string, onData = (): void => {}, flaw = (): Error | null => null): MarkedData {
   const begin = Buffer.from(`${mark}\n`);
   const end = Buffer.from(mark);
   let place: ReturnType<MarkedData['place']> = 'before';
-  /** What may be the first part of a mark. */
+  /** Buffered bytes that may be the start of a marker. */
   let held = Buffer.alloc(0);
   const data = new Transform({
     transform(chunk: Buffer, _encoding, done) {

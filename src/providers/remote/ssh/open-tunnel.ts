@@ -13,21 +13,18 @@ import type { Login } from './kept-logins.ts';
 import { type Greeting, greetingArgs, parseGreeting, type SshSession, type SshTarget } from './ssh-args.ts';
 import { whySilent } from './why-silent.ts';
 
-/**
- * How long it may take to reach the host, log in and hear about its socket. ssh's own limit of 5 s ends when the server
- * greets. Our choice.
- */
+/** Timeout for connecting, logging in and receiving the greeting. ssh's own 5 s timeout ends at the server's banner. */
 const LIMIT_MS = 15_000;
-/** How long a further greeting may take, over the ssh that is open. Our choice. */
+/** Timeout for a later greeting over the open connection. */
 const GREET_LIMIT_MS = 3_000;
 
-/** An ssh process that is logged in to a host, over which streams to its engine go. */
+/** An SSH master connection to a host, which carries streams to its engine. */
 export interface Tunnel extends Login {
-  /** Opens a stream to the host's engine. Rejects with a sentence for people. */
+  /** Opens a stream to the host's engine. Rejects with a user-facing message. */
   connect(): Promise<Duplex>;
-  /** The path at which further ssh processes use this connection, as their option ControlPath. */
+  /** The ControlPath through which other ssh processes share this connection. */
   readonly control: string;
-  /** The host's own address by which ssh came in. */
+  /** The host's own address on this connection. */
   readonly address: string;
   /** Asks the host for a new greeting. */
   greet(signal: AbortSignal, limitMs?: number): Promise<Greeting>;
@@ -40,7 +37,7 @@ const WHY = {
   no: (user: string) => `${user} may not use Docker's socket there: ${ON_SERVER.allowDocker(user)}`,
 } as const;
 
-/** skep can log in, but finds no Docker that this user may use. */
+/** The login succeeded, but there is no Docker that the user can access. */
 export class NoEngine extends NotReached {
   readonly engine: keyof typeof WHY;
   constructor(engine: keyof typeof WHY, user: string) {
@@ -51,14 +48,14 @@ export class NoEngine extends NotReached {
 
 export interface TunnelOptions {
   readonly way: SshTarget;
-  /** The absolute path of the socket that ssh makes. */
+  /** The absolute path of the socket that ssh creates. */
   readonly socket: string;
   readonly how: SshSession;
-  /** Options of ssh that count before all others. */
+  /** ssh options that take precedence over all others. */
   readonly first?: readonly string[];
 }
 
-/** Rejects with a sentence for people when skep cannot get in, or finds no engine. */
+/** Rejects with a user-facing message if the login fails or there is no engine. */
 export async function openTunnel(
   { way, socket, how, first = [] }: TunnelOptions,
   clock: Clock,
@@ -73,7 +70,7 @@ export async function openTunnel(
   const { stdin, stdout, stderr } = child;
   if (!stdin || !stdout || !stderr) throw new Error('ssh without pipes');
   const err = tailOf(stderr);
-  stdin.on('error', () => {}); // the end of ssh reports it
+  stdin.on('error', () => {}); // reported when ssh exits
   const ended = new Promise<void>((resolve) => child.once('close', () => resolve()));
   const failed = new Promise<never>((_, reject) => {
     child.once('error', (error: NodeJS.ErrnoException) =>
@@ -83,7 +80,7 @@ export async function openTunnel(
         }),
       ),
     );
-    // ssh ends with 255 for its own failures. Any other number comes from the command on the host.
+    // ssh exits with 255 for its own errors. Any other code is the remote command's.
     child.once('close', (code) => {
       const isOurs = code === 255 || code === null;
       reject(

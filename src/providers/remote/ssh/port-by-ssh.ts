@@ -5,8 +5,8 @@ import type { Spawn } from './engine-by-ssh.ts';
 import { overLogin } from './ssh-args.ts';
 
 /**
- * Connects a host to an address that it reaches, over the ssh that is open at `control`, as `ssh -W` does. The stream
- * fails when the host cannot connect, or when its ssh server carries no ports.
+ * Opens a TCP connection from a host to an address, with `ssh -W` over the master connection at `control`. The stream
+ * fails if the host cannot connect or its SSH server forbids port forwarding.
  */
 export function portBySsh(
   control: string,
@@ -18,10 +18,10 @@ export function portBySsh(
   const { stdin, stdout, stderr } = child;
   if (!stdin || !stdout || !stderr) throw new Error('ssh without pipes');
   stderr.resume();
-  stdin.on('error', () => {}); // the end of ssh reports it
+  stdin.on('error', () => {}); // reported when ssh exits
   const stream: Duplex = new Duplex({
     read: () => void stdout.resume(),
-    // When ssh has ended, its exit code says why.
+    // Ignore write errors: if ssh has exited, its exit code reports why.
     write: (chunk, encoding, done) => void stdin.write(chunk, encoding, () => done()),
     final: (done) => void stdin.end(() => done()),
     destroy(error, done) {
@@ -35,7 +35,7 @@ export function portBySsh(
   child.once('error', (error) => stream.destroy(error));
   child.once('close', (code) => {
     if (code === 0) stream.push(null);
-    // Over an open login ssh gives the same reason for both.
+    // Over a master connection, ssh reports the same error for both causes.
     else
       stream.destroy(new Error(`nothing answers at ${to}, or its ssh server forwards no ports (AllowTcpForwarding)`));
   });

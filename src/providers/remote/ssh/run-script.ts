@@ -9,48 +9,48 @@ import { type MarkedData, markedData, newMark } from './marked-data.ts';
 import { connectionArgs, type SshSession, type SshTarget } from './ssh-args.ts';
 
 /**
- * Runs a script as root. A user who is not root needs sudo, which must not ask for a password. The script comes by
- * stdin, so no list of processes shows it.
+ * Runs a script as root, through passwordless sudo if necessary. The script is passed on stdin, so it does not appear
+ * in the process list.
  */
 const AS_ROOT = `sh -c 'if [ "$(id -u)" = 0 ]; then exec sh -s; else exec sudo -n sh -s; fi'`;
 /**
- * The same when the script reads what follows it. dd takes the script and not one byte more. As a word of the command
- * the script would have to suit the login shell, and csh takes no word of several lines.
+ * Like `AS_ROOT`, for a script that reads the rest of stdin. dd reads exactly the script. As a command argument, the
+ * script would have to suit the login shell, and csh rejects multi-line arguments.
  */
 const asRootWithInput = (bytes: number): string =>
   `sh -c 's=$(dd bs=1 count=${bytes} 2>/dev/null); if [ "$(id -u)" = 0 ]; then exec sh -c "$s"; else exec sudo -n sh -c "$s"; fi'`;
 
 const AS_USER = 'sh -s';
 
-/** A shell reads all of this before it runs any of it, so a command of the script cannot take the second mark. */
+/** The shell parses this whole block before running it, so the script cannot consume the end marker from stdin. */
 const withMarks = (script: string, mark: string): string => `{ echo ${mark}
 (
 ${script}
 ); ended=$?; [ $ended != 0 ] || echo ${mark}; exit $ended; }
 `;
 
-/** A script ran and failed, and this is what it said. The connection worked. */
+/** The connection worked, but the script failed with this message. */
 export class ScriptFailed extends Error {}
 
-/** The user may not be root there, so the script did not run. */
+/** The user cannot become root, so the script did not run. */
 export class NeedsRoot extends ScriptFailed {}
 
 export interface ScriptOptions {
   readonly way: SshTarget;
   readonly script: string;
   readonly how: SshSession;
-  /** The `control` of an open tunnel to the host, which saves a login. Null: there is none. */
+  /** The `control` of an open tunnel to the host, which saves a login. Null if there is none. */
   readonly control?: string | null;
   readonly limitMs: number;
-  /** What the script reads. Everyone on that host can then see the script, so it must hold no secret. */
+  /** The script's stdin. If set, the script is visible to all users of the host, so it must not contain secrets. */
   readonly input?: Readable;
-  /** The script runs as the user who logs in. Left out: as root. It reads no input then. */
+  /** Run as the login user instead of root. Not supported together with `input`. */
   readonly asUser?: true;
 }
 
 /**
- * Runs a script as root on a host, and returns its last line. Rejects with a sentence for people. `ScriptFailed`: the
- * script itself failed.
+ * Runs a script as root on a host, and returns its last line. Rejects with a user-facing message, as `ScriptFailed` if
+ * the script itself failed.
  */
 export function runScript(
   options: ScriptOptions,
@@ -67,8 +67,8 @@ export function runScript(
 }
 
 /**
- * Runs a script as root, and returns its output as soon as there is any. The stream errors when the script fails or its
- * output was cut off, so output that ends without an error is complete. Rejects with a sentence for people.
+ * Runs a script as root, and returns its output stream at the first byte. The stream errors if the script fails or the
+ * output is truncated, so a clean end means complete output. Rejects with a user-facing message.
  */
 export async function readScript(
   { way, script, how, control = null, limitMs, input, asUser }: ScriptOptions,
@@ -78,7 +78,7 @@ export async function readScript(
 ): Promise<Readable> {
   const mark = newMark();
   const text = Buffer.from(withMarks(script, mark));
-  // When an option is given twice, ssh takes the first. Without an answer at this path, ssh logs in.
+  // When an option is given twice, ssh takes the first. If nothing listens on this path, ssh logs in normally.
   const shared = control === null ? [] : ['-o', `ControlPath=${control}`];
   const command = input ? asRootWithInput(text.length) : asUser ? AS_USER : AS_ROOT;
   const child = run('ssh', [...shared, ...connectionArgs(way, how), command], { stdio: ['pipe', 'pipe', 'pipe'] });
@@ -89,17 +89,17 @@ export async function readScript(
   });
   let code: number | null = null;
   let broken: Error | null = null;
-  // Whoever reads slowly has not taken all when ssh ends. So the end of the data is looked for only behind the last byte.
+  // A slow reader may still be consuming data when ssh exits, so completeness is checked only after the last byte.
   const marked = markedData(mark, onData, () => (code === null && broken) || whyNot(err(), marked.place(), code));
   const out = marked.data;
   const whole = finished(out, { readable: false });
   whole.catch(() => {}); // the reader gets the error too
   child.stdout?.pipe(out, { end: false });
   out.once('close', () => child.kill());
-  child.stdin?.on('error', () => {}); // the end of ssh reports it
+  child.stdin?.on('error', () => {}); // reported when ssh exits
   if (input && child.stdin) {
     child.stdin.write(text);
-    // Data that is cut off must not look complete on the host.
+    // Kill ssh so that truncated input does not look complete on the host.
     pipeline(input, child.stdin).catch((error: Error) => {
       broken = error;
       child.kill();
@@ -129,11 +129,11 @@ const endOf = (child: ChildProcess): Promise<number | null> =>
     child.once('error', reject).once('close', resolve);
   });
 
-/** Null: the script ran, and its output is whole. */
+/** Returns null if the script succeeded and its output is complete. */
 function whyNot(err: string, place: ReturnType<MarkedData['place']>, code: number | null): Error | null {
   if (code === 0 && place === 'after') return null;
   const last = lastLine(err);
-  // ssh ends with 255 for its own failures.
+  // ssh exits with 255 for its own errors.
   if (code === 255 || code === null) return new Error(last || 'ssh ended without a message');
   if (place === 'before' && last === '')
     return new Error('the login worked, but no command ran: skep needs a shell there');

@@ -3,10 +3,10 @@ import { withLimit } from '../../../base/limit.ts';
 import { tailOf } from '../../../base/tail.ts';
 import type { SshOptions } from './engine-by-ssh.ts';
 
-/** `ssh -G` prints some thousand characters. */
+/** `ssh -G` prints a few thousand characters. */
 const MAX_OUTPUT = 64_000;
 
-/** Runs an ssh that ends by itself. Rejects when it takes longer than the limit, or cannot be started. */
+/** Runs ssh to completion. Rejects if it times out or cannot be started. */
 export async function runSsh(
   args: readonly string[],
   limitMs: number,

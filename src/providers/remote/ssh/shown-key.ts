@@ -4,14 +4,14 @@ import type { SshOptions } from './engine-by-ssh.ts';
 import { runSsh } from './run-ssh.ts';
 import { connectionArgs, type SshTarget } from './ssh-args.ts';
 
-/** The same limit as for a login. Our choice. */
+/** The same timeout as for a login. */
 const LIMIT_MS = 15_000;
-/** `ssh -G` asks nobody: it only reads its configuration. Our choice. */
+/** `ssh -G` only reads the configuration and does not connect. */
 const CONFIG_LIMIT_MS = 5_000;
 
 /**
- * Options with which ssh accepts a host that it has never seen, and notes the key in `file` instead of known_hosts.
- * @param known what ssh reads besides, as in its option UserKnownHostsFile
+ * Options that make ssh accept an unknown host and record its key in `file` instead of known_hosts.
+ * @param known additional files to read, in the format of UserKnownHostsFile
  */
 export const notingKeys = (file: string, known = ''): readonly string[] => [
   'StrictHostKeyChecking=accept-new',
@@ -20,22 +20,22 @@ export const notingKeys = (file: string, known = ''): readonly string[] => [
   'UpdateHostKeys=no',
 ];
 
-/** Returns the key that ssh noted in `file`. Null: ssh noted none. */
+/** Returns the key that ssh recorded in `file`, or null if there is none. */
 export async function notedKey(file: string): Promise<string | null> {
   return /^\S+ (\S+ \S+)/m.exec(await readFile(file, 'utf8').catch(() => ''))?.[1] ?? null;
 }
 
-/** Returns the files in which ssh looks for the keys of a host, as the option UserKnownHostsFile has them. */
+/** Returns the effective UserKnownHostsFile for a host. */
 export async function knownHostsOf(way: SshTarget, options: SshOptions): Promise<string> {
   const { stdout } = await runSsh(['-G', ...connectionArgs(way, { known: null, via: null })], CONFIG_LIMIT_MS, options);
   return /^userknownhostsfile (.*)$/m.exec(stdout)?.[1] ?? '';
 }
 
 /**
- * Returns the public key that a host shows now. ssh only does the handshake, tries no login, and notes the key in a
- * file that skep gives it. Rejects with a sentence for people.
- * @param file path of that file, which must not exist yet
- * @param via see `How`
+ * Fetches a host's current public key. ssh performs only the handshake, without authenticating, and records the key in
+ * a file. Rejects with a user-facing message.
+ * @param file the path of that file, which must not exist yet
+ * @param via see `SshSession`
  */
 export async function shownKey(
   way: SshTarget,

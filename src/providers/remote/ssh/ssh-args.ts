@@ -3,30 +3,29 @@ import type { SshSettings } from '../../../model/cluster-spec/ssh-schema.ts';
 import type { SshMachine } from '../../../model/hosts/host-places.ts';
 import { unattended } from './ssh-options.ts';
 
-/** How a host is reached: what the document says about this host and about all hosts. */
+/** How to reach a host: the spec's settings for this host and for all hosts. */
 export interface SshTarget {
-  /** What an operator types after `ssh`, with a port at the end if needed. */
+  /** The SSH destination, optionally followed by a port. */
   readonly ssh: string;
-  /** The host's public key. Null: known_hosts decides. */
+  /** The host's public key. Null to use known_hosts. */
   readonly hostKey: string | null;
   readonly options: SshSettings;
   /**
-   * The name in the host's line of a document. Missing: it has no line yet, and skep accepts only keys that known_hosts
-   * has.
+   * The name in the host's spec entry. Undefined if it has no entry yet; only keys in known_hosts are then accepted.
    */
   readonly name?: string;
-  /** The line is gone from the document. Missing: it is there. */
+  /** Set if the host's entry has been removed from the spec. */
   readonly isFormer?: true;
   /**
-   * The name under which known_hosts keeps the key, for machines that get the addresses of others. ssh accepts the key
-   * of a new name, and notes it there.
+   * The HostKeyAlias, for machines that reuse the addresses of others. ssh accepts the key of a new alias and adds it
+   * to known_hosts.
    */
   readonly alias?: string;
-  /** Carries the connection. ssh puts the alias in for `%h`, and the address for `%n`. */
+  /** The ProxyCommand. ssh substitutes the alias for `%h` and the address for `%n`. */
   readonly proxyCommand?: string;
   /**
-   * True: the docker client there carries the streams, with sudo if needed, where this user may not use Docker's socket.
-   * Missing: skep refuses such a host.
+   * If set and the user cannot access Docker's socket, streams go through the remote docker client, with sudo if
+   * needed. Otherwise skep rejects such a host.
    */
   readonly mayUseClient?: true;
 }
@@ -42,60 +41,56 @@ export const wayTo = ({ line, ssh, isDeclared }: SshMachine): SshTarget => ({
 /** What skep prepared for a login. */
 export interface SshSession {
   /**
-   * A file with the host's only accepted key. Null: ssh asks known_hosts, and notes a new key there if a document names
-   * the host.
+   * A file with the only accepted host key. If null, ssh uses known_hosts, and adds a new key there if a spec names the
+   * host.
    */
   readonly known: string | null;
-  /** Where the open ssh to the bastion takes connections: see `Bastions`. Null: ssh logs in there by itself. */
+  /** The ControlPath of the bastion's master connection: see `Bastions`. If null, ssh logs in to the bastion itself. */
   readonly via: string | null;
 }
 
 /**
- * These files exist while skep keeps Docker's engine from starting, and they are what prevents the start. The first
- * holds until the next boot, the second for good. Every user can see them.
+ * The systemd drop-ins that prevent Docker from starting while skep has it stopped. The first lasts until the next
+ * boot, the second permanently. Both are visible to all users.
  */
 export const OFF_MARKS = ['/run/systemd/system', '/etc/systemd/system'].map(
   (at) => `${at}/docker.service.d/skep-off.conf`,
 ) as [string, string];
 
-/** This file exists while skep installs an engine on an unused host, and after an attempt that failed. */
+/** Exists while skep installs an engine on an unused host, and after a failed attempt. */
 export const BEGUN = '/run/skep-engine/new';
 
 /** Docker's socket, on every system that installs Docker as a service. */
 export const ENGINE = '/var/run/docker.sock';
 
-/**
- * After how many seconds skep gives up a host that takes the connection and says nothing (measured: 5.1). Our choice.
- */
+/** Connect timeout for a host that accepts the connection but sends nothing (measured: 5.1 s). */
 const CONNECT_S = 5;
 /**
- * How many seconds longer ssh waits for a host behind a bastion. So a bastion that is silent has said so before, and is
- * not taken for a silent host. Our choice.
+ * Added for a host behind a bastion, so that an unreachable bastion times out first and is not mistaken for an
+ * unreachable host.
  */
 const BEHIND_S = 3;
-/** How many seconds longer it waits for a command of the operator's, such as Session Manager's, which takes 2–5. Our choice. */
+/** Added for an operator's ProxyCommand, such as Session Manager's, which takes 2–5 s. */
 const PROXY_S = 7;
-/**
- * How often ssh asks an open connection whether it lives, in seconds. ssh gives up a frozen host after two questions
- * (measured: 13–14 s in all). Our choice.
- */
+/** ServerAliveInterval. ssh disconnects from a frozen host after two missed keepalives (measured: 13–14 s in total). */
 const ALIVE_S = 5;
 
 /**
- * Prints one line: whether this user may use Docker's socket, by which of its own addresses the host was reached, and
- * the user's name. Prints it again for each line that it reads. The end of skep ends its input, even when skep dies
- * suddenly. So no ssh process is left behind.
+ * Prints the greeting: whether the user can access Docker's socket, the host address on this connection, and the user
+ * name. Repeats it for each line of input. Its stdin closes when skep exits, even on a crash, so no ssh process is left
+ * behind.
  *
- * Only root may look into the engine's directory. If its settings put that directory elsewhere, they tell that an engine
- * ran. Its packages do not tell it: an installation that was cut off leaves some. Debian has dockerd in /usr/sbin, which
- * only root has on the PATH. A socket of an engine that ended may stay as a file: then the kernel does not list it.
+ * Only root can read the engine's data root. If the data root is configured elsewhere, that configuration shows that an
+ * engine has run. Packages do not show it, because an interrupted installation leaves some behind. Debian has dockerd
+ * in /usr/sbin, which is only on root's PATH. A stopped engine may leave a stale socket file, which the kernel does not
+ * list.
  */
 const REMOTE = `sh -c 'PATH=$PATH:/usr/sbin; g() { s=${ENGINE}; d=/var/lib/docker; w=bare; { [ -e $d/containers ] || { [ -e $d ] && [ ! -r $d ]; } || { command -v dockerd >/dev/null && [ -e /etc/docker -o -e /etc/systemd/system/docker.service.d ]; }; } && [ ! -e ${BEGUN} ] && w=none; p=/proc/net/unix; { grep -qs /run/systemd/ $p && ! grep -q docker.sock$ $p; } || { [ -e $s ] && w=no; [ -w $s ] && w=yes; }; for f in ${OFF_MARKS.join(' ')}; do [ -e $f ] && w=off; done; set -- $SSH_CONNECTION; echo "skep $w $3 $LOGNAME"; }; g; while read -r _; do g; done'`;
 
 export interface Greeting {
   /**
-   * `no`: this user may not use the engine. `none`: the engine does not run. `bare`: there never was an engine. `off`:
-   * skep stopped the engine.
+   * `no`: the user cannot access the engine. `none`: the engine is not running. `bare`: there never was an engine.
+   * `off`: skep stopped the engine.
    */
   readonly engine: 'yes' | 'no' | 'none' | 'bare' | 'off';
   /** An address of the host itself, IPv4 or IPv6. */
@@ -103,21 +98,24 @@ export interface Greeting {
   readonly user: string;
 }
 
-/** Null: it is a different line, e.g. the output of a login script, whose last line may have no end. */
+/**
+ * Returns null for any other line, e.g. the output of a login script. Such output may lack a final newline, so the
+ * match is not anchored.
+ */
 export function parseGreeting(line: string): Greeting | null {
   const [, engine, address = '', user = ''] = /skep (yes|no|none|bare|off) (\S+) (\S+)\s*$/.exec(line) ?? [];
   return engine === undefined ? null : { engine: engine as Greeting['engine'], address, user };
 }
 
-/** The arguments of an ssh that logs in to a host and greets. */
+/** ssh arguments that log in to a host and run the greeting command. */
 export const greetingArgs = (way: SshTarget, how: SshSession): readonly string[] => [
   ...connectionArgs(way, how),
   REMOTE,
 ];
 
 /**
- * The arguments of an ssh that goes over the one that is open at `control`, and never logs in by itself. It needs no
- * configuration. ssh wants a host all the same.
+ * ssh arguments that reuse the master connection at `control` and never log in themselves. No configuration is needed,
+ * but ssh still requires a host argument.
  */
 export const overLogin = (control: string): readonly string[] => [
   ...['-F', 'none', '-o', `ControlPath=${control}`, '-o', 'ProxyCommand=false', '-o', 'BatchMode=yes'],
@@ -125,8 +123,8 @@ export const overLogin = (control: string): readonly string[] => [
 ];
 
 /**
- * The arguments of an ssh to a host, without the command. ssh decides everything that is not set here, so everything
- * that works for the operator works here too: aliases, agents, bastions, certificates.
+ * ssh arguments for a host, without the command. Everything else is left to ssh's configuration, so the operator's
+ * aliases, agents, bastions and certificates all work.
  */
 export function connectionArgs(way: SshTarget, { known, via }: SshSession): readonly string[] {
   const { user, host, port } = parseDestination(way.ssh);
@@ -140,10 +138,10 @@ export function connectionArgs(way: SshTarget, { known, via }: SshSession): read
     `ConnectTimeout=${CONNECT_S + (way.proxyCommand !== undefined ? PROXY_S : proxy === null ? 0 : BEHIND_S)}`,
     `ServerAliveInterval=${ALIVE_S}`,
     'ServerAliveCountMax=2',
-    // The operator's own master connection could end at any time.
+    // The operator's own master connection could close at any time.
     'ControlMaster=no',
     'ControlPath=none',
-    // Otherwise ssh would go on in the background, without skep.
+    // Otherwise ssh would outlive skep in the background.
     'ControlPersist=no',
     ...(known === null
       ? [`StrictHostKeyChecking=${isNewAccepted ? 'accept-new' : 'yes'}`]
@@ -165,7 +163,7 @@ export function connectionArgs(way: SshTarget, { known, via }: SshSession): read
 const aliased = ({ alias, proxyCommand }: SshTarget): readonly string[] =>
   alias === undefined ? [] : [`HostKeyAlias=${alias}`, ...(proxyCommand === undefined ? [] : [`HostName=${alias}`])];
 
-/** The ssh that an operator types to get to the same host. */
+/** The ssh command with which an operator reaches the same host. */
 export function asTyped(way: SshTarget): string {
   const { user, config, identityFile } = way.options;
   const [jump = null] = bastionsOf(way);
@@ -184,10 +182,7 @@ export function asTyped(way: SshTarget): string {
 
 const throughOpen = (control: string): string => `ssh -W '[%h]:%p' ${inShell(overLogin(control))}`;
 
-/**
- * Does the same as ProxyJump, with one difference: for a bastion with an unknown key, ProxyJump asks a question, and no
- * person is there to answer.
- */
+/** Equivalent to ProxyJump, but never prompts to confirm an unknown bastion key. */
 function throughBastion(jump: string, config: string | null): string {
   const [, before = null, last = jump] = /^(.*),([^,]*)$/.exec(jump) ?? [];
   const { user, host, port } = parseDestination(last);
@@ -202,10 +197,10 @@ function throughBastion(jump: string, config: string | null): string {
   return `ssh ${inShell(args)} -W '[%h]:%p' -- ${inShell([host])}`;
 }
 
-/** A shell reads the words, after ssh has replaced its own tokens. */
+/** Quotes words for a ProxyCommand, which a shell reads after ssh has expanded its % tokens. */
 const inShell = (words: readonly string[]): string => words.map((word) => quoted(word).replaceAll('%', '%%')).join(' ');
 
-/** Of several bastions, each leads to the host. */
+/** The target's bastions. They are alternatives, not a chain. */
 export const bastionsOf = ({ options: { jump } }: SshTarget): readonly string[] => (jump === null ? [] : [jump].flat());
 
 /** Quotes a text as one word for a shell. */

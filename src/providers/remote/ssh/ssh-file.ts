@@ -3,13 +3,12 @@ import { homedir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 
 /**
- * The absolute path of a file that a document names for ssh. It is relative to the document, so it means the same
- * wherever skep was started. Earlier versions took it from the folder in which skep was started: where only such a file
- * exists, that is the one.
- * @param document absolute path of the document
+ * Resolves a file that a cluster spec names for ssh, relative to the spec. Earlier versions resolved it against the
+ * working directory, which is still used if the file exists only there.
+ * @param document the absolute path of the spec
  */
 export function sshFile(document: string, named: string | null): string | null {
-  // ssh itself knows `none`, and signs such as %d.
+  // ssh interprets `none` and tokens such as %d.
   if (named === null || named === 'none' || named.startsWith('%')) return named;
   if (named.startsWith('~/')) return join(homedir(), named.slice(2));
   const beside = resolve(dirname(document), named);

@@ -1,15 +1,15 @@
 import { spawnSync } from 'node:child_process';
 
-/** Options that OpenSSH has since 8.7. An older one ends when it meets them. */
+/** Options added in OpenSSH 8.7. Older versions exit with an error on them. */
 const SINCE_8_7 = ['SessionType=default', 'StdinNull=no', 'ForkAfterAuthentication=no'] as const;
-/** ssh says its version at once. Our choice. */
+/** `ssh -V` returns immediately. */
 const LIMIT_MS = 2_000;
 
 let known: readonly string[] | null = null;
 
 /**
- * Options for an ssh that no person sees. What a configuration has for people at a terminal is switched off: questions,
- * forwarded ports, which only one ssh at a time can have, and commands.
+ * Options for non-interactive ssh. They disable interactive settings in the user's configuration: prompts, commands,
+ * and port forwardings, which only one ssh can hold at a time.
  */
 export const unattended = (): readonly string[] => [
   'BatchMode=yes',
@@ -19,12 +19,12 @@ export const unattended = (): readonly string[] => [
   'RequestTTY=no',
   'RemoteCommand=none',
   'PermitLocalCommand=no',
-  // With less, ssh does not say why it fails.
+  // At lower levels, ssh does not report why it failed.
   'LogLevel=INFO',
   ...forCommands(),
 ];
 
-/** With these, ssh runs a command and waits for its end. Asks ssh for its version once. */
+/** Options that make ssh run a command and wait for it. The ssh version is checked once. */
 function forCommands(): readonly string[] {
   if (known === null) {
     const said = spawnSync('ssh', ['-V'], { encoding: 'utf8', timeout: LIMIT_MS }).stderr ?? '';

@@ -14,57 +14,61 @@ import { unlessAborted } from './unless-aborted.ts';
 import { withVerifiedEnd } from './verified-stream.ts';
 
 /**
- * How many tunnels skep opens at the same time. A key exchange takes 0.15 s of a core, and an sshd with its default
- * settings drops logins beyond ten at a time.
+ * Maximum tunnels being opened at once. A key exchange takes 0.15 s of CPU, and by default sshd drops logins beyond ten
+ * concurrent ones.
  */
 const AT_ONCE = 10;
 /** Time limit for the probe at the end of a stream. Longer than ssh needs to give up on an unresponsive host. */
 const PROBE_LIMIT_MS = 30_000;
 
-/** One ssh process for each host, opened when it is first needed, and kept. */
+/** One ssh process per host, opened on first use and reused. */
 export interface Tunnels {
   /**
-   * Opens a new connection to the host's engine. Rejects with a sentence for people.
+   * Opens a new connection to the host's engine. Rejects with a user-facing message.
    * @param options `verifyEnd`: for streams whose truncation the reader cannot detect; see `withVerifiedEnd`
    */
   connect(way: SshTarget, signal: AbortSignal, options?: { readonly verifyEnd: true }): Promise<Duplex>;
-  /** Opens a connection from the host to an address that it reaches. Rejects when skep cannot log in; later the stream fails. */
+  /** Opens a TCP connection from the host to an address. Rejects if the login fails. Later errors fail the stream. */
   connectTo(
     way: SshTarget,
     to: { readonly address: string; readonly port: number },
     signal: AbortSignal,
   ): Promise<Duplex>;
   /**
-   * Opens the way to a host that no document names yet, once for each way. Returns it with the key that the host shows
-   * if known_hosts has none: a person can then check it. A failure is what the next call on the way reports.
+   * Connects to a host that no spec names yet, once per target. Returns the target with the host's key if known_hosts
+   * lacks it, so that an operator can verify it. A failure is reported by the next call for that target.
    */
   meet(way: SshTarget, signal: AbortSignal): Promise<SshTarget>;
-  /** Returns the key that a host shows now. Rejects with a sentence for people. */
+  /** Fetches a host's current key. Rejects with a user-facing message. */
   shownKey(way: SshTarget, signal: AbortSignal): Promise<string>;
-  /** The host's own address by which ssh comes in. */
+  /** The host's own address on the SSH connection. */
   addressOf(way: SshTarget, signal: AbortSignal): Promise<string>;
-  /** What the host lacks. Null: it has an engine, or skep cannot get in. */
+  /** Why the host has no usable engine. Null if it has one or the login fails. */
   lack(way: SshTarget, signal: AbortSignal): Promise<NoEngine | null>;
-  /** Whether skep stopped the host's engine. Costs no login where the host was reached before. */
+  /** Whether skep stopped the host's engine. Reuses an existing connection. */
   isOff(way: SshTarget, signal: AbortSignal): Promise<boolean>;
   /**
-   * Runs a script as root, and returns its last line. Rejects with a sentence for people. `input`: see `ScriptOptions`.
+   * Runs a script as root, and returns its last line. Rejects with a user-facing message. For `input`, see
+   * `ScriptOptions`.
    */
   run(way: SshTarget, script: string, limitMs: number, signal: AbortSignal, input?: Readable): Promise<string>;
-  /** The same as the user who logs in. */
+  /** Like `run`, but as the login user. */
   runAsUser(way: SshTarget, script: string, limitMs: number, signal: AbortSignal): Promise<string>;
   /** Returns the output of a script that runs as root: see `readScript`. */
   read(way: SshTarget, script: string, limitMs: number, signal: AbortSignal): Promise<Readable>;
   close(): Promise<void>;
 }
 
-/** The name is only for messages: `skep adopt` begins without it, and goes on with the names of its document. */
+/**
+ * Excludes the name, which is only for messages: `skep adopt` connects without it, then continues with the names in its
+ * spec.
+ */
 const keyOf = ({ ssh, hostKey, options, alias, proxyCommand }: SshTarget): string =>
   JSON.stringify([ssh, hostKey, options, alias, proxyCommand]);
 
 export function createTunnels(clock: Clock, spawn?: Spawn): Tunnels {
   const gate = createGate(AT_ONCE);
-  /** Hosts that did not answer the last time wait here, so that a silent cluster holds up no other one. */
+  /** A separate queue for hosts whose last attempt failed, so that an unreachable cluster does not delay others. */
   const silentGate = createGate(AT_ONCE);
   const closing = new AbortController();
   setMaxListeners(0, closing.signal); // there is one listener for each host
@@ -84,8 +88,8 @@ export function createTunnels(clock: Clock, spawn?: Spawn): Tunnels {
     );
 
   /**
-   * A script needs no login of its own where a tunnel is open. Where the login was refused a moment ago, this rejects
-   * with the same words.
+   * Returns the ControlPath of an open tunnel, which saves a script its own login. If the login was recently denied,
+   * rejects with the same error.
    */
   async function controlOf(way: SshTarget, signal: AbortSignal): Promise<string | null> {
     const open = opened.find(keyOf(way))?.catch((error: unknown) => {
@@ -109,7 +113,7 @@ export function createTunnels(clock: Clock, spawn?: Spawn): Tunnels {
     return said;
   }
 
-  /** A second login would take the place of the first one, which nobody would close then. */
+  /** Cached because a second login would replace the first, which would then never be closed. */
   const met = new Map<string, Promise<SshTarget>>();
 
   async function meet(way: SshTarget): Promise<SshTarget> {
@@ -119,7 +123,7 @@ export function createTunnels(clock: Clock, spawn?: Spawn): Tunnels {
       () => way,
     );
     const tunnel = opening.then(({ tunnel: open }) => open);
-    void opened.keep(keyOf(known), tunnel); // the next call on the way reports a failure
+    void opened.keep(keyOf(known), tunnel); // the next call for this target reports a failure
     return known;
   }
 
@@ -146,7 +150,7 @@ export function createTunnels(clock: Clock, spawn?: Spawn): Tunnels {
     async lack(way, signal) {
       try {
         const tunnel = await unlessAborted(tunnelOf(way), signal);
-        // The engine may have ended since this way was opened.
+        // The engine may have stopped since the tunnel was opened.
         const { engine, user } = await tunnel.greet(signal);
         if (engine === 'yes' || engine === 'off') return null;
         opened.forget(keyOf(way));

@@ -1,9 +1,9 @@
 import { setMaxListeners } from 'node:events';
 
-/** An abort ends only this wait. What it waits for goes on, for other callers. */
+/** Aborting cancels only this wait. The promise keeps running for other callers. */
 export function unlessAborted<T>(promise: Promise<T>, signal: AbortSignal): Promise<T> {
   signal.throwIfAborted();
-  setMaxListeners(0, signal); // one signal can cover the looks at a hundred hosts
+  setMaxListeners(0, signal); // one signal can cover requests to a hundred hosts
   return new Promise((resolve, reject) => {
     const onAbort = (): void => reject(signal.reason);
     signal.addEventListener('abort', onAbort, { once: true });

@@ -4,8 +4,8 @@ import { type Silence, withKeyAgain } from '../../../model/hosts/silence.ts';
 import { asTyped, bastionsOf, type SshTarget } from './ssh-args.ts';
 
 /**
- * What OpenSSH says when it does not get in, and what that tells of the server. The first that fits counts. Texts of
- * OpenSSH 7.4 to 10, in clientloop.c, kex.c, packet.c, readconf.c, sshconnect.c and sshconnect2.c.
+ * Maps OpenSSH error messages to failure kinds. The first match wins. The messages are those of OpenSSH 7.4 to 10, in
+ * clientloop.c, kex.c, packet.c, readconf.c, sshconnect.c and sshconnect2.c.
  */
 const SAYS: readonly (readonly [RegExp, Silence['kind']])[] = [
   [/Host key verification failed|host key is known for|host key for .* has changed/i, 'host-key-changed'],
@@ -19,20 +19,20 @@ const SAYS: readonly (readonly [RegExp, Silence['kind']])[] = [
     'ssh-not-started',
   ],
   [/Connection refused/, 'connection-refused'],
-  // A server that takes the connection and says nothing may hang, or may have too many logins to answer.
+  // A server that accepts the connection but sends no banner may be hung or overloaded with logins.
   [/during banner exchange/, 'unclear'],
   [/Connection timed out|Operation timed out|No route to host|Host is down/, 'no-answer'],
   [/Connection (closed|reset) by|Disconnected from|Received disconnect/, 'login-refused'],
 ];
 
-/** What ssh prints in the place of the server's address when it goes through another program to get there. */
+/** What ssh prints instead of the server's address when it connects through a proxy. */
 const BEHIND = /UNKNOWN port 65535/;
-/** The lines that say only that. */
+/** Lines that only report that the proxied connection failed. */
 const NO_WAY = /UNKNOWN port 65535|^kex_exchange_identification: |^stdio forwarding failed/;
-/** The bastion's own words: it is there, and did not get to the server. */
+/** The bastion's own error: it is up, but could not reach the server. */
 const BASTIONS_WORDS = /open failed: connect failed: (.*)/;
 
-/** Says why skep did not get in, from all that ssh printed. */
+/** Classifies and describes a failed connection from ssh's error output. */
 export function whySilent(said: string, way: SshTarget): NotReached {
   return new NotReached(sentence(said, way), silenceOf(said, way));
 }
@@ -44,16 +44,16 @@ function silenceOf(said: string, way: SshTarget): Silence {
   const [, answer] = BASTIONS_WORDS.exec(said) ?? [];
   if (answer !== undefined) {
     const kind = kindIn(answer);
-    // The bastion cannot tell more than whether something answers there.
+    // A bastion can only tell whether the server responds.
     return { kind: kind === 'no-answer' || kind === 'connection-refused' ? kind : 'unclear' };
   }
-  // ssh waits longer for the server than for the bastion, so a bastion that is silent has said so by now.
+  // The server's timeout is longer than the bastion's, so an unreachable bastion would have been reported by now.
   if (jump !== null && /during banner exchange/.test(said) && !/connect to host/.test(said))
     return { kind: 'no-answer' };
   return { kind: 'no-way', ...(jump !== null && { through: jump }) };
 }
 
-/** Returns ssh's own last line, except when ssh prints a whole screen about a changed key. */
+/** Returns ssh's last line, or a summary of its long warning about a changed host key. */
 function sentence(said: string, way: SshTarget): string {
   if (/REMOTE HOST IDENTIFICATION HAS CHANGED|host key for .* has changed/i.test(said)) {
     if (!BEHIND.test(said)) return whatChanged(said, way);
@@ -62,7 +62,7 @@ function sentence(said: string, way: SshTarget): string {
   }
   if (/host key is known for/.test(said))
     return way.hostKey === null ? 'its host key has never been seen before' : whatChanged(said, way);
-  // Behind a bastion, the last lines only say that there is no way, and the line before them says why.
+  // Behind a bastion, the last lines are generic, and the line before them has the cause.
   const isBehind = BEHIND.test(said);
   const lines = said.split('\n').map((line) => line.trim());
   const last = lines.filter((line) => line !== '' && !(isBehind && NO_WAY.test(line))).at(-1);
@@ -71,7 +71,7 @@ function sentence(said: string, way: SshTarget): string {
   return last || 'ssh ended without a message';
 }
 
-/** The message has NAME for the cluster's name. Code that knows the name puts it in. */
+/** The message uses NAME as a placeholder for the cluster's name, which callers substitute. */
 function whatChanged(said: string, { ssh, hostKey, name, isFormer }: SshTarget): string {
   const [, type, digest] =
     /fingerprint for the (\S+) key sent by the remote host is\s+(SHA256:[\w+/]+)/.exec(said) ?? [];

@@ -21,13 +21,12 @@ export interface HostsAsk {
   readonly spec: ClusterSpec;
   /** The swarm that the record names. */
   readonly swarm: SwarmId | null;
-  /** The managers that were given up. */
+  /** The managers that were declared lost. */
   readonly lost: readonly Lost[];
 }
 
 /**
- * The hosts of a cluster as the provider of real hosts would see them: first what each engine says, then the members
- * that the swarm lists.
+ * Observes a cluster's hosts as the real hosts provider does: first each engine's state, then the swarm's node list.
  */
 export function lookAtHosts(world: World, { owner, places, spec, swarm, lost }: HostsAsk): InfrastructureView {
   const { cluster } = world;
@@ -46,7 +45,7 @@ export function lookAtHosts(world: World, { owner, places, spec, swarm, lost }: 
   return withReturned(viewHosts(seen, whose, more), { cluster, swarm, lost }, back);
 }
 
-/** Whose record another swarm has, as its managers say it. */
+/** The owner and cluster in another swarm's record, as reported by its managers. */
 function keepersOf({ record, owner, cluster }: World, hosts: readonly SeenHost[], swarm: SwarmId | null) {
   const others = hosts.filter((host) => host.swarm !== null && host.swarm !== swarm && host.swarm === record?.swarmId);
   return new Map(
@@ -66,7 +65,7 @@ function seenHost(world: World, place: SshMachine): SeenHost {
   const swarm = swarmOf(world, machine);
   const isListed = swarm?.members.some((member) => member.id === machine.membership?.node) ?? true;
   const said = viewEngine(world, machine);
-  // This lasts for ever, and the engine reports no error (seen on real engines).
+  // On real engines this state persists forever, and no error is reported.
   const engine = isListed || said.swarm !== 'active' ? said : ({ ...said, swarm: 'pending' } as const);
   const managers = swarm?.peers.map(({ node }) => node) ?? [];
   const isTold = swarm !== undefined && engine.isManager && seesLeader(world, swarm, machine);
@@ -74,7 +73,7 @@ function seenHost(world: World, place: SshMachine): SeenHost {
   return { place, id, engine, detail: null, swarm: isTold ? swarm.id : null, hostname: id, managers, containers };
 }
 
-/** Null: no manager of this swarm answers. */
+/** Null if no manager of this swarm is reachable. */
 function membersOf(world: World, id: SwarmId, isLost: (name: string) => boolean): readonly ListedMember[] | null {
   const swarm = world.swarms.find((one) => one.id === id);
   const through = world.machines.find(
@@ -96,7 +95,7 @@ function moreOf(
   { spec }: ClusterSpec,
 ): MoreOfHost {
   const machine = machineOf(world, id);
-  // During an upgrade only the engine is off, and ssh still works.
+  // During an upgrade only the engine is down, and SSH still works.
   if (!machine || (engine === null && machine.host?.upgrade === undefined)) return { things: null };
   const things = engine && (machine.things ?? []).map(({ kind, name }) => ({ kind, name }));
   const { version } = spec.engine;

@@ -13,7 +13,7 @@ import { answers, isReached, machineOf, seesLeader, swarmOf } from '../reach.ts'
 import { RESTART_MS } from '../times.ts';
 import type { World, WorldMachine } from '../world.ts';
 
-/** What the managers that were given up as lost are now, as the provider of real hosts would see them. */
+/** Observes the managers that were declared lost, as the real hosts provider does. */
 export function backIn(world: World, lost: readonly Lost[], goneOn: GoneOn): Back {
   const seen = lost.map((one) => ({ one, machine: machineOf(world, one.machine) }));
   const returned: Returned[] = [];
@@ -36,7 +36,7 @@ function judgeHost(world: World, machine: WorldMachine, lost: Lost, goneOn: Gone
   const { membership, joining, trouble } = machine;
   const swarm = swarmOf(world, machine);
   const hasLeader = swarm !== undefined && trouble === undefined && seesLeader(world, swarm, machine);
-  // An engine that cannot say in which swarm it was has skep's record on its disk.
+  // An engine that cannot report its former swarm still has skep's record on disk.
   if (membership?.swarm === lost.swarm && (trouble !== undefined || (goneOn.isNone && !hasLeader))) return 'member';
   const said = {
     NodeID: membership?.node ?? '',
@@ -47,7 +47,7 @@ function judgeHost(world: World, machine: WorldMachine, lost: Lost, goneOn: Gone
   return judgeReturned(said, lost, goneOn);
 }
 
-/** skep stops the engine of a lost manager, which then stays off, also when its server starts again. */
+/** Stops the engine of a lost manager. It stays stopped across reboots. */
 export const createStop =
   ({ worlds }: SimulatedOptions): Infrastructure['stopMachine'] =>
   async ({ cluster, lost = [] }, id, _setsAside, signal) => {
@@ -61,7 +61,10 @@ export const createStop =
     });
   };
 
-/** The same swarm port, but a lost manager also leaves while its engine is off, and is claimed for its cluster. */
+/**
+ * Wraps the Swarm interface so that a lost manager can leave while its engine is stopped, and is then claimed for its
+ * cluster.
+ */
 export const withLostLeaving = (swarm: Swarm, { owner, worlds }: SimulatedOptions, places: SshMachines): Swarm => ({
   ...swarm,
   async leave(ref, id, signal) {

@@ -20,13 +20,10 @@ type Machines = Pick<
   'resize' | 'removeMachine' | 'upgradeInPlace' | 'restartMachine' | 'removeImages' | 'mendWay' | 'destroy'
 >;
 
-/** How often the code that waits for an upgrade looks, in ms. */
+/** Poll interval while waiting for an upgrade. */
 const LOOK_MS = 1_000;
 
-/**
- * skep takes hosts into service and gives them back with everything that is on them, and upgrades their engines in
- * place.
- */
+/** Claims hosts, releases them with their data intact, and upgrades their engines in place. */
 export function createHostMachines(
   { owner, worlds }: SimulatedOptions,
   places: SshMachines,
@@ -51,7 +48,7 @@ export function createHostMachines(
     });
   }
 
-  /** A host that does not answer may come back. skep does not take it again unless the operator asks. */
+  /** An unreachable host may come back. It is not reused until the operator requests it. */
   function exclude({ cluster }: ClusterRef, id: MachineId, signal: AbortSignal): Answer {
     return worlds.change(cluster, 'remove-machine', signal, ({ world, now }) => {
       if (!world?.record) return gone(`the record of ${cluster}`);
@@ -75,7 +72,7 @@ export function createHostMachines(
       });
       return !left.ok && left.problem.kind === 'unreachable' ? exclude(ref, id, signal) : left;
     },
-    /** The upgrade goes on when nothing waits for it, and the next call waits for its end. */
+    /** The upgrade continues if the caller stops waiting. The next call waits for it to finish. */
     async upgradeInPlace(ref, id, signal) {
       const want = ref.spec.spec.engine.version;
       if (places.find(ref.cluster, id) === null) return gone(`the line of ${id}`);

@@ -30,9 +30,8 @@ export interface SimulatedHostsOptions {
 }
 
 /**
- * `provider: hosts` in simulated worlds: servers that were there before skep. Documents, traits and planner are the
- * real ones, and so is the code that judges hosts. Connections, Docker's packages and copies of the record are not
- * simulated.
+ * Simulates `provider: hosts`, which manages existing servers. Uses the real cluster specs, traits, planner and host
+ * classification. Connections, Docker packages and record replicas are not simulated.
  */
 export function createSimulatedHosts({ owner, clock, worlds, random, faults }: SimulatedHostsOptions): Provider {
   const places = createPlaces(IN_DOCUMENT);

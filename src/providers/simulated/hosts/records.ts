@@ -9,10 +9,7 @@ import { isReached } from '../reach.ts';
 import { createRecords } from '../records.ts';
 import type { World } from '../world.ts';
 
-/**
- * As for real hosts: the record also says where the hosts are, and skep puts no record into a swarm that it does not
- * keep.
- */
+/** As with real hosts, the record includes the hosts' addresses, and is never written to an unmanaged swarm. */
 export function createHostRecords(options: SimulatedOptions, places: SshMachines): Records {
   const { worlds, owner } = options;
   const records = createRecords(options, (world, next) => {
@@ -34,7 +31,7 @@ export function createHostRecords(options: SimulatedOptions, places: SshMachines
     async read(cluster, signal) {
       const record = await records.read(cluster, signal);
       const world = worlds.read(cluster);
-      // Another skep's record says whose the swarm is. There might be one of this skep where no engine answers.
+      // The swarm has another owner's record. This owner's record could still be on an unreachable host.
       const isOpen = world?.record && world.owner !== owner && !world.machines.every(isReached);
       if (isOpen) return refused(`${cluster} is in a swarm: ${whoseItIs(world)}`);
       const kept = world?.owner === owner && world.places;
@@ -54,6 +51,6 @@ export function createHostRecords(options: SimulatedOptions, places: SshMachines
   };
 }
 
-/** The record names what skep founds here before it exists. */
+/** Whether only unmanaged swarms exist. The record names a swarm that skep initializes here before it exists. */
 const isOfOthers = ({ swarms }: World, { swarmId }: ClusterRecord): boolean =>
   swarms.length > 0 && swarms.every(({ id }) => id !== swarmId);

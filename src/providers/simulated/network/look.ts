@@ -6,15 +6,15 @@ import type { World, WorldMachine, WorldSwarm } from '../world.ts';
 import type { WorldTrouble } from './trouble.ts';
 import { runs } from './troubles.ts';
 
-/** All services of a simulated swarm are on one network, and each task's address there is its id. */
+/** All simulated services share one network, on which a task's address is its ID. */
 const SHARED = 'shared';
 const INGRESS = 'ingress';
-/** So long other servers may not know a new task by its name. Measured: less than 12 s. */
+/** Time for a new task's DNS record to reach other nodes. Measured: under 12 s. */
 const LEARNT_MS = 12_000;
 
 const addressOf = ({ id }: WorldMachine): string => `ingress-${id}`;
 
-/** What the managers of a swarm know of its networks. */
+/** The managers' view of a swarm's networks. */
 export function networksIn(world: World, swarm: WorldSwarm): SwarmNetworks {
   const tasks = swarm.tasks.filter(runs);
   return {
@@ -46,7 +46,7 @@ export function networksIn(world: World, swarm: WorldSwarm): SwarmNetworks {
   };
 }
 
-/** What a machine answers. Null: it does not. */
+/** Runs a network probe on a machine. Returns null if the machine is unreachable. */
 export function askIn(world: World, id: MachineId, question: NetworkQuestion): NetworkFindings | null {
   const machine = machineOf(world, id);
   const swarm = world.swarms.find((one) => one.id === machine?.membership?.swarm);
@@ -74,7 +74,7 @@ export function askIn(world: World, id: MachineId, question: NetworkQuestion): N
   };
 }
 
-/** Whether packets go from a machine to a node. */
+/** Whether packets from the machine reach the node. */
 function isOpen(world: World, machine: WorldMachine, to: NodeId): boolean {
   const other = machineOfNode(world, to);
   const isCut = ({ on, kind }: WorldTrouble): boolean => kind === 'closed' && (on === machine.id || on === other?.id);

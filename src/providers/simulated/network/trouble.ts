@@ -1,18 +1,15 @@
 import type { MachineId } from '../../../model/ids.ts';
 
-/**
- * What is wrong with the networks of a swarm, while Docker shows all green. `on` is the machine that does not reach
- * something, `at` the time since when, in ms.
- */
+/** A network fault that Docker does not report. `on` is the affected machine, and `at` is the start time in ms. */
 export type WorldTrouble = {
   readonly on: MachineId;
   readonly at: number;
-} /** Packets between this machine and all others get lost. */ & (
+} /** All packets between this machine and the others are dropped. */ & (
   | { readonly kind: 'closed' }
-  /** Its table lacks the entry of a task, or leads to another machine. */
+  /** The task's FDB entry is missing, or points to the wrong machine. */
   | { readonly kind: 'entry'; readonly task: string; readonly leads?: MachineId }
-  /** It does not know the task by the name of its service. */
+  /** The task is missing from its service's DNS records. */
   | { readonly kind: 'name'; readonly task: string }
-  /** What the machine says of its networks is wrong: that it knows no name. Nothing else is wrong. */
+  /** The machine's probe falsely reports that no name resolves. The network itself is healthy. */
   | { readonly kind: 'lie' }
 );

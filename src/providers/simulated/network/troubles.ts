@@ -4,8 +4,8 @@ import type { World, WorldSwarm } from '../world.ts';
 import type { WorldTrouble } from './trouble.ts';
 
 /**
- * Forgets what ended by itself: a new task has new entries and names, and a machine that restarts learns all of them
- * anew.
+ * Clears the faults that resolve themselves: a new task gets new FDB entries and DNS records, and a restarted machine
+ * relearns all of them.
  */
 export function settleTroubles(world: World): void {
   if (!world.troubles) return;

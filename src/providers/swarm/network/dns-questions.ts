@@ -1,14 +1,17 @@
-/** Room for the longest name of a service, so that all questions are equally long: `dd` sends each as a packet of its own. */
+/**
+ * Fits the longest service name. All queries are padded to this length, so that `dd` can send each as a separate
+ * packet.
+ */
 export const QUESTION_BYTES = 112;
 
-/** Of the DNS, by RFC 1035 and 6891. */
+/** DNS constants from RFC 1035 and 6891. */
 const TYPE = { A: 1, OPT: 41 } as const;
 const IN = 1;
 const PADDING = 12;
-/** How large an answer may be. Without it an answer ends after 512 bytes. */
+/** The EDNS UDP payload size. Without it, responses are truncated at 512 bytes. */
 const MOST_BYTES = 4096;
 
-/** Asks for the addresses of all tasks of each service. The answers have the same numbers. In base64. */
+/** Builds an A query for `tasks.<service>` for each service, with `number` as the query ID. Returns base64. */
 export function dnsQuestions(services: readonly { readonly number: number; readonly name: string }[]): string {
   const questions = services.map(({ number, name: service }) => {
     const label = (text: string): Buffer => Buffer.concat([Buffer.of(text.length), Buffer.from(text, 'latin1')]);

@@ -15,19 +15,19 @@ import {
 import type { Machine } from '../../../model/observed.ts';
 import { readNetworks } from '../networks-view.ts';
 
-/** After how long skep looks again at what seems wrong. Measured: names may lag behind tasks for seconds. Our choice. */
+/** Delay before suspected faults are probed again. Measured: DNS records can lag behind tasks by seconds. */
 const AGAIN_MS = 3_000;
 
 export interface NetworksOptions {
-  /** Asks a manager. */
+  /** Reads the networks from a manager. */
   read(): Promise<SwarmNetworks>;
-  /** Null: the server does not answer. */
+  /** Returns null if the server is unreachable. */
   ask(server: NodeId, question: NetworkQuestion): Promise<NetworkFindings | null>;
-  /** The time of the swarm's servers, in ms since the epoch. */
+  /** The current time on the swarm's servers, in ms since the epoch. */
   now(): number;
 }
 
-/** Has all servers look at their networks. What seems wrong counts only when a second look shows it too. */
+/** Probes the overlay networks from every server. A suspected fault is reported only if a second probe confirms it. */
 export async function examineNetworks(
   { read, ask, now }: NetworksOptions,
   clock: Clock,
@@ -44,7 +44,7 @@ export async function examineNetworks(
   }
 
   const networks = await read();
-  // The first answers have the addresses under which the servers find each other.
+  // The first round discovers the addresses at which the servers probe each other.
   const first = await askAll(networks, new Map());
   const second = await askAll(networks, first);
   const suspected = new Set(judgeNetwork(second, networks).map(({ key }) => key));
@@ -52,12 +52,12 @@ export async function examineNetworks(
   await clock.sleep(AGAIN_MS, signal);
   const again = await read();
   const third = await askAll(again, second);
-  // Who is to blame for a way is clear only now, since all have tried it.
+  // A failed path can be attributed to a server only now that all servers have probed it.
   const faults = judgeNetwork(third, again).filter(({ key, kind }) => suspected.has(key) || !/Name|Way/.test(kind));
   return { networks: withDataAddresses(again, third), findings: third, faults };
 }
 
-/** The same for the machines of a cluster. Null: none of its managers answers. */
+/** Runs `examineNetworks` on a cluster's machines. Returns null if no manager responds. */
 export async function examineMachines(
   machines: readonly Machine[],
   engineOf: (machine: MachineId) => Engine,

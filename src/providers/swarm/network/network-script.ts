@@ -4,10 +4,10 @@ import { dnsQuestions, QUESTION_BYTES } from './dns-questions.ts';
 import { TCP_PROBE } from './tcp-probe.ts';
 
 /**
- * Docker keeps network namespaces of its own on each server. `ingress_sbox` is on the ingress network, and `lb_…` on one
- * that tasks there use: both see ways and names as a container does. `N-…` has that network's tables. skep only reads
- * there. It never asks for `docker network inspect --verbose`, nor Docker's diagnostic port: engines died of both
- * (moby#49402, moby#47728).
+ * Docker's own network namespaces on each server. `ingress_sbox` is attached to the ingress network, and `lb_…` to a
+ * network that local tasks use: both have the same connectivity and DNS as a container. `N-…` holds that network's
+ * neighbor and FDB tables. skep only reads them. It never uses `docker network inspect --verbose` or Docker's
+ * diagnostic port, because both have crashed engines (moby#49402, moby#47728).
  */
 const NAMESPACES = '/var/run/docker/netns';
 
@@ -39,7 +39,10 @@ swarm=$(ls -l "/proc/$pid/fd" 2>/dev/null | sed -n 's|.* -> \(.*\)/worker/tasks.
 awk -F '"DataPathAddr":"' 'NF > 1 { sub(/".*/, "", $2); print "data", $2 }' "$swarm/docker-state.json" 2>/dev/null
 `;
 
-/** A busy server loses a packet now and then, so a second one is sent before a way counts as closed. */
+/**
+ * Probes network paths. A busy server drops occasional packets, so a ping is retried once before a path counts as
+ * closed.
+ */
 const WAYS = String.raw`
 # NAMESPACE ADDRESS BYTES. The heads of a ping take 28 bytes more.
 pings() { for time in 1 2; do ! inside "$1" ping -c 1 -W 1 -s $(($3 - 28)) "$2" >/dev/null 2>&1 || return 0; done; return 1; }
@@ -69,9 +72,10 @@ way() {
 `;
 
 /**
- * Docker's name server answers at once for what it knows, and asks the server's own for the rest. Of each answer the
- * first 8 bytes are read: they have its number, and how many addresses are in it. An answer that had no room for all addresses counts
- * as none: it says so itself, and the 512 bytes of `nslookup` may be full with 26.
+ * Probes service DNS. Docker's embedded DNS server answers known names immediately and forwards the rest to the host's
+ * resolver. Only the first 8 bytes of each response are read, which contain the query ID and the answer count.
+ * Truncated responses are ignored: those with the TC flag, and `nslookup` results with 26 or more addresses, which may
+ * fill its 512 bytes.
  */
 const NAMES = `
 # NAMESPACE QUESTIONS NUMBER:NAME…
@@ -116,10 +120,13 @@ entries() {
 }
 `;
 
-/** How many questions Docker's name server gets at once. Our choice: its socket has room for more. */
+/** Maximum queries sent to Docker's DNS server at once. Its socket buffer holds more. */
 const NAMES_AT_ONCE = 50;
 
-/** Asks a server, and changes nothing there. Its answer is for `parseFindings`. Only root sees Docker's namespaces. */
+/**
+ * Builds the read-only probe script for one server. `parseFindings` parses its output. Only root can enter Docker's
+ * namespaces.
+ */
 export function networkScript({ networks, ways, names, entries }: NetworkQuestion): string {
   const ingress = networks.find(({ isIngress }) => isIngress)?.id;
   const boxOf = (network: string): string => (network === ingress ? 'ingress_sbox' : `lb_${network.slice(0, 9)}`);
@@ -138,7 +145,7 @@ export function networkScript({ networks, ways, names, entries }: NetworkQuestio
       return its.length === 0 ? [] : [['entries', id.slice(0, 9), '<<END'], ...its, ['END']];
     }),
   ];
-  // These words come from other servers, and a shell of root reads them.
+  // These values come from other servers and are passed to a root shell.
   const isHarmless = (line: readonly (string | number)[]): boolean =>
     line.every((word) => /^([\w.:+/=-]+|&|<<END)$/.test(`${word}`));
   return [

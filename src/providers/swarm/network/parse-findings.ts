@@ -2,19 +2,19 @@ import { isIP } from 'node:net';
 import { oncePerCheck, parseSkipped, skipAll } from '../../../model/hosts/skipped-check.ts';
 import type { EntryFound, NetworkFindings, NetworkQuestion, WayFound } from '../../../model/network.ts';
 
-/** Reads what `networkScript` answered to this question. A probe without a result is unknown, and no fault. */
+/** Parses the output of `networkScript`. A probe without a result is reported as unknown, not as a fault. */
 export function parseFindings(text: string, { ways, names, entries }: NetworkQuestion): NetworkFindings {
   const lines = text.split('\n').map((line) => line.trim().split(' '));
   const told = (word: string): readonly (readonly string[])[] =>
     lines.flatMap(([first, ...rest]) => (first === word ? [rest] : []));
-  /** What was asked under the number that the line begins with. */
+  /** Matches each output line to its probe by the index at the start of the line. */
   const about = <T, F>(word: string, asked: readonly T[], find: (one: T, said: readonly string[]) => F | null): F[] =>
     told(word).flatMap(([number, ...said]) => {
       const one = asked[Number(number)];
       const found = one === undefined ? null : find(one, said);
       return found === null ? [] : [found];
     });
-  // `times` prints four of these: of the shell and of what it ran, in the program and in the kernel.
+  // `times` prints four durations: user and system time, for the shell and for its children.
   const spent = [...text.matchAll(/\b(\d+)m([\d.]+)s\b/g)].map(
     ([, minutes, seconds]) => Number(minutes) * 60 + Number(seconds),
   );

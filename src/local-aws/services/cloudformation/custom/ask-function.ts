@@ -16,17 +16,23 @@ import type { Maker, MakerRequest } from './maker.ts';
 
 interface FunctionMakersOptions {
   readonly functions: Functions;
-  /** All that stacks have made. */
+  /** The resources of all stacks. */
   resourcesIn(owner: Caller): readonly StackResource[];
   findIn(owner: Caller): Find;
-  /** A directory for what functions printed that failed. */
+  /** Directory for the output of failed functions. */
   readonly logs: string;
 }
 
-/** What an answer has to repeat of its request (AWS CloudFormation Template Reference, "Custom resource response objects"). */
+/**
+ * The request fields that a response must echo (AWS CloudFormation Template Reference, "Custom resource response
+ * objects").
+ */
 const REPEATED = ['StackId', 'RequestId', 'LogicalResourceId'] as const;
 
-/** Finds the function that makes a custom resource: its code is in a template, and it is asked and answers as on AWS. */
+/**
+ * Finds the inline Lambda function that backs a custom resource. The function uses the same request and response
+ * protocol as on AWS.
+ */
 export function functionMakers({ functions, resourcesIn, findIn, logs }: FunctionMakersOptions) {
   return async (
     { key, definition }: StackResource,
@@ -56,11 +62,11 @@ export function functionMakers({ functions, resourcesIn, findIn, logs }: Functio
   };
 }
 
-/** Why AWS would not take the resource for made. Null: it would. */
+/** Why AWS would treat the invocation as failed, or null if it succeeded. */
 function troubleIn({ answer, end, output }: FunctionEnd, request: MakerRequest): string | null {
   if (answer === '') {
     const lines = output.trim().split('\n');
-    // A stack trace is before it in Python, and after it in Node.
+    // The stack trace precedes the error line in Python, and follows it in Node.
     const cause = lines.findLast((line) => /^[\w.]*(Error|Exception)\b/.test(line)) ?? lines.at(-1);
     return `${end} and gave no answer, for which AWS would wait an hour${cause ? `: ${cause}` : ''}`;
   }

@@ -7,30 +7,30 @@ import type { Random } from '../../../../base/random.ts';
 import { fail, ok, type Result } from '../../../../base/result.ts';
 
 export interface Asking {
-  /** The path of the program. */
+  /** The path of the executable. */
   readonly program: string;
-  /** What CloudFormation would send. */
+  /** The request that CloudFormation would send. */
   readonly request: Readonly<Record<string, unknown>>;
-  /** The key that the program's AWS clients sign with. */
+  /** The access key for the executable's AWS clients. */
   readonly accessKey: string;
   readonly region: string;
 }
 
 export interface AskingOptions {
   readonly random: Random;
-  /** The region's own API. */
+  /** The emulated region's API. */
   api(): Hono;
 }
 
-/** As much as is read of an answer. AWS takes 4 KB. */
+/** Responses are truncated to this length. AWS accepts 4 KB. */
 const LONGEST = 65_536;
 
-/** Where a program may put its answer. No bucket has such a name. */
+/** The path to which the executable may PUT its response. It is not a valid bucket name. */
 const ANSWER = '/ResponseURL';
 
 /**
- * Runs a program with a request on its standard input, until it ends. It prints its answer, or puts it to the request's `ResponseURL`. Its
- * clients for AWS speak to this region: it gets no real credentials.
+ * Runs an executable to completion with the request on stdin. The executable prints its response, or PUTs it to the
+ * request's `ResponseURL`. Its AWS clients are pointed at the emulated region, and it receives no real credentials.
  */
 export async function askProgram(
   { program, request, accessKey, region }: Asking,
@@ -55,7 +55,7 @@ export async function askProgram(
     AWS_CONFIG_FILE: '/dev/null',
     AWS_SHARED_CREDENTIALS_FILE: '/dev/null',
   };
-  // A group of its own, so that what it started ends with it.
+  // Use a separate process group, so that its children can be killed with it.
   const child = spawn(program, { cwd: dirname(program), env, detached: true, stdio: 'pipe' });
   const kill = (): void => killGroup(child);
   signal.addEventListener('abort', kill, { once: true });
@@ -66,7 +66,7 @@ export async function askProgram(
     });
     return () => text.trim();
   });
-  // One that ends without reading its request says why by its status.
+  // Ignore write errors: if the process exits without reading the request, its exit status reports the failure.
   child.stdin.on('error', () => {});
   child.stdin.end(JSON.stringify({ ...request, ResponseURL: url + ANSWER }));
   try {
@@ -89,6 +89,6 @@ function killGroup({ pid }: ChildProcess): void {
   try {
     if (pid !== undefined) process.kill(-pid, 'SIGKILL');
   } catch {
-    // It has ended.
+    // The process has already exited.
   }
 }

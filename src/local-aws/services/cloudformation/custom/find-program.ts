@@ -10,17 +10,20 @@ import type { StackResource } from '../../../template/stack.ts';
 import { typeOf } from '../../../template/types.ts';
 import { objectionTo } from '../../lambda/inline-function.ts';
 
-/** A resource that a program of the user's makes. */
+/** A custom resource that a user-supplied executable backs. */
 type Custom = Pick<ResourceDefinition, 'name' | 'type'>;
 
-/** The name of its program: `zones` for the type `Custom::zones`. One without a type of its own has its logical name. */
+/**
+ * The executable's name: `zones` for the type `Custom::zones`, or the logical name for the generic custom resource
+ * type.
+ */
 const programOf = ({ name, type }: Custom): string => (type.startsWith('Custom::') ? type.slice(8) : name);
 
 /**
- * Finds the program that makes a custom resource. It lies beside the template, and may have any ending, as `zones.py`. No other directory
- * is looked at.
+ * Finds the executable that backs a custom resource. Only the template's directory is searched. The file may have any
+ * extension, such as `zones.py`.
  *
- * @param url of the template; null: it came with a request, and nothing lies beside it
+ * @param url the template's URL; null if it was sent inline and so has no directory
  */
 export function findProgram(url: string | null, custom: Custom): Result<string, string> {
   const name = programOf(custom);
@@ -28,7 +31,7 @@ export function findProgram(url: string | null, custom: Custom): Result<string, 
   if (!url?.startsWith('file:')) return fail(`${needed}, which lies beside the template: give the template as a file`);
   const template = fileURLToPath(url);
   const directory = dirname(template);
-  // The directory may be gone when its stack is deleted.
+  // The directory may no longer exist when the stack is deleted.
   const named = (existsSync(directory) ? readdirSync(directory, { withFileTypes: true }) : [])
     .filter((file) => !file.isDirectory() && file.name !== basename(template) && parse(file.name).name === name)
     .map((file) => join(directory, file.name));
@@ -54,9 +57,10 @@ function isExecutable(path: string): boolean {
 export const CUSTOM = 'AWS::CloudFormation::CustomResource';
 
 /**
- * What is missing for the custom resources of a stack. A program of the user's goes before a function.
+ * Returns errors for the custom resources that have no usable provider. A user-supplied executable takes precedence
+ * over a function.
  *
- * @param made what stacks have made
+ * @param made the resources of all stacks
  */
 export const missingPrograms = (
   resources: readonly Pick<ResourceDefinition, 'name' | 'type' | 'properties'>[],
@@ -78,6 +82,6 @@ export const missingPrograms = (
       return [`${custom.name}: ${[objection, found.problem].filter(Boolean).join('. ')}`];
     });
 
-/** The function that a `ServiceToken` names. */
+/** The function that a `ServiceToken` references. */
 export const findFunction = (made: readonly StackResource[], token: Json): StackResource | undefined =>
   made.find(({ type, returnValues }) => type === FUNCTION && own(returnValues.attributes, 'Arn') === token);

@@ -16,11 +16,14 @@ import type { Maker } from './maker.ts';
 interface CustomOptions extends AskingOptions {
   readonly store: Store;
   readonly clock: Clock;
-  /** Where the template of a stack lies. Null: it came with a request. */
+  /** The URL of a stack's template. Null if it was sent inline. */
   templateOf(context: StackContext): string | null;
-  /** An access key of the account. */
+  /** An access key for the account. */
   keyOf(account: string): string;
-  /** The function that makes a resource, once it can run. Null: the resource names none. */
+  /**
+   * Resolves with the function that backs a resource, once it is ready to run. Null if the resource references no
+   * function.
+   */
   functionOf(
     resource: StackResource,
     context: StackContext,
@@ -28,23 +31,23 @@ interface CustomOptions extends AskingOptions {
   ): Promise<Result<Maker, string> | null>;
 }
 
-/** What a program knows one of its resources by. */
+/** How a provider identifies one of its resources. */
 interface ResourceIdentity {
   readonly id: string;
   readonly properties: JsonMap;
 }
 
-/** What programs were asked for. It is stored before they are asked. */
+/** The state of a custom resource, persisted before each request to its provider. */
 interface Made extends ResourceIdentity {
-  /** Null: it was never made, as far as is known. */
+  /** The provider's last successful result. Null if the resource is not known to have been created. */
   readonly told: HandlerResult | null;
-  /** Whether the program answered the last time it was asked. If not, the resource may be half changed. */
+  /** Whether the last request succeeded. If not, the resource may be partly updated. */
   readonly isAnswered: boolean;
-  /** What another one took the place of, and is still to be deleted. */
+  /** Replaced physical resources that have not been deleted yet. */
   readonly replaced: readonly ResourceIdentity[];
 }
 
-/** The part of a request that depends on what is to happen. */
+/** The request fields that depend on the operation. */
 interface ResourceRequest {
   readonly RequestType: 'Create' | 'Update' | 'Delete';
   readonly PhysicalResourceId?: string;
@@ -57,7 +60,7 @@ const deletionOf = ({ id, properties }: ResourceIdentity): ResourceRequest => ({
   ResourceProperties: properties,
 });
 
-/** As templates have values: numbers and booleans are texts. */
+/** Converts numbers and booleans to strings, as in templates. */
 const text = (value: unknown): Json =>
   JSON.parse(JSON.stringify(value), (_, inner) =>
     typeof inner === 'object' && inner !== null ? inner : String(inner),
@@ -68,16 +71,19 @@ const answerSchema = z.looseObject({
   PhysicalResourceId: z.string().min(1).optional(),
   Data: z.record(z.string(), z.json().transform(text)).nullish(),
 });
-/** How long CloudFormation waits when a template does not say it (AWS CloudFormation User Guide, "Custom resources"). */
+/** CloudFormation's default timeout (AWS CloudFormation User Guide, "Custom resources"). */
 const LIMIT_S = 3_600;
 
-/** Makes custom resources by programs that lie beside the template, or by its own functions. Both are asked as CloudFormation asks a function. */
+/**
+ * Handles custom resources with executables next to the template, or with the template's inline functions. Both receive
+ * the requests that CloudFormation sends to a Lambda function.
+ */
 export function customHandlers(options: CustomOptions): ResourceHandlers {
   const { store, clock, random, templateOf, keyOf } = options;
   const collectionOf = ({ account, region }: Caller): Collection<Made> =>
     store.collection('custom resource', { account, region });
 
-  /** A program of the user's goes before the template's function. */
+  /** A user-supplied executable takes precedence over the template's function. */
   async function findMaker(
     resource: StackResource,
     signal: AbortSignal,
@@ -125,7 +131,7 @@ export function customHandlers(options: CustomOptions): ResourceHandlers {
     return ok({ ...(ref === undefined ? {} : { ref }), attributes: Data ?? {} });
   }
 
-  /** Deletes what was replaced. What cannot be deleted now is deleted with the resource. */
+  /** Deletes replaced physical resources. Failed deletions are retried when the resource is deleted. */
   async function clear(resource: StackResource, made: Made, signal: AbortSignal, context: StackContext): Promise<Made> {
     let left = made;
     for (const old of made.replaced) {
@@ -156,7 +162,7 @@ export function customHandlers(options: CustomOptions): ResourceHandlers {
     let made: Made = collection.get(resource.key) ?? first;
     if (!made.isAnswered || !isSameJson(made.properties, properties)) {
       const maker = await findMaker(resource, signal, context);
-      // Nothing was asked, so there is nothing to be taken back.
+      // No request was sent, so there is nothing to roll back.
       if (!maker.ok) return maker;
       collection.put(resource.key, { ...made, isAnswered: false });
       const { id, told, replaced } = made;
@@ -196,7 +202,8 @@ export function customHandlers(options: CustomOptions): ResourceHandlers {
         const gone = await remove(resource, made, signal, context);
         if (!gone.ok) {
           const maker = await findMaker(resource, signal, context);
-          // What a function makes is here, so nothing is left of a resource that never came to be.
+          // A function can create things only in the emulator, so a resource that was never created leaves nothing
+          // behind.
           if (made.told !== null || !maker.ok || !maker.value.isFunction) return gone;
         }
         collection.remove(resource.key);

@@ -1,18 +1,18 @@
 import type { Result } from '../../../../base/result.ts';
 
-/** What CloudFormation sends to whatever makes a custom resource, but for the `ResponseURL`. */
+/** The request that CloudFormation sends to a custom resource provider, without the `ResponseURL`. */
 export interface MakerRequest extends Readonly<Record<string, unknown>> {
   readonly StackId: string;
   readonly RequestId: string;
   readonly LogicalResourceId: string;
 }
 
-/** What makes a custom resource. */
+/** A custom resource provider. */
 export interface Maker {
-  /** For people. */
+  /** Display name. */
   readonly name: string;
-  /** Whether it is a function of the template. Else it is a program of the user's. */
+  /** True for an inline function, false for a user-supplied executable. */
   readonly isFunction: boolean;
-  /** Answers what it said, which may be no JSON. */
+  /** Returns the raw response, which may not be valid JSON. */
   ask(request: MakerRequest, signal: AbortSignal): Promise<Result<string, string>>;
 }
