@@ -9,7 +9,7 @@ import { systemRandom } from '../dist/base/random.js';
 import { LEASE_TIMES } from '../dist/controller/loop/lease-times.js';
 import { runSkep } from '../dist/main/run-skep.js';
 import { specHashOf } from '../dist/model/desired.js';
-import { createActs } from '../dist/providers/simulated/acts.js';
+import { createActs } from '../dist/providers/simulated/actions.js';
 import { createWorldStore } from '../dist/providers/simulated/world-store.js';
 
 /** Each cluster has 3 managers, 7 workers and this many services with 3 tasks. */

@@ -10,9 +10,9 @@ import type { CliContext } from './cli/context.ts';
 import { EXIT, Interrupted } from './cli/exit.ts';
 import { runCli } from './cli/run-cli.ts';
 import { LEASE_TIMES, type LeaseTimes } from './controller/loop/lease-times.ts';
-import { askPerson } from './main/ask-person.ts';
 import { lossyLines, resultOutput } from './main/outputs.ts';
 import { defaultOwner } from './main/owner.ts';
+import { promptUser } from './main/prompt-user.ts';
 import { buildProvider } from './main/providers.ts';
 
 /** Test-only settings: shorter timings, and failpoints at which the process kills itself. */
@@ -27,7 +27,7 @@ export interface Overrides {
  * Commands that handle SIGHUP, to remove their sockets when the terminal closes. Others may outlive the terminal, as
  * `nohup` expects.
  */
-const OF_A_TERMINAL: readonly string[] = ['connect', 'docker', 'exec', 'forward', 'logs'];
+const SIGHUP_COMMANDS: readonly string[] = ['connect', 'docker', 'exec', 'forward', 'logs'];
 
 /**
  * The composition root: the only place that creates real clocks, clients and stores. Returns the exit code.
@@ -43,7 +43,7 @@ export async function main(argv: readonly string[], overrides: Overrides = {}): 
   const ends: readonly NodeJS.Signals[] = [
     'SIGINT',
     'SIGTERM',
-    ...(OF_A_TERMINAL.includes(argv[0] ?? '') ? ['SIGHUP' as const] : []),
+    ...(SIGHUP_COMMANDS.includes(argv[0] ?? '') ? ['SIGHUP' as const] : []),
   ];
   for (const name of ends) process.once(name, () => stop.abort(new Interrupted(name)));
   const failpoint = overrides.failpoints ? armFailpoints(overrides.failpoints, dieAt) : noFailpoint;
@@ -73,7 +73,7 @@ export async function main(argv: readonly string[], overrides: Overrides = {}): 
     pid: process.pid,
     signal: stop.signal,
     spawn,
-    ask: (question) => askPerson(question, stop.signal),
+    ask: (question) => promptUser(question, stop.signal),
     defaultOwner: ({ specs, status }) => defaultOwner(specs, status),
     async provider(kind, owner, paths) {
       const { state, specs, table: stateTable } = paths;

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { afterEach, describe, expect, it } from 'vitest';
 import { noFailpoint } from '../src/base/failpoint.ts';
 import { seededRandom } from '../src/base/random.ts';
-import { readObserved } from '../src/cli/plan/look.ts';
+import { readObserved } from '../src/cli/plan/observe-cluster.ts';
 import { planCluster } from '../src/controller/plan/plan-cluster.ts';
 import { reconcile } from '../src/controller/reconcile.ts';
 import type { Declared } from '../src/model/declared.ts';

@@ -55,7 +55,7 @@ export interface AgentOptions {
 }
 
 /** The agent's in-memory state. Losing it only causes a repeated observation or request. */
-export interface Memory {
+export interface AgentState {
   /** As last reported. */
   engine: EngineView | null;
   /** The id of the last request, or the nonce of the last appointment as founder, with its result. */
@@ -68,10 +68,10 @@ export interface Memory {
   readonly seen: Map<string, number>;
 }
 
-export const newMemory = (): Memory => ({ engine: null, request: null, joins: 0, term: 0, seen: new Map() });
+export const newAgentState = (): AgentState => ({ engine: null, request: null, joins: 0, term: 0, seen: new Map() });
 
 /** The time in ms since the item was first seen. Only the latest item of each kind is tracked. */
-export function sinceSeen({ seen }: Memory, kind: string, id: string, clock: Clock): number {
+export function msSinceFirstSeen({ seen }: AgentState, kind: string, id: string, clock: Clock): number {
   const name = `${kind} ${id}`;
   for (const other of seen.keys()) if (other.startsWith(`${kind} `) && other !== name) seen.delete(other);
   const first = seen.get(name) ?? clock.monotonic();

@@ -1,12 +1,12 @@
 import { describeError } from '../base/events.ts';
 import { describeProblem, type Problem } from '../model/problem.ts';
-import { type AgentOptions, newMemory, sinceSeen } from './agent-options.ts';
+import { type AgentOptions, msSinceFirstSeen, newAgentState } from './agent-options.ts';
 import { type NodeInbox, readNodeInbox, readSwarmInbox } from './inbox.ts';
 import { createLatestOnlyQueue } from './latest-only-queue.ts';
 import { createMembership } from './membership.ts';
 import { createOrders } from './orders.ts';
+import { createPollingReader } from './polling-reader.ts';
 import { createReporting } from './reporting.ts';
-import { createRereading } from './rereading.ts';
 import { createViews } from './views.ts';
 
 /**
@@ -22,7 +22,7 @@ export async function runAgent(agent: AgentOptions, signal: AbortSignal): Promis
   if (signal.aborted) onStop();
   const inner = stop.signal;
 
-  const memory = newMemory();
+  const memory = newAgentState();
   let fault: unknown = null;
   const desk = <T>(work: (item: T, signal: AbortSignal) => Promise<void>) =>
     createLatestOnlyQueue<T>(
@@ -38,7 +38,7 @@ export async function runAgent(agent: AgentOptions, signal: AbortSignal): Promis
   const orders = desk(createOrders(agent, memory));
   const views = desk(createViews(agent, memory));
 
-  const [letters, papers] = [createRereading(table, clock), createRereading(table, clock)];
+  const [letters, papers] = [createPollingReader(table, clock), createPollingReader(table, clock)];
 
   async function turn(): Promise<Problem | null> {
     const read = await readNodeInbox(letters, cluster, machine, inner);
@@ -46,14 +46,14 @@ export async function runAgent(agent: AgentOptions, signal: AbortSignal): Promis
     mail = read.value;
     noteTerms(mail.look, mail.request, mail.founding);
     // The request's timeout starts now, not when it is dequeued.
-    if (mail.request) sinceSeen(memory, 'request', mail.request.id, clock);
+    if (mail.request) msSinceFirstSeen(memory, 'request', mail.request.id, clock);
     reporting.offer(mail);
     membership.offer(mail);
     if (!memory.engine?.isManager) return null;
     const office = await readSwarmInbox(papers, cluster, inner);
     if (!office.ok) return office.problem;
     noteTerms(office.value.order);
-    if (office.value.order) sinceSeen(memory, 'order', office.value.order.id, clock);
+    if (office.value.order) msSinceFirstSeen(memory, 'order', office.value.order.id, clock);
     orders.offer({ order: office.value.order, founding: mail.founding });
     views.offer({ ...mail, ...office.value });
     return null;

@@ -2,7 +2,7 @@ import type { Result } from '../base/result.ts';
 import type { MachineId } from '../model/ids.ts';
 import type { Problem } from '../model/problem.ts';
 import type { SwarmView } from '../model/swarm/swarm-view.ts';
-import type { Act } from '../providers/aws/table/act.ts';
+import type { SwarmOperation } from '../providers/aws/table/act.ts';
 import type { Swarm, SwarmRef } from '../providers/provider.ts';
 
 /**
@@ -12,7 +12,7 @@ export function execute(
   swarm: Swarm,
   ref: SwarmRef,
   via: MachineId,
-  act: Act,
+  act: SwarmOperation,
   signal: AbortSignal,
 ): Promise<Result<void, Problem>> {
   switch (act.verb) {
@@ -42,7 +42,7 @@ export function execute(
 }
 
 /** The current version of the object that the action changes, or null if it no longer exists. */
-export function versionOf(view: SwarmView, act: Act): number | null {
+export function versionOf(view: SwarmView, act: SwarmOperation): number | null {
   if (act.verb === 'set-swarm') return view.version;
   const id = 'node' in act ? act.node : act.service;
   return [...view.members, ...view.services].find((each) => each.id === id)?.version ?? null;

@@ -3,7 +3,7 @@ import type { SwarmId } from '../model/ids.ts';
 import { type Answer, refused } from '../model/problem.ts';
 import type { SwarmView } from '../model/swarm/swarm-view.ts';
 import { type Founding, publish, readFounding } from '../providers/aws/table/founding.ts';
-import { readJoining, writeJoining } from '../providers/aws/table/join.ts';
+import { readJoinInfo, writeJoinInfo } from '../providers/aws/table/join.ts';
 import type { AgentOptions } from './agent-options.ts';
 
 /**
@@ -11,17 +11,17 @@ import type { AgentOptions } from './agent-options.ts';
  * then publishes the swarm ID under the appointment's nonce. If another swarm is already published, this one has lost
  * the race: see `leaveUnpublishedSwarm`.
  */
-export async function found(agent: AgentOptions, founding: Founding, signal: AbortSignal): Answer<SwarmId> {
+export async function initializeSwarm(agent: AgentOptions, founding: Founding, signal: AbortSignal): Answer<SwarmId> {
   const { cluster, table, node, failpoint } = agent;
-  const made = await ownSwarm(agent, founding, signal);
+  const made = await ensureOwnSwarm(agent, founding, signal);
   if (!made.ok) return made;
   const invitation = await node.invitation(signal);
   if (!invitation.ok) return invitation;
   const { swarm, token: workerToken, managers: addresses } = invitation.value;
-  const seen = await readJoining(table, cluster, swarm, signal);
+  const seen = await readJoinInfo(table, cluster, swarm, signal);
   if (!seen.ok) return seen;
   failpoint('write-joining:before');
-  const joining = await writeJoining(table, cluster, swarm, seen.value, { addresses, workerToken }, signal);
+  const joining = await writeJoinInfo(table, cluster, swarm, seen.value, { addresses, workerToken }, signal);
   if (!joining.ok) return joining;
   failpoint('publish-swarm:before');
   const published = await publish(table, cluster, founding, swarm, signal);
@@ -34,7 +34,7 @@ export async function found(agent: AgentOptions, founding: Founding, signal: Abo
 }
 
 /** Initializes a swarm, or reuses the one from an earlier attempt if it is still empty. */
-async function ownSwarm(agent: AgentOptions, { options }: Founding, signal: AbortSignal): Answer {
+async function ensureOwnSwarm(agent: AgentOptions, { options }: Founding, signal: AbortSignal): Answer {
   const { node, failpoint } = agent;
   const engine = await node.engine(signal);
   if (!engine.ok) return engine;
@@ -53,7 +53,7 @@ async function ownSwarm(agent: AgentOptions, { options }: Founding, signal: Abor
  * Leaves this node's unpublished swarm once another swarm is published or another founder is appointed. A swarm with
  * another member or a service is retained and reported instead.
  */
-export async function giveUpLost(
+export async function leaveUnpublishedSwarm(
   { node, failpoint }: AgentOptions,
   founding: Founding,
   signal: AbortSignal,

@@ -1,12 +1,12 @@
 import { ok, type Result } from '../base/result.ts';
 import type { ClusterName, MachineId } from '../model/ids.ts';
 import type { Problem } from '../model/problem.ts';
-import { answer } from '../providers/aws/problems.ts';
+import { callAws } from '../providers/aws/problems.ts';
 import { FOUNDING, type Founding } from '../providers/aws/table/founding.ts';
 import { decode, type ItemFormat } from '../providers/aws/table/item.ts';
-import { foundingKey, lookKey, orderKey, requestKey, viewKey, wakeupKey } from '../providers/aws/table/keys.ts';
-import { LOOK, type Look } from '../providers/aws/table/look.ts';
+import { foundingKey, orderKey, pollKey, requestKey, viewKey, wakeupKey } from '../providers/aws/table/keys.ts';
 import { ORDER, type Order } from '../providers/aws/table/order.ts';
+import { AGENT_POLL, type AgentPoll } from '../providers/aws/table/poll.ts';
 import { type NodeRequest, REQUEST } from '../providers/aws/table/request.ts';
 import type { Row } from '../providers/aws/table/row.ts';
 import type { Table } from '../providers/aws/table/table.ts';
@@ -15,7 +15,7 @@ import { WAKEUP, type Wakeup } from '../providers/aws/table/wakeup.ts';
 
 /** The controller's requests to a node. A field is null if its item is missing or unreadable. */
 export interface NodeInbox {
-  readonly look: Look | null;
+  readonly look: AgentPoll | null;
   readonly request: NodeRequest | null;
   readonly founding: Founding | null;
 }
@@ -33,11 +33,15 @@ export async function readNodeInbox(
   machine: MachineId,
   signal: AbortSignal,
 ): Promise<Result<NodeInbox, Problem>> {
-  const keys = [lookKey(cluster), requestKey(cluster, machine), foundingKey(cluster)];
-  const rows = await answer('what is asked of this node', signal, () => table.read(keys, signal));
+  const keys = [pollKey(cluster), requestKey(cluster, machine), foundingKey(cluster)];
+  const rows = await callAws('what is asked of this node', signal, () => table.read(keys, signal));
   if (!rows.ok) return rows;
   const [look, request, founding] = rows.value;
-  return ok({ look: known(LOOK, look), request: known(REQUEST, request), founding: known(FOUNDING, founding) });
+  return ok({
+    look: decodeOrNull(AGENT_POLL, look),
+    request: decodeOrNull(REQUEST, request),
+    founding: decodeOrNull(FOUNDING, founding),
+  });
 }
 
 export async function readSwarmInbox(
@@ -46,17 +50,21 @@ export async function readSwarmInbox(
   signal: AbortSignal,
 ): Promise<Result<SwarmInbox, Problem>> {
   const keys = [orderKey(cluster), viewKey(cluster), wakeupKey(cluster)];
-  const rows = await answer('what is asked of managers', signal, () => table.read(keys, signal));
+  const rows = await callAws('what is asked of managers', signal, () => table.read(keys, signal));
   if (!rows.ok) return rows;
   const [order, head, wakeup] = rows.value;
-  return ok({ order: known(ORDER, order), head: known(HEAD, head), wakeup: known(WAKEUP, wakeup) });
+  return ok({
+    order: decodeOrNull(ORDER, order),
+    head: decodeOrNull(HEAD, head),
+    wakeup: decodeOrNull(WAKEUP, wakeup),
+  });
 }
 
 /**
  * Null if the item is missing or has a newer format. The agent ignores such an item, and the controller gets no
  * response.
  */
-function known<T>(format: ItemFormat<T>, row: Row | null | undefined): T | null {
+function decodeOrNull<T>(format: ItemFormat<T>, row: Row | null | undefined): T | null {
   if (!row) return null;
   const read = decode(format, row);
   return read.ok ? read.value : null;

@@ -1,8 +1,8 @@
 import { describeProblem } from '../model/problem.ts';
 import type { Founding } from '../providers/aws/table/founding.ts';
 import type { NodeRequest } from '../providers/aws/table/request.ts';
-import type { AgentOptions, Memory } from './agent-options.ts';
-import { found, giveUpLost } from './founding.ts';
+import type { AgentOptions, AgentState } from './agent-options.ts';
+import { initializeSwarm, leaveUnpublishedSwarm } from './founding.ts';
 import type { NodeInbox } from './inbox.ts';
 import { runRequest } from './run-request.ts';
 
@@ -12,7 +12,7 @@ import { runRequest } from './run-request.ts';
  */
 export function createMembership(
   agent: AgentOptions,
-  memory: Memory,
+  memory: AgentState,
   onDone: () => void,
 ): (mail: NodeInbox, signal: AbortSignal) => Promise<void> {
   const { machine, clock, sink, failpoint, times } = agent;
@@ -32,7 +32,7 @@ export function createMembership(
     const isAgain = failed.nonce === founding.nonce;
     if (founding.term < memory.term || founding.nonce === founded) return;
     if (isAgain && clock.monotonic() < failed.until) return;
-    const swarm = await found(agent, founding, signal);
+    const swarm = await initializeSwarm(agent, founding, signal);
     if (swarm.ok) {
       founded = founding.nonce;
       sink.emit('SKP602', { what: swarm.value });
@@ -51,7 +51,7 @@ export function createMembership(
     const { isManager, peers, nodeId } = memory.engine ?? {};
     const pair = `${nodeId} ${founding.swarm} ${founding.nonce}`;
     if (!isManager || (peers?.length ?? 1) > 1 || pair === settled) return;
-    const end = await giveUpLost(agent, founding, signal);
+    const end = await leaveUnpublishedSwarm(agent, founding, signal);
     if (end === 'kept') settled = pair;
     if (end !== 'left') return;
     sink.emit('SKP604', { what: founding.swarm ? `swarm ${founding.swarm} counts` : 'another founder was named' });

@@ -1,5 +1,5 @@
 import type { Clock } from '../base/clock.ts';
-import { NoAnswerInTime, withLimit } from '../base/limit.ts';
+import { RequestTimeoutError, withLimit } from '../base/limit.ts';
 import { fail, ok, type Result } from '../base/result.ts';
 import type { Problem } from '../model/problem.ts';
 
@@ -20,36 +20,36 @@ export interface MetadataOptions {
 
 const ENDPOINT = 'http://169.254.169.254';
 /** The maximum token lifetime, 6 h (EC2 User Guide, "Use the Instance Metadata Service"). */
-const TOKEN_S = 21_600;
+const TOKEN_TTL_S = 21_600;
 /** Timeout per attempt, as in the AWS SDK. The service is on the same host. */
-const LIMIT_MS = 1_000;
+const REQUEST_TIMEOUT_MS = 1_000;
 /** Delays before each retry. The service returns 503 when it throttles. */
-const AGAIN_MS = [100, 400, 1_600] as const;
+const RETRY_DELAYS_MS = [100, 400, 1_600] as const;
 const WHAT = 'the instance metadata service';
 
 /** The result of one attempt: a final response, or a retryable error. */
-type Tried = Result<string | null, Problem> | { readonly again: string };
+type AttemptResult = Result<string | null, Problem> | { readonly again: string };
 
 export function createMetadata({ clock, endpoint = ENDPOINT }: MetadataOptions): Metadata {
   const base = `${endpoint.replace(/\/+$/, '')}/latest`;
   let token: string | null = null;
 
   async function request(path: string, init: RequestInit, signal: AbortSignal) {
-    return withLimit(clock, LIMIT_MS, signal, async (inner) => {
+    return withLimit(clock, REQUEST_TIMEOUT_MS, signal, async (inner) => {
       // A redirect would send the token to another host.
       const response = await fetch(`${base}/${path}`, { ...init, redirect: 'manual', signal: inner });
       return { status: response.status, text: await response.text() };
     });
   }
 
-  async function tryToken(signal: AbortSignal): Promise<Tried> {
-    const headers = { 'x-aws-ec2-metadata-token-ttl-seconds': String(TOKEN_S) };
+  async function tryToken(signal: AbortSignal): Promise<AttemptResult> {
+    const headers = { 'x-aws-ec2-metadata-token-ttl-seconds': String(TOKEN_TTL_S) };
     const { status, text } = await request('api/token', { method: 'PUT', headers }, signal);
     if (status === 200) return ok(text);
-    return isPassing(status) ? { again: `status ${status}` } : refused('a token', status);
+    return isRetryableStatus(status) ? { again: `status ${status}` } : refused('a token', status);
   }
 
-  async function tryRead(path: string, signal: AbortSignal): Promise<Tried> {
+  async function tryRead(path: string, signal: AbortSignal): Promise<AttemptResult> {
     if (token === null) {
       const given = await tryToken(signal);
       if ('again' in given || !given.ok) return given;
@@ -61,17 +61,17 @@ export function createMetadata({ clock, endpoint = ENDPOINT }: MetadataOptions):
     if (status === 404) return ok(null);
     // The token expired or the instance was stopped meanwhile. The next attempt gets a new one.
     if (status === 401) token = null;
-    return status === 401 || isPassing(status) ? { again: `status ${status}` } : refused(path, status);
+    return status === 401 || isRetryableStatus(status) ? { again: `status ${status}` } : refused(path, status);
   }
 
   return {
     async read(path, signal) {
       let detail = '';
-      for (const wait of [0, ...AGAIN_MS]) {
+      for (const wait of [0, ...RETRY_DELAYS_MS]) {
         if (wait > 0) await clock.sleep(wait, signal);
-        const tried = await tryRead(path, signal).catch((error: unknown): Tried => {
+        const tried = await tryRead(path, signal).catch((error: unknown): AttemptResult => {
           signal.throwIfAborted();
-          return { again: error instanceof NoAnswerInTime ? error.message : 'no connection' };
+          return { again: error instanceof RequestTimeoutError ? error.message : 'no connection' };
         });
         if (!('again' in tried)) return tried;
         detail = `${path}: ${tried.again}`;
@@ -82,7 +82,7 @@ export function createMetadata({ clock, endpoint = ENDPOINT }: MetadataOptions):
 }
 
 /** Throttling or a server error. */
-const isPassing = (status: number): boolean => status === 429 || status >= 500;
+const isRetryableStatus = (status: number): boolean => status === 429 || status >= 500;
 
 function refused(wanted: string, status: number): Result<never, Problem> {
   const detail = `${WHAT} refused ${wanted} with status ${status}; it may be switched off or out of reach for containers`;

@@ -1,8 +1,8 @@
 import { canonicalJson } from '../model/hash.ts';
-import type { LocalThing } from '../model/swarm/local-thing.ts';
+import type { LocalDataItem } from '../model/swarm/local-data-item.ts';
 import { type Report, writeReport } from '../providers/aws/table/report.ts';
-import { ring } from '../providers/aws/table/wakeup.ts';
-import type { AgentOptions, Memory } from './agent-options.ts';
+import { wakeController } from '../providers/aws/table/wakeup.ts';
+import type { AgentOptions, AgentState } from './agent-options.ts';
 import type { NodeInbox } from './inbox.ts';
 
 /**
@@ -13,10 +13,10 @@ import type { NodeInbox } from './inbox.ts';
  */
 export function createReporting(
   { cluster, machine, arn, address, hash, table, node, leaving, random, clock }: AgentOptions,
-  memory: Memory,
+  memory: AgentState,
 ): (mail: NodeInbox, signal: AbortSignal) => Promise<void> {
   let last: { readonly look: number; readonly text: string } | null = null;
-  let things: readonly LocalThing[] | null = null;
+  let things: readonly LocalDataItem[] | null = null;
 
   return async ({ look }, signal) => {
     const engine = await node.engine(signal);
@@ -41,6 +41,6 @@ export function createReporting(
     if (!written.ok) return; // retried on the next poll
     const isNews = last !== null && last.text !== text;
     last = { look: report.look, text };
-    if (isNews) await ring(table, cluster, random.id(8), signal);
+    if (isNews) await wakeController(table, cluster, random.id(8), signal);
   };
 }

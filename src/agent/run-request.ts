@@ -1,11 +1,11 @@
 import { fail, ok, type Result } from '../base/result.ts';
 import { describeProblem, type Problem, refused } from '../model/problem.ts';
-import { DOCKERS_SECURITY } from '../model/swarm/swarm-security.ts';
+import { DEFAULT_SWARM_SECURITY } from '../model/swarm/swarm-security.ts';
 import type { Founding } from '../providers/aws/table/founding.ts';
-import { readJoining } from '../providers/aws/table/join.ts';
+import { readJoinInfo } from '../providers/aws/table/join.ts';
 import { type NodeRequest, REQUEST_VERBS } from '../providers/aws/table/request.ts';
-import { inTurn } from '../providers/swarm/membership.ts';
-import { type AgentOptions, type Memory, sinceSeen } from './agent-options.ts';
+import { rotateManagers } from '../providers/swarm/membership.ts';
+import { type AgentOptions, type AgentState, msSinceFirstSeen } from './agent-options.ts';
 import type { NodeInbox } from './inbox.ts';
 
 /**
@@ -14,14 +14,14 @@ import type { NodeInbox } from './inbox.ts';
  */
 export async function runRequest(
   agent: AgentOptions,
-  memory: Memory,
+  memory: AgentState,
   request: NodeRequest,
   { founding, before }: Pick<NodeInbox, 'founding'> & { readonly before: string | null },
   signal: AbortSignal,
 ): Promise<Result<void, Problem>> {
   const { node, clock } = agent;
   if (request.term < memory.term) return refused(`term ${request.term} is over, ${memory.term} is known`);
-  if (sinceSeen(memory, 'request', request.id, clock) > request.limitMs) return refused('its time is over');
+  if (msSinceFirstSeen(memory, 'request', request.id, clock) > request.limitMs) return refused('its time is over');
   const verb = REQUEST_VERBS.find((known) => known === request.verb);
   // Only a join is idempotent. A second leave would also leave the next swarm, and a second force-new would drop
   // managers that joined since.
@@ -32,7 +32,7 @@ export async function runRequest(
     case 'leave':
       return node.leave(signal);
     case 'force-new':
-      return node.forceNew(request.security ?? DOCKERS_SECURITY, signal);
+      return node.forceNew(request.security ?? DEFAULT_SWARM_SECURITY, signal);
     case undefined:
       return refused(`this agent cannot do "${request.verb}"`);
   }
@@ -40,7 +40,7 @@ export async function runRequest(
 
 async function join(
   { table, cluster, node, sink }: AgentOptions,
-  memory: Memory,
+  memory: AgentState,
   founding: Founding | null,
   signal: AbortSignal,
 ): Promise<Result<void, Problem>> {
@@ -49,11 +49,11 @@ async function join(
   if (engine.value.swarm === 'active' || engine.value.swarm === 'pending') return ok(undefined);
   if (!founding?.swarm) return refused('there is no swarm yet');
   const { swarm } = founding;
-  const joining = await readJoining(table, cluster, swarm, signal);
+  const joining = await readJoinInfo(table, cluster, swarm, signal);
   if (!joining.ok) return joining;
   if (!joining.value) return refused(`the table does not say how to join swarm ${swarm}`);
   const { addresses, workerToken: token, revision } = joining.value;
-  const managers = inTurn(addresses, memory.joins);
+  const managers = rotateManagers(addresses, memory.joins);
   memory.joins += 1;
   const joined = await node.join({ swarm, token, managers }, signal);
   if (joined.ok) sink.emit('SKP603', { what: swarm });

@@ -2,9 +2,9 @@ import type { Result } from '../base/result.ts';
 import { canonicalJson, sha256 } from '../model/hash.ts';
 import type { SwarmId } from '../model/ids.ts';
 import type { Problem } from '../model/problem.ts';
-import { readJoining, writeJoining } from '../providers/aws/table/join.ts';
+import { readJoinInfo, writeJoinInfo } from '../providers/aws/table/join.ts';
 import { writeView } from '../providers/aws/table/view.ts';
-import { type AgentOptions, type Memory, sinceSeen } from './agent-options.ts';
+import { type AgentOptions, type AgentState, msSinceFirstSeen } from './agent-options.ts';
 import type { NodeInbox, SwarmInbox } from './inbox.ts';
 import { isLeader } from './orders.ts';
 
@@ -15,7 +15,7 @@ import { isLeader } from './orders.ts';
  */
 export function createViews(
   agent: AgentOptions,
-  memory: Memory,
+  memory: AgentState,
 ): (mail: NodeInbox & Omit<SwarmInbox, 'order'>, signal: AbortSignal) => Promise<void> {
   const { cluster, machine, table, node, clock, random, times } = agent;
   let lookedAt = Number.NEGATIVE_INFINITY;
@@ -25,7 +25,7 @@ export function createViews(
     const now = look?.look ?? 0;
     const isWaitedFor = now > (head?.look ?? -1);
     const isRung = (wakeup?.ring ?? null) !== (head?.ring ?? null);
-    const waited = isWaitedFor ? sinceSeen(memory, 'look', String(now), clock) : 0;
+    const waited = isWaitedFor ? msSinceFirstSeen(memory, 'look', String(now), clock) : 0;
     if (!isWaitedFor && !isRung && clock.monotonic() - lookedAt < times.watchMs) return;
     lookedAt = clock.monotonic();
     const view = await node.look(signal);
@@ -45,10 +45,10 @@ export function createViews(
     const invitation = await node.invitation(signal);
     if (!invitation.ok || invitation.value.swarm !== swarm) return;
     const { token: workerToken, managers: addresses } = invitation.value;
-    const seen = await readJoining(table, cluster, swarm, signal);
+    const seen = await readJoinInfo(table, cluster, swarm, signal);
     if (!seen.ok) return;
     const { revision: _, ...known } = seen.value ?? { revision: 0 };
     if (canonicalJson(known) === canonicalJson({ addresses, workerToken })) return;
-    return writeJoining(table, cluster, swarm, seen.value, { addresses, workerToken }, signal);
+    return writeJoinInfo(table, cluster, swarm, seen.value, { addresses, workerToken }, signal);
   }
 }

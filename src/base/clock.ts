@@ -14,10 +14,10 @@ export interface Clock {
  * The abort reason for a sleep that is no longer needed. Shared, because an abort without a reason allocates a new
  * error with a stack trace.
  */
-export const NO_LONGER = new Error('no longer waited for');
+export const SLEEP_CANCELLED = new Error('no longer waited for');
 
 /** 24.8 days. Node fires a longer timer after 1 ms. */
-const LONGEST_TIMER_MS = 2 ** 31 - 1;
+const MAX_TIMER_MS = 2 ** 31 - 1;
 
 export const systemClock: Clock = {
   now: () => Date.now(),
@@ -25,7 +25,7 @@ export const systemClock: Clock = {
   sleep: async (ms, signal) => {
     const options = signal ? { signal } : {};
     let left = ms;
-    for (; left > LONGEST_TIMER_MS; left -= LONGEST_TIMER_MS) await delay(LONGEST_TIMER_MS, undefined, options);
+    for (; left > MAX_TIMER_MS; left -= MAX_TIMER_MS) await delay(MAX_TIMER_MS, undefined, options);
     await delay(left, undefined, options);
   },
 };

@@ -22,7 +22,7 @@ export async function mapLimit<T, R>(items: readonly T[], limit: number, fn: (it
  * Runs tasks that each continue until their signal aborts. When one rejects or returns, the others are stopped. Rejects
  * with the task's error after all have finished.
  */
-export async function together(
+export async function runTaskGroup(
   signal: AbortSignal,
   begin: (inner: AbortSignal) => readonly Promise<void>[],
 ): Promise<void> {

@@ -24,10 +24,10 @@ export async function hedge<C, T, P>(
       asked.push(ask(candidate, rest.signal));
       const patience = clock.sleep(patienceMs, rest.signal).then(() => null);
       patience.catch(() => {}); // rejects when a candidate succeeds
-      const first = await firstGood(asked, problems, patience);
+      const first = await firstSuccess(asked, problems, patience);
       if (first) return first;
     }
-    return (await firstGood(asked, problems, null)) ?? fail(problems);
+    return (await firstSuccess(asked, problems, null)) ?? fail(problems);
   } finally {
     signal.removeEventListener('abort', onAbort);
     rest.abort(new Error('another one answered'));
@@ -39,7 +39,7 @@ export async function hedge<C, T, P>(
  * Waits for the first success, and removes failures from `asked`. Returns null if no request is pending or `patience`
  * expires.
  */
-async function firstGood<T, P>(
+async function firstSuccess<T, P>(
   asked: Promise<Result<T, P> | null>[],
   problems: P[],
   patience: Promise<null> | null,

@@ -1,15 +1,15 @@
 import { setMaxListeners } from 'node:events';
-import { type Clock, NO_LONGER } from './clock.ts';
+import { type Clock, SLEEP_CANCELLED } from './clock.ts';
 
 /** A request timed out. It may still have taken effect. */
-export class NoAnswerInTime extends Error {
+export class RequestTimeoutError extends Error {
   constructor(ms: number) {
     super(`no answer within ${ms >= 1_000 ? `${ms / 1_000} s` : `${ms} ms`}`);
   }
 }
 
 /**
- * Runs `fn` with a signal that aborts after `ms`, or when `outer` does. Rejects at that moment with `NoAnswerInTime` or
+ * Runs `fn` with a signal that aborts after `ms`, or when `outer` does. Rejects at that moment with `RequestTimeoutError` or
  * `outer`'s reason, even if `fn` ignores its signal.
  */
 export async function withLimit<T>(
@@ -25,13 +25,13 @@ export async function withLimit<T>(
   const onOuter = (): void => inner.abort(outer.reason);
   outer.addEventListener('abort', onOuter, { once: true });
   clock.sleep(ms, settled.signal).then(
-    () => inner.abort(new NoAnswerInTime(ms)),
+    () => inner.abort(new RequestTimeoutError(ms)),
     () => {}, // `fn` settled in time
   );
   try {
     return await Promise.race([fn(inner.signal), aborted(inner.signal)]);
   } finally {
-    settled.abort(NO_LONGER);
+    settled.abort(SLEEP_CANCELLED);
     outer.removeEventListener('abort', onOuter);
   }
 }

@@ -1,10 +1,10 @@
 import { spawn } from 'node:child_process';
 import { accessSync, constants } from 'node:fs';
 import { delimiter, join } from 'node:path';
-import { started } from './started.ts';
+import { started } from './assert-spawned.ts';
 import { tailOf } from './tail.ts';
 
-interface Ran {
+interface ProcessResult {
   /** The exit code. Null if the process was killed. */
   readonly code: number | null;
   readonly stdout: Buffer;
@@ -25,10 +25,10 @@ export type RunProgram = (
     readonly limitMs: number;
   },
   signal: AbortSignal,
-) => Promise<Ran>;
+) => Promise<ProcessResult>;
 
 const MAX_OUTPUT = 16 * 1024 * 1024;
-const MAX_SAID = 600;
+const MAX_STDERR_SUMMARY = 600;
 /** In characters. */
 export const MAX_STDERR = 64 * 1024;
 
@@ -36,7 +36,7 @@ export const MAX_STDERR = 64 * 1024;
 export const runProgram: RunProgram = (program, args, { env, input = '', limitMs }, signal) =>
   new Promise((resolve, reject) => {
     const child = started(
-      spawn(onPath(program), args, {
+      spawn(resolveOnPath(program), args, {
         env,
         cwd: '/',
         signal: AbortSignal.any([signal, AbortSignal.timeout(limitMs)]),
@@ -60,12 +60,17 @@ export const runProgram: RunProgram = (program, args, { env, input = '', limitMs
       const lines = stderr()
         .split('\n')
         .flatMap((line) => line.trim() || []);
-      resolve({ code, stdout: Buffer.concat(stdout), said: lines.join('; ').slice(-MAX_SAID), stderr: stderr() });
+      resolve({
+        code,
+        stdout: Buffer.concat(stdout),
+        said: lines.join('; ').slice(-MAX_STDERR_SUMMARY),
+        stderr: stderr(),
+      });
     });
   });
 
 /** Resolves the binary on skep's PATH, because the child's PATH may be a Compose file's variable. */
-function onPath(program: string): string {
+function resolveOnPath(program: string): string {
   for (const folder of (process.env.PATH ?? '').split(delimiter)) {
     const path = join(folder, program);
     try {

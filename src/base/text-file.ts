@@ -3,7 +3,8 @@ import { isUtf8 } from 'node:buffer';
 /**
  * Decodes a text file as UTF-8, or as UTF-16 if it has that BOM, with any line endings. Invalid bytes become U+FFFD.
  */
-export const decodeText = (bytes: Uint8Array): string => withLines(new TextDecoder(encodingOf(bytes)).decode(bytes));
+export const decodeText = (bytes: Uint8Array): string =>
+  normalizeLoneCr(new TextDecoder(encodingOf(bytes)).decode(bytes));
 
 /** Whether the bytes are valid in the encoding that their BOM indicates, or UTF-8 without one. */
 export function isText(bytes: Uint8Array): boolean {
@@ -28,4 +29,4 @@ function encodingOf([first, second]: Uint8Array): 'utf-8' | 'utf-16le' | 'utf-16
 }
 
 /** YAML and editors treat a lone carriage return as a line break, but the libraries do not. */
-const withLines = (text: string): string => text.replace(/\r(?!\n)/g, '\n');
+const normalizeLoneCr = (text: string): string => text.replace(/\r(?!\n)/g, '\n');

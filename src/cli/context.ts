@@ -5,13 +5,13 @@ import type { Disk } from '../controller/store/disk.ts';
 import type { FleetName } from '../model/fleet-name.ts';
 import type { ProviderKind } from '../model/ids.ts';
 import type { Paths } from '../model/paths.ts';
-import type { ProgramTrial, TrialRequest } from '../model/program-trial.ts';
-import type { Rehearsal, SimulatedCluster } from '../model/status/simulation-report.ts';
+import type { PluginTest, PluginTestRequest } from '../model/plugin-test.ts';
+import type { SimulatedCluster, SimulationRequest } from '../model/status/simulation-report.ts';
 import type { WebAddress } from '../model/web-address.ts';
-import type { HostExam } from '../providers/host-exam.ts';
+import type { HostPreflight } from '../providers/host-preflight.ts';
 import type { Provider } from '../providers/provider.ts';
 import type { Output } from '../report/output.ts';
-import type { Region, RegionPlace } from './cloudformation/region.ts';
+import type { OpenRegionOptions, Region } from './cloudformation/region.ts';
 
 /** The external dependencies of commands, provided by the composition root. */
 export interface CliContext {
@@ -52,16 +52,16 @@ export interface CliContext {
    * Probes this host and the engine that the clusters of `paths` use or would use, for `skep doctor` and `npm start`.
    * The caller closes it.
    */
-  hostExam(paths: Paths): Promise<HostExam>;
+  hostExam(paths: Paths): Promise<HostPreflight>;
   /** Prepares the conformance test of a cloud provider plugin. Null if the plugin does not exist. */
-  programTrial(request: TrialRequest): Promise<ProgramTrial | null>;
+  programTrial(request: PluginTestRequest): Promise<PluginTest | null>;
   /**
    * Connects to the emulated region if another command already serves it, and opens it otherwise. The caller closes it.
    */
-  openRegion(place: RegionPlace): Promise<Region>;
+  openRegion(place: OpenRegionOptions): Promise<Region>;
   /** Simulates one cluster under fault schedules, in virtual time. Rejects when `signal` aborts. */
   rehearse(
-    rehearsal: Rehearsal,
+    rehearsal: SimulationRequest,
     onDone: (done: number) => void,
     signal: AbortSignal,
   ): Promise<Omit<SimulatedCluster, 'places'>>;

@@ -4,9 +4,9 @@ import { printable } from '../report/printable.ts';
 import { nameList } from '../report/words.ts';
 import { replaceFile } from './edit/replace-file.ts';
 import { readSpecDirectory } from './files/spec-files.ts';
-import type { Living } from './live/living.ts';
+import type { ExistingClusters } from './live/existing-clusters.ts';
 
-export type World =
+export type DemoEnvironment =
   | {
       readonly provider: 'local';
       /** For display: the engine's address and how skep found it. */
@@ -26,8 +26,8 @@ export interface DemoOptions {
   readonly specsDir: string;
   /** A short form of `specsDir`, for display. */
   readonly shown: string;
-  probe(): Promise<World>;
-  living(): Promise<Living>;
+  probe(): Promise<DemoEnvironment>;
+  living(): Promise<ExistingClusters>;
 }
 
 /**
@@ -57,7 +57,7 @@ export async function writeDemo({ specsDir, shown, probe, living }: DemoOptions)
   await replaceFile(join(specsDir, 'demo.yaml'), await demoText(world));
   const file = printable(`${shown}/demo.yaml`);
   return [
-    ...worldLines(world).map(printable),
+    ...describeEnvironment(world).map(printable),
     `Wrote ${file}: 1 manager, 2 workers. Change a number in it, or delete it.`,
   ];
 }
@@ -72,7 +72,7 @@ function describe({
   return `${name ?? 'a document without a name'} (${spec?.spec.provider ?? 'with errors'})`;
 }
 
-function worldLines(world: World): readonly string[] {
+function describeEnvironment(world: DemoEnvironment): readonly string[] {
   if ('reason' in world) {
     return ['World: simulated. Nothing real is made.', `Why: ${world.reason}`];
   }
@@ -84,7 +84,7 @@ function worldLines(world: World): readonly string[] {
   ];
 }
 
-async function demoText(world: World): Promise<string> {
+async function demoText(world: DemoEnvironment): Promise<string> {
   const { stringify } = await import('yaml');
   const provider =
     'reason' in world

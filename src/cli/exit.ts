@@ -4,7 +4,7 @@ import { constants } from 'node:os';
 export const EXIT = { asWanted: 0, trouble: 1, badInput: 2, pending: 3 } as const;
 
 /** The exit code section of a command's help. Only `plan` uses code 3. */
-export const exitCodesOf = (command: string): string =>
+export const exitCodeHelp = (command: string): string =>
   command === 'plan'
     ? 'Exit codes: 0 as wanted, 1 trouble, 2 bad input; with --detailed-exitcode also 3 changes pending\n(terraform uses 2 there).'
     : 'Exit codes: 0 as wanted, 1 trouble, 2 bad input.';

@@ -14,7 +14,7 @@ export function parseDuration(text: string): number {
 }
 
 /** For durations where 0s is meaningless, such as a polling interval or the length of a pause. */
-export function parsePause(text: string): number {
+export function parsePositiveDuration(text: string): number {
   const ms = parseDuration(text);
   if (ms === 0) throw new InvalidArgumentError('Allowed: a duration longer than 0s, such as 30s, 15m, 1h30m.');
   return ms;

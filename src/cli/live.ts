@@ -7,8 +7,8 @@ import type { Fleet } from '../report/status-files.ts';
 import { timeOfDay } from '../report/time.ts';
 import type { CliContext } from './context.ts';
 import { describeChanges } from './live/changes.ts';
-import { fleetLooks } from './live/looks.ts';
 import { createRedraw } from './live/redraw.ts';
+import { watchFleet } from './live/watch-fleet.ts';
 
 export interface LiveOptions {
   readonly statusDir: string;
@@ -28,8 +28,8 @@ export interface LiveOptions {
 
 /** Shows the fleet until aborted: as a tree redrawn in place on a terminal, otherwise as one line per change. */
 export async function drawLive(options: LiveOptions): Promise<void> {
-  const looks = fleetLooks(options);
-  return options.stdout.isTTY && options.env.TERM !== 'dumb' ? redraw(looks, options) : report(looks, options);
+  const looks = watchFleet(options);
+  return options.stdout.isTTY && options.env.TERM !== 'dumb' ? redraw(looks, options) : printChanges(looks, options);
 }
 
 async function redraw(looks: AsyncIterable<Fleet>, options: LiveOptions): Promise<void> {
@@ -38,7 +38,7 @@ async function redraw(looks: AsyncIterable<Fleet>, options: LiveOptions): Promis
   const picture = createRedraw(stdout);
   try {
     for await (const look of looks) {
-      const fleet = only(look, options.name ?? null);
+      const fleet = filterToCluster(look, options.name ?? null);
       const tree = drawTree(fleetTree(fleet, { now: clock.now(), all, own }), widthOf(stdout, env), paint);
       picture.draw(tree.length > 0 ? tree : [paint('dim', 'no clusters yet')]);
     }
@@ -47,19 +47,19 @@ async function redraw(looks: AsyncIterable<Fleet>, options: LiveOptions): Promis
   }
 }
 
-async function report(
+async function printChanges(
   looks: AsyncIterable<Fleet>,
   { stdout, clock, name = null, nodes = false }: LiveOptions,
 ): Promise<void> {
   let before: Fleet | null = null;
   for await (const look of looks) {
-    const fleet = only(look, name);
+    const fleet = filterToCluster(look, name);
     for (const line of describeChanges(before, fleet, nodes)) stdout.write(`${timeOfDay(clock.now())} ${line}\n`);
     before = fleet;
   }
 }
 
-function only(fleet: Fleet, name: string | null): Fleet {
+function filterToCluster(fleet: Fleet, name: string | null): Fleet {
   if (name === null) return fleet;
   return { ...fleet, clusters: fleet.clusters.filter((file) => file.metadata.name === name), source: null };
 }

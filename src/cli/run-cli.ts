@@ -37,7 +37,7 @@ import { addUpdate } from './commands/update.ts';
 import { addValidate } from './commands/validate.ts';
 import { addWait } from './commands/wait.ts';
 import type { CliContext } from './context.ts';
-import { EXIT, exitCodesOf, Refusal } from './exit.ts';
+import { EXIT, exitCodeHelp, Refusal } from './exit.ts';
 import { separateCommand } from './separate-command.ts';
 
 const COMMANDS: readonly AddCommand[] = [
@@ -84,7 +84,7 @@ const COMMANDS: readonly AddCommand[] = [
  */
 export async function runCli(argv: readonly string[], context: CliContext): Promise<number> {
   let exitCode: number = EXIT.asWanted;
-  const program = programOf(context, (run) => async (...args) => {
+  const program = buildProgram(context, (run) => async (...args) => {
     exitCode = await run(...args);
   });
   if (argv.length === 0 && !context.stdout.isTTY) {
@@ -110,11 +110,11 @@ export async function runCli(argv: readonly string[], context: CliContext): Prom
 }
 
 /** Builds the commander program with all commands registered. */
-export function programOf(context: CliContext, action: CommandSetup['action']): Command {
+export function buildProgram(context: CliContext, action: CommandSetup['action']): Command {
   const program = createProgram(context);
   for (const add of COMMANDS) add({ program, context, action });
   for (const command of program.commands.flatMap((each) => [each, ...each.commands]))
-    command.addHelpText('after', `\n${exitCodesOf(command.name())}`);
+    command.addHelpText('after', `\n${exitCodeHelp(command.name())}`);
   return program;
 }
 
@@ -124,7 +124,7 @@ function createProgram({ stdout, stderr, version }: CliContext): Command {
     .version(version)
     .exitOverride()
     .showHelpAfterError('(skep COMMAND --help says what is allowed)')
-    .addHelpText('after', `\n${exitCodesOf('skep')}`);
+    .addHelpText('after', `\n${exitCodeHelp('skep')}`);
   return program.configureOutput({
     writeOut: (text) => stdout.write(text),
     writeErr: (text) => stderr.write(text),

@@ -1,6 +1,6 @@
 import { fail, ok, type Result } from '../base/result.ts';
 import { nearest } from '../model/cluster-spec/suggest.ts';
-import type { Complaint } from '../model/complaint.ts';
+import type { SpecValidationError } from '../model/validation-error.ts';
 import { composeValue, type EnvAssignment, EnvFileError, envAssignments, type Position } from './stacks/env-file.ts';
 
 /**
@@ -13,9 +13,9 @@ import { composeValue, type EnvAssignment, EnvFileError, envAssignments, type Po
 
 export interface BackupEnv {
   readonly env: Readonly<Record<string, string>>;
-  /** See `BackupStore`. */
+  /** See `BackupRepository`. */
   readonly legacyPassword?: string;
-  readonly warnings: readonly Complaint[];
+  readonly warnings: readonly SpecValidationError[];
 }
 
 const PASSWORD = 'RESTIC_PASSWORD';
@@ -29,7 +29,7 @@ const START: Position = { line: 1, column: 1 };
 /** A value that consists of one variable reference. */
 const REFERENCE = /^\$(?:(\w+)|\{(\w+)\})$/;
 
-export function parseBackupEnv(bytes: Buffer, path: string): Result<BackupEnv, Complaint> {
+export function parseBackupEnv(bytes: Buffer, path: string): Result<BackupEnv, SpecValidationError> {
   try {
     return ok(interpret([...envAssignments(bytes, path)], path));
   } catch (error) {
@@ -39,7 +39,7 @@ export function parseBackupEnv(bytes: Buffer, path: string): Result<BackupEnv, C
 }
 
 function interpret(assignments: readonly EnvAssignment[], path: string): BackupEnv {
-  const warnings: Complaint[] = [];
+  const warnings: SpecValidationError[] = [];
   const warn = (at: Position, message: string) => warnings.push({ path, ...at, message });
   const composed: Record<string, string> = Object.create(null);
   const literal = new Map<string, string>();

@@ -13,7 +13,7 @@ import type { BackupStores } from './backup-stores.ts';
 export interface BackupListings {
   /** Does nothing while a listing of this cluster's repository is running. */
   start(ref: ClusterRef, machine: MachineId, data: ServiceData, signal: AbortSignal): void;
-  /** Undefined: the repository that the spec names now has not been listed. */
+  /** Undefined if the repository that the spec currently names has not been listed. */
   observe(ref: ClusterRef): ObservedListing | undefined;
 }
 

@@ -2,16 +2,16 @@ import { readFile } from 'node:fs/promises';
 import { dirname, resolve, sep } from 'node:path';
 import { fail, ok, type Result } from '../base/result.ts';
 import type { RunProgram } from '../base/run-program.ts';
-import { describeComplaint } from '../model/complaint.ts';
 import { isSimulated } from '../model/provider-traits.ts';
-import type { BackupStore, ClusterRef } from '../providers/provider.ts';
+import { formatValidationError } from '../model/validation-error.ts';
+import type { BackupRepository, ClusterRef } from '../providers/provider.ts';
 import { parseBackupEnv } from './backup-env.ts';
-import { createUnseal, isSealed } from './stacks/sealed-files.ts';
+import { createSopsDecryptor, isSopsEncrypted } from './stacks/sops.ts';
 
 /** Provides the address and credentials of a cluster's restic repository. */
 export interface BackupStores {
   /** The error message never contains a value from the file. */
-  read(ref: Pick<ClusterRef, 'spec' | 'path'>, signal: AbortSignal): Promise<Result<BackupStore, string>>;
+  read(ref: Pick<ClusterRef, 'spec' | 'path'>, signal: AbortSignal): Promise<Result<BackupRepository, string>>;
 }
 
 export interface BackupStoresOptions {
@@ -49,7 +49,7 @@ export async function readBackupEnv(
       : fail({ reason: 'unreadable', message: `${name} cannot be read: ${code}` });
   }
   try {
-    return ok(isSealed(bytes) ? await createUnseal(run, env)(file, signal) : bytes);
+    return ok(isSopsEncrypted(bytes) ? await createSopsDecryptor(run, env)(file, signal) : bytes);
   } catch (error) {
     signal.throwIfAborted();
     return fail({ reason: 'encrypted', message: (error as Error).message });
@@ -67,9 +67,9 @@ export function createBackupStores(options: BackupStoresOptions): BackupStores {
       const bytes = await readBackupEnv(options, path, name, signal);
       if (!bytes.ok) return fail(bytes.problem.message);
       const parsed = parseBackupEnv(bytes.value, name);
-      if (!parsed.ok) return fail(describeComplaint(parsed.problem));
+      if (!parsed.ok) return fail(formatValidationError(parsed.problem));
       const { warnings, ...credentials } = parsed.value;
-      return ok({ to, image, ...credentials, warnings: warnings.map(describeComplaint) });
+      return ok({ to, image, ...credentials, warnings: warnings.map(formatValidationError) });
     },
   };
 }

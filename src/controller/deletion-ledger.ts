@@ -19,7 +19,7 @@ export interface DeletionLedger {
  * Returns the cluster's name and the start of its deletion (ms since the epoch), if the status file has one. A
  * tombstone retains the time for a day.
  */
-export function deletionTold({ metadata }: StatusFile): readonly (readonly [string, number])[] {
+export function deletionInStatus({ metadata }: StatusFile): readonly (readonly [string, number])[] {
   const at = metadata.deletionTimestamp ?? metadata.lastDeletionTimestamp;
   return at ? [[metadata.name, fromIsoTime(at)]] : [];
 }

@@ -26,7 +26,7 @@ export interface StepResult {
  * Time for the swarm to process a drain before skep removes the node. Without it, the node's tasks are rescheduled only
  * after their restart delay.
  */
-const DRAIN_SEEN_MS = 200;
+const DRAIN_PROPAGATION_MS = 200;
 
 export interface Effects {
   readonly ref: ClusterRef;
@@ -60,16 +60,16 @@ export async function execute(
     if (!effects.mayBegin()) return null;
     effects.onBegin(step);
     const began = effects.clock.monotonic();
-    effects.failpoint(`${placeOf(step)}:before`);
+    effects.failpoint(`${failpointNameOf(step)}:before`);
     const result = await perform(step, effects, signal);
-    effects.failpoint(`${placeOf(step)}:after`);
+    effects.failpoint(`${failpointNameOf(step)}:after`);
     return { step, result, durationMs: Math.round(effects.clock.monotonic() - began) };
   });
   return results.filter((result) => result !== null);
 }
 
 /** The failpoint's name. A drain has its own name, so that tests can crash skep in the middle of a drain. */
-const placeOf = (step: Step): string =>
+const failpointNameOf = (step: Step): string =>
   step.kind === 'set-node' && step.availability === 'drain' ? 'drain' : step.kind;
 
 async function perform(
@@ -183,7 +183,7 @@ async function perform(
         const { version, labels } = drained;
         const done = await swarm.setNode(ref, through, { id, version }, { availability: 'drain', labels }, signal);
         if (!done.ok) return done;
-        await clock.sleep(DRAIN_SEEN_MS, signal);
+        await clock.sleep(DRAIN_PROPAGATION_MS, signal);
       }
       return swarm.remove(ref, through, id, force, signal);
     }

@@ -1,11 +1,11 @@
 import type { InfrastructureView, Observed } from '../model/observed.ts';
-import { diskWordsIn } from '../model/status/disk-words.ts';
+import { lastDiskContentsIn } from '../model/status/last-disk-contents.ts';
 import { lastSecurity } from '../model/status/last-security.ts';
 import type { StatusFile } from '../model/status/status.ts';
 
 /** Fills in state from the previous status when an engine or swarm is unreachable, or was lost with its machines. */
 export function withLastKnownState(observed: Observed, before: StatusFile | null): Observed {
-  return withDiskWords(withSecurity(observed, before), before);
+  return withLastDiskContents(withSecurity(observed, before), before);
 }
 
 /**
@@ -20,10 +20,10 @@ function withSecurity(observed: Observed, before: StatusFile | null): Observed {
   return security === null ? observed : { ...observed, record: { ok: true, value: { ...record.value, security } } };
 }
 
-function withDiskWords(observed: Observed, before: StatusFile | null): Observed {
+function withLastDiskContents(observed: Observed, before: StatusFile | null): Observed {
   const { infrastructure } = observed;
-  if (!infrastructure.ok || !isUnheard(infrastructure.value)) return observed;
-  const words = diskWordsIn(before);
+  if (!infrastructure.ok || !hasUnknownDiskContents(infrastructure.value)) return observed;
+  const words = lastDiskContentsIn(before);
   const { machines, leftDisks } = infrastructure.value;
   const value: InfrastructureView = {
     ...infrastructure.value,
@@ -33,5 +33,5 @@ function withDiskWords(observed: Observed, before: StatusFile | null): Observed 
   return { ...observed, infrastructure: { ok: true, value } };
 }
 
-const isUnheard = ({ machines, leftDisks = [] }: InfrastructureView): boolean =>
+const hasUnknownDiskContents = ({ machines, leftDisks = [] }: InfrastructureView): boolean =>
   leftDisks.length > 0 || machines.some(({ things }) => things === null);

@@ -1,7 +1,7 @@
 import { describeError } from '../base/events.ts';
 import type { Declared } from '../model/declared.ts';
 import type { Desired } from '../model/desired.ts';
-import { lostIn } from '../model/hosts/lost.ts';
+import { lostManagersIn } from '../model/hosts/lost.ts';
 import type { ClusterName } from '../model/ids.ts';
 import { fromIsoTime } from '../model/iso-time.ts';
 import type { Observed } from '../model/observed.ts';
@@ -11,18 +11,18 @@ import type { StatusFile } from '../model/status/status.ts';
 import { describeStep } from '../model/step.ts';
 import type { Provider } from '../providers/provider.ts';
 import { execute, type StepResult } from './execute.ts';
-import { look } from './look.ts';
+import { look } from './gather-inputs.ts';
 import { delayOf, type Outcome } from './loop/workers.ts';
-import { tellMeanwhile } from './meanwhile.ts';
-import { nextVisit } from './next-visit.ts';
-import type { Pass } from './pass.ts';
+import { scheduleNextReconcile } from './next-reconcile.ts';
 import { FORECAST_WORK, makeForecast } from './plan/forecast/forecast.ts';
 import { confirmation } from './plan/lifecycle/deletion-due.ts';
 import { planCluster } from './plan/plan-cluster.ts';
 import type { PlanFacts } from './plan/situation.ts';
+import { withProgressReport } from './progress-report.ts';
+import type { Reconciliation } from './reconcile-context.ts';
+import { emitReconcileEvents } from './reconcile-events.ts';
+import { statusWhileObserving } from './status/slow-observation.ts';
 import { makeStatus } from './status/status.ts';
-import { stillLooking } from './status/still-looking.ts';
-import { tellPass } from './tell-pass.ts';
 
 /** The two decision functions. Tests replace them. */
 export interface Planner {
@@ -36,14 +36,18 @@ const PLANNER: Planner = { plan: planCluster, forecast: makeForecast };
  * An interim status is written when observation or the batch takes longer than this. An observation of a few seconds is
  * normal on a busy machine.
  */
-const TOLD_AFTER_MS = { look: 10_000, batch: 2_000 } as const;
+const PROGRESS_AFTER_MS = { look: 10_000, batch: 2_000 } as const;
 
 /**
  * Reconciles one cluster: observes, plans, executes the first safe batch and writes the status. Throws only on a bug or
  * during shutdown.
  * @param planner lets a simulation inspect the plans, inject faults into them and usually skip the forecast
  */
-export async function reconcile(cluster: ClusterName, pass: Pass, planner: Planner = PLANNER): Promise<Outcome> {
+export async function reconcile(
+  cluster: ClusterName,
+  pass: Reconciliation,
+  planner: Planner = PLANNER,
+): Promise<Outcome> {
   const { clock, sink, signal } = pass;
   const began = clock.now();
   const before = await pass.statuses.read(cluster);
@@ -53,10 +57,10 @@ export async function reconcile(cluster: ClusterName, pass: Pass, planner: Plann
     if (signal.aborted || !pass.mayBegin()) return;
     if ((await writeStatus(cluster, status, told, pass)) === null) told = status;
   }
-  const { provider, record, declared, desired, observed } = await tellMeanwhile(
+  const { provider, record, declared, desired, observed } = await withProgressReport(
     () => look(cluster, before, pass),
-    async () => (before ? tellNow(stillLooking(before, began)) : undefined),
-    TOLD_AFTER_MS.look,
+    async () => (before ? tellNow(statusWhileObserving(before, began)) : undefined),
+    PROGRESS_AFTER_MS.look,
     clock,
   );
   const facts = factsFor(cluster, pass, observed.now, before);
@@ -83,11 +87,12 @@ export async function reconcile(cluster: ClusterName, pass: Pass, planner: Plann
     const now = record.ok ? record.value : null;
     await tellNow(makeStatus({ ...known, before: told, forecast, failed: [], record: now, nextLookAt: clock.now() }));
   }
-  const results = plan.batch.length === 0 ? [] : await tellMeanwhile(begin, tellBatch, TOLD_AFTER_MS.batch, clock);
+  const results =
+    plan.batch.length === 0 ? [] : await withProgressReport(begin, tellBatch, PROGRESS_AFTER_MS.batch, clock);
 
   const failed = results.flatMap(({ step, result }) => (result.ok ? [] : [{ step, problem: result.problem }]));
   const done = results.flatMap(({ step, result }) => (result.ok ? [step] : []));
-  const visit = nextVisit(plan, observed, failed, before, results.length);
+  const visit = scheduleNextReconcile(plan, observed, failed, before, results.length);
   const delayMs = delayOf(visit, pass.retryMs);
   const left = recordAfter(observed, results);
   if (record.ok) pass.noteRecord(left);
@@ -99,8 +104,8 @@ export async function reconcile(cluster: ClusterName, pass: Pass, planner: Plann
   const forgotten = declared.kind === 'absent' && before === null && !(record.ok && record.value);
   if (forgotten) return visit;
   const unwritten = await writeStatus(cluster, after, told, pass);
-  tellPass(sink, before, after, { plan, results, author });
-  return unwritten === null ? visit : untold(visit, unwritten);
+  emitReconcileEvents(sink, before, after, { plan, results, author });
+  return unwritten === null ? visit : afterFailedStatusWrite(visit, unwritten);
 }
 
 /** Returns the error message, or null if the status was written. */
@@ -108,7 +113,7 @@ async function writeStatus(
   cluster: ClusterName,
   after: StatusFile,
   before: StatusFile | null,
-  { statuses, failpoint, sink, signal }: Pass,
+  { statuses, failpoint, sink, signal }: Reconciliation,
 ): Promise<string | null> {
   failpoint('write-status:before');
   try {
@@ -124,22 +129,22 @@ async function writeStatus(
 }
 
 /**
- * Minimum requeue delay after a failed status write. `nextVisit` detects repeats by comparing with the previous status,
+ * Minimum requeue delay after a failed status write. `scheduleNextReconcile` detects repeats by comparing with the previous status,
  * so the loop would otherwise spin.
  */
-const UNTOLD_MS = 1_000;
+const STATUS_WRITE_RETRY_MS = 1_000;
 
 /**
  * Adjusts the outcome after a failed status write. A changing cluster continues, and a settled cluster is retried with
  * backoff.
  */
-function untold(visit: Outcome, why: string): Outcome {
+function afterFailedStatusWrite(visit: Outcome, why: string): Outcome {
   const rest = visit.rest && { ok: false, because: `its status could not be written: ${why}` };
   if (visit.nextMs === null) return { nextMs: null, failed: true, rest };
-  return { ...visit, nextMs: Math.max(visit.nextMs, UNTOLD_MS), rest };
+  return { ...visit, nextMs: Math.max(visit.nextMs, STATUS_WRITE_RETRY_MS), rest };
 }
 
-function factsFor(cluster: ClusterName, pass: Pass, now: number, before: StatusFile | null): PlanFacts {
+function factsFor(cluster: ClusterName, pass: Reconciliation, now: number, before: StatusFile | null): PlanFacts {
   return {
     owner: pass.owner,
     term: pass.term,
@@ -149,8 +154,8 @@ function factsFor(cluster: ClusterName, pass: Pass, now: number, before: StatusF
     listedAt: pass.listedAt,
     deletionsLastHour: pass.ledger.countOthers(cluster, now),
     maxDeletions: pass.maxDeletions,
-    silentSince: silentFor(before, pass),
-    announced: { graceMs: pass.deletionGraceMs, deletesAt: announcedFor(before, pass.term, now) },
+    silentSince: unreachableSinceOf(before, pass),
+    announced: { graceMs: pass.deletionGraceMs, deletesAt: announcedDeletionTime(before, pass.term, now) },
   };
 }
 
@@ -158,7 +163,7 @@ function factsFor(cluster: ClusterName, pass: Pass, now: number, before: StatusF
  * Returns the time since which every observation has failed. Time before this term does not count, because after a
  * power outage the managers need time to elect a leader.
  */
-function silentFor(before: StatusFile | null, { leadsSince = 0 }: Pass): number | null {
+function unreachableSinceOf(before: StatusFile | null, { leadsSince = 0 }: Reconciliation): number | null {
   return before?.status.staleSince ? Math.max(fromIsoTime(before.status.staleSince), leadsSince) : null;
 }
 
@@ -166,7 +171,7 @@ function silentFor(before: StatusFile | null, { leadsSince = 0 }: Pass): number 
  * Ignores a deadline that passed while no controller was running: an operator may have stopped the controller to save
  * the cluster.
  */
-function announcedFor(before: StatusFile | null, term: number, now: number): number | null {
+function announcedDeletionTime(before: StatusFile | null, term: number, now: number): number | null {
   if (!before?.status.deletesAt) return null;
   const at = fromIsoTime(before.status.deletesAt);
   return at > now || before.status.controller?.term === term ? at : null;
@@ -181,7 +186,7 @@ function claimDeletion(
   declared: Declared,
   observed: Observed,
   facts: PlanFacts,
-  pass: Pass,
+  pass: Reconciliation,
 ): Plan {
   const plan = planned(declared, observed, facts);
   const marks = plan.batch.some(
@@ -199,7 +204,7 @@ function effectsOf(
   observed: Observed,
   desired: Desired,
   provider: Provider,
-  pass: Pass,
+  pass: Reconciliation,
 ): Parameters<typeof execute>[1] {
   const record = observed.record.ok ? observed.record.value : null;
   const { spec, source } = desired;
@@ -207,7 +212,7 @@ function effectsOf(
     images: record?.images ?? {},
     swarm: record?.swarmId ?? null,
     isGoing: record?.deletion != null,
-    lost: record ? lostIn(record) : [],
+    lost: record ? lostManagersIn(record) : [],
   };
   return {
     ref: { cluster: observed.cluster, spec, path: source.path, term: pass.term, ...known },

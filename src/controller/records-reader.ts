@@ -2,7 +2,7 @@ import type { ClusterName } from '../model/ids.ts';
 import { describeProblem } from '../model/problem.ts';
 import type { ClusterRecord } from '../model/record.ts';
 import type { Provider } from '../providers/provider.ts';
-import type { RecordsView } from './loop/knowledge.ts';
+import type { RecordsView } from './loop/leader-cache.ts';
 
 /**
  * Reads the records of every provider. Errors from a provider that no cluster needs are ignored (e.g. this host has no

@@ -1,4 +1,4 @@
-import { dialImagined } from './imagined-swarm.ts';
+import { dialFakeManager } from './fake-manager.ts';
 import { type ManagerSocket, openManagerSocket } from './manager-socket.ts';
 
 /**
@@ -8,7 +8,7 @@ import { type ManagerSocket, openManagerSocket } from './manager-socket.ts';
  */
 export const openEmptySwarm = (signal: AbortSignal, onService?: (spec: unknown) => void): Promise<ManagerSocket> =>
   openManagerSocket(
-    dialImagined(({ method, kind, name, filter, body }) => {
+    dialFakeManager(({ method, kind, name, filter, body }) => {
       if (method === 'POST' && kind === 'services') onService?.(body);
       if (method === 'POST') return [201, { ID: 'new', Id: 'new' }];
       // The client looks up external networks by name, as well as the secrets and configs that it would create.

@@ -11,9 +11,9 @@ import { withLimit } from '../base/limit.ts';
  * `SwapBytes` and `MemorySwappiness` on every update. The lowest is that of Docker 20.10, because skep needs
  * `CgroupnsMode` and swarm jobs.
  */
-export const OUR_API = { lowest: '1.41', highest: '1.52' } as const;
+export const SUPPORTED_API = { lowest: '1.41', highest: '1.52' } as const;
 /** Reads and small writes take 2–50 ms. The rest is headroom for a busy machine. */
-const DEFAULT_LIMIT_MS = 5_000;
+const DEFAULT_TIMEOUT_MS = 5_000;
 export interface EngineCall {
   readonly method: 'GET' | 'POST' | 'PUT' | 'DELETE' | 'HEAD';
   /** Starts with `/` and has no version prefix. The caller must percent-encode external names. */
@@ -26,7 +26,7 @@ export interface EngineCall {
 }
 
 /**
- * A Docker engine, reached over the connections that `connect` opens. Rejects with `EngineError`, `NoAnswerInTime` or a
+ * A Docker engine, reached over the connections that `connect` opens. Rejects with `EngineError`, `RequestTimeoutError` or a
  * socket's error.
  */
 export interface Engine {
@@ -61,7 +61,7 @@ export interface EngineOptions {
   readonly limitMs?: number;
 }
 
-export function createEngine({ clock, connect, keep, limitMs = DEFAULT_LIMIT_MS }: EngineOptions): Engine {
+export function createEngine({ clock, connect, keep, limitMs = DEFAULT_TIMEOUT_MS }: EngineOptions): Engine {
   const closed = new AbortController();
   setMaxListeners(0, closed.signal); // one listener for each connection
   const agents = [
@@ -165,7 +165,7 @@ async function ping(docker: Docker, signal: AbortSignal): Promise<string> {
   const answer = await dial<IncomingMessage>(docker, { method: 'GET', path: '/_ping' }, { isStream: true }, '', signal);
   answer.resume();
   const theirs = answer.headers['api-version'];
-  return typeof theirs === 'string' && isOlderApi(theirs, OUR_API.highest) ? theirs : OUR_API.highest;
+  return typeof theirs === 'string' && isOlderApi(theirs, SUPPORTED_API.highest) ? theirs : SUPPORTED_API.highest;
 }
 
 /** All versions are 1.x. */

@@ -1,4 +1,4 @@
-import { unless } from './containers.ts';
+import { ignoreStatus } from './containers.ts';
 import type { Engine } from './engine.ts';
 
 export interface LabelledVolume {
@@ -45,15 +45,15 @@ export async function claimVolume(
 async function labelVolume(engine: Engine, Name: string, Labels: Labels, signal: AbortSignal): Promise<LabelledVolume> {
   const body = { Name, Labels };
   const made = await engine.call<LabelledVolume>({ method: 'POST', path: '/volumes/create', body }, signal);
-  if (saysSomething(made)) return made;
+  if (hasAnyLabel(made)) return made;
   const other = await labelVolume(engine, Name.replace(/\d+$/, '0$&'), Labels, signal);
   await removeVolume(engine, Name, signal);
   return other;
 }
 
-export const saysSomething = ({ Labels }: Pick<LabelledVolume, 'Labels'>): boolean =>
+export const hasAnyLabel = ({ Labels }: Pick<LabelledVolume, 'Labels'>): boolean =>
   Object.keys(Labels ?? {}).length > 0;
 
 export async function removeVolume(engine: Engine, name: string, signal: AbortSignal): Promise<void> {
-  await engine.call({ method: 'DELETE', path: `/volumes/${name}` }, signal).catch(unless(404));
+  await engine.call({ method: 'DELETE', path: `/volumes/${name}` }, signal).catch(ignoreStatus(404));
 }

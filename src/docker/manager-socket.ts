@@ -42,7 +42,7 @@ export async function openManagerSocket(
     sockets.add(socket);
     socket.on('close', () => sockets.delete(socket));
     socket.on('error', () => socket.destroy());
-    carry(socket, dial, options, both).catch(() => socket.destroy());
+    proxyConnection(socket, dial, options, both).catch(() => socket.destroy());
   });
   async function close(): Promise<void> {
     over.abort();
@@ -63,7 +63,7 @@ export async function openManagerSocket(
   return { path, close };
 }
 
-async function carry(socket: Socket, dial: Dial, options: SocketOptions, signal: AbortSignal): Promise<void> {
+async function proxyConnection(socket: Socket, dial: Dial, options: SocketOptions, signal: AbortSignal): Promise<void> {
   const { trouble = 'no manager can be reached', onRequest, onLost } = options;
   const answer = await dial(signal);
   if (!answer.ok) return refuse(socket, `${trouble}: ${describeProblem(answer.problem)}`);

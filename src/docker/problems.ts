@@ -1,6 +1,6 @@
-import { NoAnswerInTime } from '../base/limit.ts';
+import { RequestTimeoutError } from '../base/limit.ts';
 import { fail, ok, type Result } from '../base/result.ts';
-import { END_LIVE_RESTORE } from '../model/commands.ts';
+import { DISABLE_LIVE_RESTORE } from '../model/commands.ts';
 import type { Problem } from '../model/problem.ts';
 import { EngineError } from './engine.ts';
 import { NotReached } from './not-reached.ts';
@@ -8,13 +8,13 @@ import { NotReached } from './not-reached.ts';
 /** Maximum characters of Docker's message to retain, enough for one line. */
 const DETAIL_LIMIT = 300;
 /** How many of those come from the start of a longer message. The rest come from the end, which has the cause. */
-const HEAD = 100;
+const DETAIL_HEAD_LENGTH = 100;
 
 /**
  * Runs `fn` and returns engine errors as values. Rejects only if `signal` aborts, or on a bug.
  * @param what describes the request and its machine, for messages
  */
-export async function answer<T>(
+export async function tryEngineCall<T>(
   what: string,
   signal: AbortSignal,
   fn: () => Promise<T>,
@@ -33,15 +33,15 @@ export async function answer<T>(
  * errors.
  */
 export function toProblem(error: unknown, what: string): Problem {
-  if (error instanceof NoAnswerInTime) return { kind: 'unreachable', what, detail: error.message };
-  if (error instanceof EngineError) return fromAnswer(error, what);
+  if (error instanceof RequestTimeoutError) return { kind: 'unreachable', what, detail: error.message };
+  if (error instanceof EngineError) return problemFromResponse(error, what);
   if (error instanceof NotReached)
     return { kind: 'unreachable', what, detail: oneLine(error.message), silence: error.silence };
-  if (isOfTheConnection(error)) return { kind: 'unreachable', what, detail: oneLine(error.message) };
+  if (isConnectionError(error)) return { kind: 'unreachable', what, detail: oneLine(error.message) };
   throw error;
 }
 
-function fromAnswer(error: EngineError, what: string): Problem {
+function problemFromResponse(error: EngineError, what: string): Problem {
   const detail = oneLine(error.message);
   switch (error.status) {
     case 404:
@@ -60,60 +60,61 @@ function fromAnswer(error: EngineError, what: string): Problem {
       return { kind: 'throttled', retryAfterMs: 60_000 };
   }
   // The following errors all have status 500 or 503, so only the message distinguishes them.
-  if (says(error, 'update out of sequence')) return { kind: 'conflict', what };
+  if (engineErrorIncludes(error, 'update out of sequence')) return { kind: 'conflict', what };
   // moby, daemon/cluster/errors.go: the errNoQuorum-like message of `convertRaftError`. During an election, requests
   // fail after 20 s with gRPC's own message (seen on 20.10 and 28.5).
-  if (says(error, 'does not have a leader') || says(error, 'context deadline exceeded'))
+  if (engineErrorIncludes(error, 'does not have a leader') || engineErrorIncludes(error, 'context deadline exceeded'))
     return { kind: 'no-leader', detail };
   // Go's syscall.ENOSPC.
-  if (says(error, 'no space left on device')) return { kind: 'no-capacity', what: detail };
+  if (engineErrorIncludes(error, 'no space left on device')) return { kind: 'no-capacity', what: detail };
   // moby, daemon/config: IsSwarmCompatible. A 500.
-  if (says(error, 'live-restore')) {
+  if (engineErrorIncludes(error, 'live-restore')) {
     return {
       kind: 'refused',
       field: null,
-      detail: `live-restore is on at ${what}, and a swarm does not allow it: ${END_LIVE_RESTORE}`,
+      detail: `live-restore is on at ${what}, and a swarm does not allow it: ${DISABLE_LIVE_RESTORE}`,
     };
   }
   return { kind: 'unreachable', what, detail, isAnswer: true };
 }
 
-const says = (error: unknown, words: string): boolean => error instanceof EngineError && error.message.includes(words);
+const engineErrorIncludes = (error: unknown, words: string): boolean =>
+  error instanceof EngineError && error.message.includes(words);
 
 /** moby, daemon/cluster/errors.go: errSwarmExists, a 503: "This node is already part of a swarm." */
-export const isAlreadyInSwarm = (error: unknown): boolean => says(error, 'already part of a swarm');
+export const isAlreadyInSwarm = (error: unknown): boolean => engineErrorIncludes(error, 'already part of a swarm');
 
 /** moby, daemon/cluster/errors.go: errNoSwarm, a 503: "This node is not part of a swarm". */
-export const isNotInSwarm = (error: unknown): boolean => says(error, 'not part of a swarm');
+export const isNotInSwarm = (error: unknown): boolean => engineErrorIncludes(error, 'not part of a swarm');
 
 /**
  * moby, daemon/cluster/cluster.go: errNoManager from an engine that is not in a swarm, a 503: "This node is not a swarm
  * manager. Use "docker swarm init" …". For a worker or an unhealthy manager, the message continues differently.
  */
 export const isInNoSwarm = (error: unknown): boolean =>
-  isNotInSwarm(error) || says(error, 'not a swarm manager. Use "docker swarm init"');
+  isNotInSwarm(error) || engineErrorIncludes(error, 'not a swarm manager. Use "docker swarm init"');
 
 /**
  * libnetwork, ipams: ErrIPAlreadyAllocated, a 403 at start: "Address already in use". The capital A distinguishes it
  * from a port conflict.
  */
-export const isAddressTaken = (error: unknown): boolean => says(error, 'Address already in use');
+export const isAddressTaken = (error: unknown): boolean => engineErrorIncludes(error, 'Address already in use');
 
 /** libnetwork, portallocator and the kernel: "port is already allocated", "bind: address already in use". A 500. */
 export const isPortTaken = (error: unknown): boolean => error instanceof EngineError && PORT_TAKEN.test(error.message);
 export const PORT_TAKEN = /port is already allocated|address already in use/;
 
 /** libnetwork, ipam: "Pool overlaps with other one on this address space". A 403, or a 500 in older versions. */
-export const isSubnetTaken = (error: unknown): boolean => says(error, 'overlaps with other one');
+export const isSubnetTaken = (error: unknown): boolean => engineErrorIncludes(error, 'overlaps with other one');
 
 /** libnetwork, network.go: ActiveEndpointsError, a 403: "network X id Y has active endpoints". */
-export const hasActiveEndpoints = (error: unknown): boolean => says(error, 'has active endpoints');
+export const hasActiveEndpoints = (error: unknown): boolean => engineErrorIncludes(error, 'has active endpoints');
 
 /**
  * Linux's EPERM, which runc reports when a container requests more privileges than its engine has: "operation not
  * permitted". A 400 or 500.
  */
-export const isForbidden = (error: unknown): boolean => says(error, 'operation not permitted');
+export const isForbidden = (error: unknown): boolean => engineErrorIncludes(error, 'operation not permitted');
 
 export const isStatus = (error: unknown, ...statuses: readonly number[]): boolean =>
   error instanceof EngineError && statuses.includes(error.status);
@@ -125,13 +126,15 @@ export function oneLine(text: string): string {
     .replace(/\s+/g, ' ')
     .replace(/^ ?rpc error: code = \w+ desc = /, '')
     .trim();
-  return line.length <= DETAIL_LIMIT ? line : `${line.slice(0, HEAD)} … ${line.slice(HEAD + 3 - DETAIL_LIMIT)}`;
+  return line.length <= DETAIL_LIMIT
+    ? line
+    : `${line.slice(0, DETAIL_HEAD_LENGTH)} … ${line.slice(DETAIL_HEAD_LENGTH + 3 - DETAIL_LIMIT)}`;
 }
 
 /**
  * Socket errors have a code (ECONNREFUSED, HPE_INVALID_…), but an exec stream's error has only the command's message.
  */
-function isOfTheConnection(error: unknown): error is Error {
+function isConnectionError(error: unknown): error is Error {
   return (
     error instanceof Error &&
     !(error instanceof TypeError || error instanceof RangeError || error instanceof SyntaxError)

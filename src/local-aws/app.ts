@@ -10,7 +10,7 @@ import type { JsonMap } from './template/json.ts';
 /** A service's wire protocol. `ec2` is the query protocol with a different response envelope. */
 type Protocol = 'query' | 'ec2' | 'json';
 
-export interface Served {
+export interface RegisteredService {
   readonly protocol: Protocol;
   readonly service: Service;
 }
@@ -30,7 +30,7 @@ const JSON_TYPE = 'application/x-amz-json-1.1';
  * @param report reports unexpected errors
  */
 export function createRegionApp(
-  services: Readonly<Record<string, Served>>,
+  services: Readonly<Record<string, RegisteredService>>,
   random: Random,
   report: (error: unknown) => void,
 ): Hono {
@@ -50,24 +50,24 @@ export function createRegionApp(
     try {
       if (!scope) throw new ServiceError('MissingAuthenticationToken', 'The request is not signed.');
       if (!served) throw new ServiceError('InvalidAction', `There is no ${scope.service} here.`);
-      const { action, input } = protocol === 'json' ? readJson(target ?? '', body) : readForm(body);
+      const { action, input } = protocol === 'json' ? parseJsonRequest(target ?? '', body) : parseQueryRequest(body);
       const act = Object.hasOwn(served.service, action) ? served.service[action] : undefined;
       if (!act) throw new ServiceError('InvalidAction', `${scope.service} has no ${action} here.`);
-      return answered(protocol, action, await act(input, scope.caller, req.raw.signal), id);
+      return successResponse(protocol, action, await act(input, scope.caller, req.raw.signal), id);
     } catch (error) {
       if (!(error instanceof ServiceError)) throw error;
-      return refused(protocol, error, id);
+      return errorResponse(protocol, error, id);
     }
   });
   return app;
 }
 
-function readForm(body: string): ParsedRequest {
+function parseQueryRequest(body: string): ParsedRequest {
   const { Action, Version: _, ...input } = readQuery(body);
   return { action: String(Action ?? ''), input };
 }
 
-function readJson(target: string, body: string): ParsedRequest {
+function parseJsonRequest(target: string, body: string): ParsedRequest {
   try {
     return { action: target.split('.')[1] ?? '', input: JSON.parse(body || '{}') };
   } catch {
@@ -75,7 +75,7 @@ function readJson(target: string, body: string): ParsedRequest {
   }
 }
 
-function answered(protocol: Protocol, action: string, output: OutputMap, id: string): Response {
+function successResponse(protocol: Protocol, action: string, output: OutputMap, id: string): Response {
   if (protocol === 'json') return respond(200, JSON_TYPE, JSON.stringify(output));
   const inner =
     protocol === 'ec2'
@@ -84,7 +84,7 @@ function answered(protocol: Protocol, action: string, output: OutputMap, id: str
   return respond(200, 'text/xml', `<${action}Response>${inner}</${action}Response>`);
 }
 
-function refused(protocol: Protocol, { code, message, status, details }: ServiceError, id: string): Response {
+function errorResponse(protocol: Protocol, { code, message, status, details }: ServiceError, id: string): Response {
   if (protocol === 'json') return respond(status, JSON_TYPE, JSON.stringify({ __type: code, message, ...details }));
   const said = { Code: code, Message: message };
   const text =

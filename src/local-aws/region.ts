@@ -7,13 +7,13 @@ import { withLimit } from '../base/limit.ts';
 import type { Random } from '../base/random.ts';
 import { decodeText } from '../base/text-file.ts';
 import type { Engine } from '../docker/engine.ts';
-import { createRegionApp, type Served } from './app.ts';
+import { createRegionApp, type RegisteredService } from './app.ts';
 import { keyOf } from './protocol/caller.ts';
 import type { Caller } from './protocol/service.ts';
 import { openGroups } from './services/autoscaling/open-groups.ts';
-import { functionMakers } from './services/cloudformation/custom/ask-function.ts';
 import { missingPrograms } from './services/cloudformation/custom/find-program.ts';
 import { customHandlers } from './services/cloudformation/custom/handler.ts';
+import { functionProviders } from './services/cloudformation/custom/invoke-function.ts';
 import { openRecords, ownersOf } from './services/cloudformation/records.ts';
 import type { Fetch } from './services/cloudformation/requests.ts';
 import { openStacks } from './services/cloudformation/stacks.ts';
@@ -23,8 +23,8 @@ import { createTableStore } from './services/dynamodb/table-store.ts';
 import { instanceHandlers } from './services/ec2/instance-handler.ts';
 import { createInstances } from './services/ec2/instances.ts';
 import { networkHandlers } from './services/ec2/networks.ts';
-import { namesOf } from './services/ec2/signals.ts';
-import { FOUND_MS } from './services/ec2/start-again.ts';
+import { REDISCOVERY_TIMEOUT_MS } from './services/ec2/restart-after-reboot.ts';
+import { signalAddressesOf } from './services/ec2/signals.ts';
 import { createAttachVolume, volumeHandlers } from './services/ec2/volumes.ts';
 import { waitConditionHandlers } from './services/ec2/wait-conditions.ts';
 import { openBalancers } from './services/elb/balancers.ts';
@@ -32,7 +32,7 @@ import { createFunctions } from './services/lambda/functions.ts';
 import { openObjects } from './services/s3.ts';
 import { createParameterService, parameterHandlers } from './services/ssm.ts';
 import { createIdentityService } from './services/sts.ts';
-import { idOf, type Store } from './store.ts';
+import { persistentIdOf, type Store } from './store.ts';
 import type { ResourceHandlers } from './template/handler.ts';
 import { taggedImage } from './template/image-tags.ts';
 import type { StackResource } from './template/stack.ts';
@@ -71,7 +71,7 @@ export function openRegion(options: RegionOptions): Region {
   setMaxListeners(0, closing.signal); // each instance adds several listeners
   const instances = createInstances({
     ...options,
-    owner: idOf('name', store, random),
+    owner: persistentIdOf('name', store, random),
     closed: closing.signal,
     imageOf: (image, resource) => taggedImage(image, tagsOf(resource)) ?? options.imageOf(image),
     answer: (request) => guestApp.fetch(request),
@@ -126,7 +126,7 @@ export function openRegion(options: RegionOptions): Region {
       keyOf,
       templateOf: (context) => recordsOf(context).find(context.stackId)?.wanted.url ?? null,
       api: () => app,
-      functionOf: functionMakers({ functions, resourcesIn, findIn, logs: options.logs }),
+      functionOf: functionProviders({ functions, resourcesIn, findIn, logs: options.logs }),
     }),
   };
   const stacks = openStacks({
@@ -136,11 +136,11 @@ export function openRegion(options: RegionOptions): Region {
     missing: missingPrograms,
     signal(context, resource, UniqueId, isGood) {
       const Status = isGood ? 'SUCCESS' : 'FAILURE';
-      for (const to of namesOf(context, resource))
+      for (const to of signalAddressesOf(context, resource))
         instances.signals.hear(UniqueId, to, JSON.stringify({ Status, UniqueId }));
     },
   });
-  const services: Readonly<Record<string, Served>> = {
+  const services: Readonly<Record<string, RegisteredService>> = {
     dynamodb: { protocol: 'json', service: createTableService(tables, clock) },
     ssm: { protocol: 'json', service: createParameterService(store, clock) },
     sts: { protocol: 'query', service: createIdentityService(clock.now) },
@@ -149,7 +149,7 @@ export function openRegion(options: RegionOptions): Region {
     elasticloadbalancing: { protocol: 'query', service: balancers.service },
   };
   function appWith(fetch: Fetch): Hono {
-    const cloudformation: Served = { protocol: 'query', service: stacks.serviceWith(fetch) };
+    const cloudformation: RegisteredService = { protocol: 'query', service: stacks.serviceWith(fetch) };
     return createRegionApp({ ...services, cloudformation }, random, options.report).route('/', objects.app);
   }
   const app = appWith(async (url) => (await readFromFile(url)) ?? objects.read(url));
@@ -159,7 +159,7 @@ export function openRegion(options: RegionOptions): Region {
     app,
     async close() {
       // Even the shortest command waits for the restart of instances that stopped with the host.
-      const found = withLimit(clock, FOUND_MS, closing.signal, () => instances.found).catch(() => {});
+      const found = withLimit(clock, REDISCOVERY_TIMEOUT_MS, closing.signal, () => instances.found).catch(() => {});
       await stacks.close();
       await functions.close();
       await groups.close();

@@ -26,9 +26,9 @@ export interface Store {
   close(): void;
 }
 
-const TABLE = `CREATE TABLE IF NOT EXISTS documents (
+const CREATE_TABLE_SQL = `CREATE TABLE IF NOT EXISTS documents (
   kind TEXT, account TEXT, region TEXT, id TEXT, document TEXT NOT NULL, PRIMARY KEY (kind, account, region, id)) WITHOUT ROWID`;
-const OF = 'kind = ? AND account = ? AND region = ?';
+const COLLECTION_FILTER = 'kind = ? AND account = ? AND region = ?';
 
 /**
  * Opens the database, or creates it readable only by this user, because parameters may be secret. Returns null if
@@ -43,7 +43,7 @@ export function openStore(path: string): Store | null {
     // Commits do not wait for fsync, so a power failure may lose the latest writes.
     db.pragma('journal_mode = WAL');
     db.pragma('synchronous = NORMAL');
-    db.exec(TABLE);
+    db.exec(CREATE_TABLE_SQL);
     // The first write acquires the exclusive lock, which is held until the database is closed.
     db.pragma('user_version = 1');
   } catch (error) {
@@ -51,11 +51,11 @@ export function openStore(path: string): Store | null {
     if (error instanceof Database.SqliteError && error.code.startsWith('SQLITE_BUSY')) return null;
     throw error;
   }
-  const get = db.prepare(`SELECT document FROM documents WHERE ${OF} AND id = ?`).pluck();
+  const get = db.prepare(`SELECT document FROM documents WHERE ${COLLECTION_FILTER} AND id = ?`).pluck();
   const put = db.prepare('INSERT OR REPLACE INTO documents VALUES (?, ?, ?, ?, ?)');
-  const remove = db.prepare(`DELETE FROM documents WHERE ${OF} AND id = ?`);
-  const clear = db.prepare(`DELETE FROM documents WHERE ${OF}`);
-  const list = db.prepare(`SELECT document FROM documents WHERE ${OF} ORDER BY id`).pluck();
+  const remove = db.prepare(`DELETE FROM documents WHERE ${COLLECTION_FILTER} AND id = ?`);
+  const clear = db.prepare(`DELETE FROM documents WHERE ${COLLECTION_FILTER}`);
+  const list = db.prepare(`SELECT document FROM documents WHERE ${COLLECTION_FILTER} ORDER BY id`).pluck();
   const owners = db.prepare('SELECT DISTINCT account, region FROM documents WHERE kind = ?');
   return {
     collection<T>(kind: string, { account, region }: Caller): Collection<T> {
@@ -79,7 +79,7 @@ export function openStore(path: string): Store | null {
 }
 
 /** Returns a random ID that is generated on first use and then persisted. */
-export function idOf(what: string, store: Store, random: Random): string {
+export function persistentIdOf(what: string, store: Store, random: Random): string {
   const collection = store.collection<string>(what, { account: '', region: '' });
   const id = collection.get('') ?? random.id(12);
   collection.put('', id);

@@ -5,7 +5,7 @@ import { Refusal } from '../cli/exit.ts';
 export const ACCESS_KEY = 'skep';
 
 /** Creates a client for a region's CloudFormation API. */
-export const askBy =
+export const cloudFormationCaller =
   (send: (request: RequestInit) => Promise<Response>, region: string): Region['ask'] =>
   async (action, input) => {
     const scope = `${ACCESS_KEY}/20260101/${region}/cloudformation/aws4_request`;

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import type { TableFiles } from '../providers/aws/table/files.ts';
-import { type TextStore, textsIn } from '../providers/remote/host-store.ts';
+import { createDirectoryStore, type TextStore } from '../providers/remote/host-store.ts';
 import type { ProviderNeeds } from './provider-needs.ts';
 
 /** `hosts` and `cloud` store each provider's connection details. `orders` stores the machines requested from clouds. */
@@ -11,7 +11,7 @@ export async function openHostTexts(
   { state, stateTable, owner, ...needs }: ProviderNeeds,
   folder: Folder = 'hosts',
 ): Promise<TextStore> {
-  if (stateTable === undefined) return textsIn(join(state, folder));
+  if (stateTable === undefined) return createDirectoryStore(join(state, folder));
   const { openTableState } = await import('./table-state.ts');
   const { files, close } = openTableState(stateTable, owner, needs);
   return textsInTable(files, close, folder);

@@ -7,7 +7,7 @@ import { createBackupListings } from '../controller/backup-listings.ts';
 import { createBackupStores } from '../controller/backup-stores.ts';
 import { type ControllerEnd, runController } from '../controller/loop/controller.ts';
 import { realFiles } from '../controller/loop/file-access.ts';
-import { gitAge } from '../controller/loop/git-age.ts';
+import { gitAncestry } from '../controller/loop/git-ancestry.ts';
 import { gitAuthor } from '../controller/loop/git-author.ts';
 import type { LeaseTimes } from '../controller/loop/lease-times.ts';
 import { createParser } from '../controller/loop/parse-worker.ts';
@@ -16,8 +16,8 @@ import { watchFiles } from '../controller/loop/watch-files.ts';
 import { reconcile } from '../controller/reconcile.ts';
 import { createRecordsReader } from '../controller/records-reader.ts';
 import { createFollowedImages } from '../controller/stacks/registry/followed-images.ts';
-import { askTag } from '../controller/stacks/registry/registry-api.ts';
-import { createLogins, stampOfLogins } from '../controller/stacks/registry/registry-logins.ts';
+import { resolveTag } from '../controller/stacks/registry/registry-api.ts';
+import { createLogins, loginsFingerprint } from '../controller/stacks/registry/registry-logins.ts';
 import { createStacks } from '../controller/stacks/stacks.ts';
 import type { ProviderKind } from '../model/ids.ts';
 import type { Provider } from '../providers/provider.ts';
@@ -27,14 +27,14 @@ import { controllerId } from './owner.ts';
 import type { ProviderNeeds } from './provider-needs.ts';
 
 /** The parser thread is terminated if one file takes longer than this. */
-const PARSE_LIMIT_MS = 1_000;
+const PARSE_TIMEOUT_MS = 1_000;
 /**
  * Interval for listing the specs directory, because hints may be lost. It fits twice into the default deletion grace
  * period.
  */
 const RELIST_MS = 10_000;
 
-interface KeepNeeds extends Pick<ProviderNeeds, 'clock' | 'random' | 'failpoint'> {
+interface ManageClustersDeps extends Pick<ProviderNeeds, 'clock' | 'random' | 'failpoint'> {
   readonly version: string;
   readonly pid: number;
   readonly lease: LeaseTimes;
@@ -46,9 +46,9 @@ interface KeepNeeds extends Pick<ProviderNeeds, 'clock' | 'random' | 'failpoint'
 }
 
 /** Runs the controller with these providers and this state until it exits. */
-export async function keepClusters(
+export async function manageClusters(
   options: RunOptions,
-  { providers, kept, log, metrics, ...needs }: KeepNeeds,
+  { providers, kept, log, metrics, ...needs }: ManageClustersDeps,
   signal: AbortSignal,
 ): Promise<ControllerEnd> {
   const { paths, owner, maxDeletions } = options;
@@ -60,15 +60,15 @@ export async function keepClusters(
   const records = createRecordsReader(all, new Set(known));
   // Create the specs directory only if no cluster exists. After a lost mount, an empty directory would look as if all
   // specs were deleted. An unreachable provider may still have clusters.
-  const isFirst = known.length === 0 && (await keepsNothing(records, signal));
+  const isFirst = known.length === 0 && (await hasNoRecords(records, signal));
   const isDirectoryNew = isFirst && (await mkdir(paths.specs, { recursive: true })) !== undefined;
-  const parser = createParser({ timeoutMs: PARSE_LIMIT_MS, clock });
+  const parser = createParser({ timeoutMs: PARSE_TIMEOUT_MS, clock });
   const id = controllerId(pid, random.id(4));
   const writer = version.split('.').slice(0, 2).join('.');
-  const followed = createFollowedImages(askTag, createLogins(runProgram, process.env), {
+  const followed = createFollowedImages(resolveTag, createLogins(runProgram, process.env), {
     clock,
     random: random.next,
-    stampOfLogins: () => stampOfLogins(process.env),
+    stampOfLogins: () => loginsFingerprint(process.env),
   });
   const stacks = createStacks({ specs: paths.specs, env: process.env, run: runProgram, followed });
   const stores = createBackupStores({ specs: paths.specs, env: process.env, run: runProgram });
@@ -99,7 +99,7 @@ export async function keepClusters(
           directory: paths.specs,
           files: realFiles,
           parser,
-          ageOf: gitAge,
+          ageOf: gitAncestry,
           authorOf: gitAuthor,
           clock,
         }),
@@ -141,7 +141,7 @@ export async function keepClusters(
   }
 }
 
-async function keepsNothing(read: ReturnType<typeof createRecordsReader>, signal: AbortSignal): Promise<boolean> {
+async function hasNoRecords(read: ReturnType<typeof createRecordsReader>, signal: AbortSignal): Promise<boolean> {
   const { records, unreadable } = await read(signal);
   return records.length === 0 && unreadable.length === 0;
 }

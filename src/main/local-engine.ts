@@ -14,7 +14,7 @@ export interface PlaceNeeds extends Omit<ProviderNeeds, 'specs' | 'stateTable' |
 }
 
 /** The file in the state directory that records which engine hosts the clusters. */
-const noteIn = (state: string): string => join(state, 'docker-engine');
+const engineFileIn = (state: string): string => join(state, 'docker-engine');
 
 /**
  * Selects the engine for local clusters: DOCKER_HOST, else the engine that already hosts them, else the Docker CLI's
@@ -25,16 +25,16 @@ export async function findEngine(needs: PlaceNeeds, signal: AbortSignal): Promis
   const { variable, ownHost = DEFAULT_HOST } = needs;
   const place = clientEngine(variable, ownHost);
   if (variable('DOCKER_HOST')) return place;
-  const note = noteIn(needs.state);
+  const note = engineFileIn(needs.state);
   const noted = (await readFile(note, 'utf8').catch(() => '')).trim();
   if (noted !== '') return { host: noted, because: `its clusters are there, says ${note}` };
   // Earlier versions wrote no such file, and always used this engine.
-  if (place.host !== ownHost && (await keepsClusters(needs, ownHost, signal)))
+  if (place.host !== ownHost && (await engineHasClusters(needs, ownHost, signal)))
     return { host: ownHost, because: 'its clusters are there' };
   return place;
 }
 
-async function keepsClusters(needs: PlaceNeeds, dockerHost: string, signal: AbortSignal): Promise<boolean> {
+async function engineHasClusters(needs: PlaceNeeds, dockerHost: string, signal: AbortSignal): Promise<boolean> {
   const provider = createLocalProvider({ ...needs, dockerHost });
   try {
     const list = await provider.records.list(signal);
@@ -64,7 +64,7 @@ export function createLocal(needs: PlaceNeeds, log?: EventSink): Provider {
 
   async function note(host: string): Promise<void> {
     if (host === noted || needs.variable('DOCKER_HOST')) return;
-    const path = noteIn(needs.state);
+    const path = engineFileIn(needs.state);
     await (host === '' ? rm(path, { force: true }) : replaceFile(path, `${host}\n`));
     noted = host;
   }

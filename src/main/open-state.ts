@@ -1,14 +1,14 @@
 import { join } from 'node:path';
 import { EVENTS, type EventCode, type EventSink, levelsFrom } from '../base/events.ts';
 import type { RunOptions } from '../cli/context.ts';
-import { needSqlite } from '../cli/files/need-sqlite.ts';
+import { assertSqliteLoads } from '../cli/files/need-sqlite.ts';
 import type { ControllerOptions } from '../controller/loop/controller.ts';
 import { createHistory } from '../controller/store/history.ts';
-import { createInbox, type Inbox, isWaiting, leaveIntent } from '../controller/store/inbox.ts';
+import { createInbox, enqueueIntent, type Inbox, isWaiting } from '../controller/store/inbox.ts';
 import { readEvents } from '../controller/store/read-history.ts';
 import { createSqliteLease } from '../controller/store/sqlite-lease.ts';
 import { createStatusFiles, type StatusStore } from '../controller/store/status-files.ts';
-import type { WebNeeds } from '../web/needs.ts';
+import type { WebDependencies } from '../web/dependencies.ts';
 import type { TableStateNeeds } from './table-state.ts';
 
 /** The controller's own state: on this host next to the statuses, or in a table that several hosts share. */
@@ -19,7 +19,7 @@ export interface OpenState {
   readonly inbox: Inbox;
   readonly onStandby: () => void;
   /** The web UI's access to this state. */
-  readonly forWeb: Pick<WebNeeds, 'leave' | 'isWaiting' | 'events'>;
+  readonly forWeb: Pick<WebDependencies, 'leave' | 'isWaiting' | 'events'>;
   close(): Promise<void>;
 }
 
@@ -42,7 +42,7 @@ export async function openState(
     inbox: { ...createInbox('/', sink, shared.disk), directory: null },
     onStandby: () => void statuses.follow(),
     forWeb: {
-      leave: (pending) => leaveIntent('/', pending, shared.disk),
+      leave: (pending) => enqueueIntent('/', pending, shared.disk),
       isWaiting: (id) => isWaiting('/', id, shared.disk),
       async events({ level, after, ...query }) {
         const told = await shared.latest({ ...query, levels: levelsFrom(level) });
@@ -63,7 +63,7 @@ function openOnThisHost(
   { clock }: TableStateNeeds,
   sink: EventSink,
 ): OpenState {
-  needSqlite();
+  assertSqliteLoads();
   const lease = createSqliteLease(join(status, '_lease.sqlite'), owner);
   const history = createHistory(join(state, 'history.sqlite'), clock, sink);
   return {
@@ -73,7 +73,7 @@ function openOnThisHost(
     inbox: createInbox(state, sink),
     onStandby: () => {},
     forWeb: {
-      leave: (pending) => leaveIntent(state, pending),
+      leave: (pending) => enqueueIntent(state, pending),
       isWaiting: (id) => isWaiting(state, id),
       events: async ({ cluster, ...query }) =>
         readEvents(join(state, 'history.sqlite'), { ...query, ...(cluster !== null && { cluster }) }),

@@ -3,7 +3,7 @@ import { Socket } from 'node:net';
 import type { Output } from '../report/output.ts';
 
 /** Maximum bytes buffered for a slow reader, a few thousand lines. Further lines are dropped. */
-const WAITING_BYTES = 1 << 20;
+const MAX_BUFFERED_BYTES = 1 << 20;
 
 /**
  * Returns a line writer that never fails. A line is dropped if the disk is full or the pipe is closed, and the next
@@ -12,7 +12,7 @@ const WAITING_BYTES = 1 << 20;
 export function lossyLines(stream: NodeJS.WriteStream): (line: string) => void {
   stream.on('error', () => {});
   return (line) => {
-    if (stream.writableLength < WAITING_BYTES) stream.write(line);
+    if (stream.writableLength < MAX_BUFFERED_BYTES) stream.write(line);
   };
 }
 

@@ -4,7 +4,7 @@ import { type Identity, readIdentity, readTag } from '../agent/identity.ts';
 import { createMetadata, type Metadata } from '../agent/metadata.ts';
 import { createOwnNode } from '../agent/own-node.ts';
 import { createTermination } from '../agent/termination/termination.ts';
-import { together } from '../base/concurrency.ts';
+import { runTaskGroup } from '../base/concurrency.ts';
 import type { EventSink } from '../base/events.ts';
 import { ok, type Result } from '../base/result.ts';
 import type { AgentRunOptions } from '../cli/context.ts';
@@ -31,7 +31,7 @@ export interface AgentNeeds extends Pick<RunNeeds, 'clock' | 'random' | 'failpoi
 }
 
 /** Delay before retrying unresponsive instance metadata. Each read itself retries for 5 s. */
-const METADATA_AGAIN_MS = 5_000;
+const METADATA_RETRY_MS = 5_000;
 
 /** Auto Scaling sets this tag on its instances (Auto Scaling User Guide, "Tag Auto Scaling groups and instances"). */
 const GROUP_TAG = 'aws:autoscaling:groupName';
@@ -42,7 +42,7 @@ export async function runSkepAgent(options: AgentRunOptions, needs: AgentNeeds, 
   const { dockerHost, metadataEndpoint, clock, random, version, failpoint, times } = needs;
   const sink = createLogSink({ level: 'info', format: 'json', clock, write: needs.log, color: false });
   const metadata = createMetadata({ clock, endpoint: metadataEndpoint });
-  const who = await learnWho(metadata, needs, sink, signal);
+  const who = await waitForIdentity(metadata, needs, sink, signal);
   if (!who) return 0;
   const cluster = options.cluster as ClusterName;
   const machine = who.instanceId as MachineId;
@@ -64,7 +64,7 @@ export async function runSkepAgent(options: AgentRunOptions, needs: AgentNeeds, 
   const termination = createTermination({ ...common, metadata, findHook, look: node.look, engine: node.engine });
   const agent = { ...common, arn, address, hash, node, leaving: termination.leaving, failpoint, times };
   try {
-    await together(signal, (inner) => [runAgent(agent, inner), termination.run(inner)]);
+    await runTaskGroup(signal, (inner) => [runAgent(agent, inner), termination.run(inner)]);
     return 0;
   } finally {
     engine.close();
@@ -77,7 +77,7 @@ export async function runSkepAgent(options: AgentRunOptions, needs: AgentNeeds, 
  * Retries reading the instance identity, without which the agent cannot work. Returns null if the agent is stopped
  * first.
  */
-async function learnWho(
+async function waitForIdentity(
   metadata: Metadata,
   { clock }: AgentNeeds,
   sink: EventSink,
@@ -88,7 +88,7 @@ async function learnWho(
       const read = await readIdentity(metadata, signal);
       if (read.ok) return read.value;
       if (!isTold) sink.emit('SKP605', { what: describeProblem(read.problem) });
-      await clock.sleep(METADATA_AGAIN_MS, signal);
+      await clock.sleep(METADATA_RETRY_MS, signal);
     }
   } catch (error) {
     if (signal.aborted) return null;

@@ -3,17 +3,17 @@ import type { Clock } from '../base/clock.ts';
 import { describeError } from '../base/events.ts';
 import { type Server, serveOnLoopback } from '../base/loopback.ts';
 import type { Random } from '../base/random.ts';
-import type { RegionPlace } from '../cli/cloudformation/region.ts';
+import type { OpenRegionOptions } from '../cli/cloudformation/region.ts';
 import { replaceFile } from '../cli/edit/replace-file.ts';
 import { Refusal } from '../cli/exit.ts';
-import { needSqlite } from '../cli/files/need-sqlite.ts';
+import { assertSqliteLoads } from '../cli/files/need-sqlite.ts';
 import type { Engine } from '../docker/engine.ts';
 import { openRegion } from '../local-aws/region.ts';
 import { hasResources } from '../local-aws/services/cloudformation/records.ts';
 import { INSTANCE_IMAGE } from '../local-aws/services/ec2/images.ts';
-import { idOf, openStore, type Store } from '../local-aws/store.ts';
+import { openStore, persistentIdOf, type Store } from '../local-aws/store.ts';
 import { clientEngine } from '../providers/local/client-engine.ts';
-import { LEAST } from '../providers/local/doctor/node-trial.ts';
+import { MINIMAL_PRIVILEGES } from '../providers/local/doctor/node-trial.ts';
 import { createHostEngine, DEFAULT_HOST } from '../providers/local/host.ts';
 import { engineNeeds } from '../providers/local/machine-options.ts';
 
@@ -27,15 +27,15 @@ export interface RegionNeeds {
 }
 
 /** The file in which the process that serves a region records its URL. */
-export const addressFile = ({ directory }: RegionPlace): string => join(directory, 'address');
+export const addressFile = ({ directory }: OpenRegionOptions): string => join(directory, 'address');
 
 /** Opens the region and serves it on loopback. Returns null if another process has it open. */
 export async function holdRegion(
-  place: RegionPlace,
+  place: OpenRegionOptions,
   { variable, clock, random, log }: RegionNeeds,
   signal: AbortSignal,
 ): Promise<Server | null> {
-  needSqlite();
+  assertSqliteLoads();
   const store = openStore(join(place.directory, 'store.sqlite'));
   if (!store) return null;
   const { host } = clientEngine(variable, DEFAULT_HOST);
@@ -54,14 +54,14 @@ export async function holdRegion(
       random,
       imageOf,
       hostConfig: await engineNeeds(PRIVILEGED),
-      lesserConfig: await engineNeeds({ ...PRIVILEGED, ...LEAST }),
+      lesserConfig: await engineNeeds({ ...PRIVILEGED, ...MINIMAL_PRIVILEGES }),
       logs: join(place.directory, 'logs'),
       say: (text) => log(`${text}\n`),
       report: (error) => log(`${describeError(error)}\n`),
     });
     closers.push(region.close);
     // The secret is persistent, so that an address exported in a shell stays valid.
-    const secret = idOf('address', store, random);
+    const secret = persistentIdOf('address', store, random);
     const server = await serveOnLoopback(region.app, secret, place.port).catch((error: NodeJS.ErrnoException) => {
       throw error.code === 'EADDRINUSE' ? new Refusal(`Port ${place.port} is taken. Give another one: --port`) : error;
     });
@@ -75,7 +75,7 @@ export async function holdRegion(
 }
 
 /** On a different engine, all instances would appear to be missing and be recreated. */
-function expectSameEngine(store: Store, host: string, { directory }: RegionPlace): void {
+function expectSameEngine(store: Store, host: string, { directory }: OpenRegionOptions): void {
   const shelf = store.collection<string>('engine', { account: '', region: '' });
   const before = shelf.get('') ?? host;
   if (before !== host && hasResources(store))

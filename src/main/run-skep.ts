@@ -7,9 +7,9 @@ import { ignoreInGit } from '../cli/files/ignore-in-git.ts';
 import type { ControllerEnd } from '../controller/loop/controller.ts';
 import type { LeaseTimes } from '../controller/loop/lease-times.ts';
 import { createLogSink } from '../controller/store/log-sink.ts';
-import type { WebNeeds } from '../web/needs.ts';
+import type { WebDependencies } from '../web/dependencies.ts';
 import type { Web } from '../web/open-web.ts';
-import { keepClusters } from './keep-clusters.ts';
+import { manageClusters } from './keep-clusters.ts';
 import { openState } from './open-state.ts';
 import { lossyFile } from './outputs.ts';
 import type { ProviderNeeds } from './provider-needs.ts';
@@ -50,7 +50,7 @@ export async function runSkep(
   const web = metrics && (await serve(options, { ...needs, ...fleet, sink, metrics, ...kept.forWeb }));
   onPage(web?.link ?? null);
   try {
-    const end = await keepClusters(options, { ...needs, providers, kept, log, metrics }, signal);
+    const end = await manageClusters(options, { ...needs, providers, kept, log, metrics }, signal);
     if (options.once && end.kind === 'stopped') {
       needs.log('Interrupted before all clusters were reconciled.\n');
       return 1;
@@ -66,7 +66,7 @@ export async function runSkep(
 
 async function serve(
   { web, paths }: RunOptions,
-  { variable, ...needs }: Omit<WebNeeds, 'paths'> & Pick<RunNeeds, 'variable'>,
+  { variable, ...needs }: Omit<WebDependencies, 'paths'> & Pick<RunNeeds, 'variable'>,
 ): Promise<Web | null> {
   if (web === null) return null;
   const { openWeb } = await import('../web/open-web.ts');

@@ -17,7 +17,7 @@ export interface SharedStatuses extends StatusStore {
 const FOLLOW_MS = 5_000;
 const FOLDER = 'status';
 const HEARTBEAT = '_controller.json';
-const AT_ONCE = 16;
+const MAX_PARALLEL_WRITES = 16;
 const IS_STATUS = /^[a-z0-9_].*\.json$/;
 
 /**
@@ -69,7 +69,7 @@ export function createSharedStatuses(
    */
   async function claim(shared: ReadonlyMap<string, string>): Promise<void> {
     const quiet = [...shared].filter(([name]) => name !== HEARTBEAT);
-    await mapLimit(quiet, AT_ONCE, ([name, text]) => files.write(FOLDER, name, text, term));
+    await mapLimit(quiet, MAX_PARALLEL_WRITES, ([name, text]) => files.write(FOLDER, name, text, term));
   }
 
   return {

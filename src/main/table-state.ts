@@ -1,11 +1,11 @@
-import { type Clock, NO_LONGER } from '../base/clock.ts';
+import { type Clock, SLEEP_CANCELLED } from '../base/clock.ts';
 import { describeError, describeEvent, EVENTS, type EventSink } from '../base/events.ts';
 import type { Random } from '../base/random.ts';
 import type { SharedState } from '../cli/context.ts';
 import type { PlacedLease } from '../model/lease.ts';
 import { createDynamoDb } from '../providers/aws/dynamodb.ts';
 import { createTableFiles, type TableFiles } from '../providers/aws/table/files.ts';
-import { latestTold, tell } from '../providers/aws/table/history.ts';
+import { readLatestEvents, writeHistoryEvent } from '../providers/aws/table/history.ts';
 import { createTableLease } from '../providers/aws/table/lease.ts';
 import { createTable } from '../providers/aws/table/table.ts';
 import { createTableDisk } from './table-disk.ts';
@@ -25,9 +25,9 @@ export interface TableStateNeeds {
 }
 
 /** Maximum events queued while the table is unresponsive. Further events are dropped. */
-const WAITING = 500;
+const MAX_QUEUED_EVENTS = 500;
 /** How long an exiting process waits for its last events to be written. */
-const CLOSE_MS = 1_000;
+const FLUSH_TIMEOUT_MS = 1_000;
 
 /** Opens one owner's state in a table. */
 export function openTableState(name: string, owner: string, { clock, random, version }: TableStateNeeds): TableState {
@@ -48,14 +48,14 @@ export function openTableState(name: string, owner: string, { clock, random, ver
     },
     files,
     disk: createTableDisk(files),
-    latest: (query) => latestTold(table, owner, query),
+    latest: (query) => readLatestEvents(table, owner, query),
     history(onTrouble) {
       let waiting = 0;
       let isTroubled = false;
       return {
         emit(code, data = {}) {
           const { level } = EVENTS[code];
-          if (level === 'debug' || waiting >= WAITING) return;
+          if (level === 'debug' || waiting >= MAX_QUEUED_EVENTS) return;
           const event = {
             at: clock.now(),
             cluster: data.cluster ?? null,
@@ -65,7 +65,7 @@ export function openTableState(name: string, owner: string, { clock, random, ver
           };
           waiting++;
           told = told
-            .then(() => tell(table, owner, event, random.id(6)))
+            .then(() => writeHistoryEvent(table, owner, event, random.id(6)))
             .then(
               () => {
                 isTroubled = false;
@@ -83,8 +83,8 @@ export function openTableState(name: string, owner: string, { clock, random, ver
     },
     async close() {
       const over = new AbortController();
-      await Promise.race([told, clock.sleep(CLOSE_MS, over.signal).catch(() => {})]);
-      over.abort(NO_LONGER); // the timer would keep the process alive
+      await Promise.race([told, clock.sleep(FLUSH_TIMEOUT_MS, over.signal).catch(() => {})]);
+      over.abort(SLEEP_CANCELLED); // the timer would keep the process alive
       client.destroy();
       once.destroy();
     },

@@ -1,7 +1,7 @@
 import { SKEP } from './commands.ts';
 
 /** The owner and cluster named by the record in a swarm or on a server. */
-export interface Keeper {
+export interface ClusterOwnership {
   readonly owner: string;
   readonly cluster: string;
 }
@@ -10,12 +10,12 @@ export interface Keeper {
  * Remediation for a swarm or server that another owner manages. The owner ID is derived from paths, so a moved
  * directory or a second computer gives another owner. Two active controllers would undo each other's changes.
  */
-export const whoseItIs = ({ owner, cluster }: Keeper): string =>
-  `the skep of owner ${owner} keeps it as ${cluster}. ${ifYours(owner)}. To free it instead, run there: ${SKEP.release(cluster)}`;
+export const otherOwnerMessage = ({ owner, cluster }: ClusterOwnership): string =>
+  `the skep of owner ${owner} keeps it as ${cluster}. ${takeOwnershipHint(owner)}. To free it instead, run there: ${SKEP.release(cluster)}`;
 
 /** Remediation when another owner has a cluster with this name. `where` is a phrase such as "on this Docker engine". */
-export const nameTakenBy = ({ owner, cluster }: Keeper, where: string): string =>
-  `the skep of owner ${owner} keeps a cluster called ${cluster} ${where}. ${ifYours(owner)}. Otherwise give this cluster another name`;
+export const nameTakenBy = ({ owner, cluster }: ClusterOwnership, where: string): string =>
+  `the skep of owner ${owner} keeps a cluster called ${cluster} ${where}. ${takeOwnershipHint(owner)}. Otherwise give this cluster another name`;
 
-const ifYours = (owner: string): string =>
+const takeOwnershipHint = (owner: string): string =>
   `If that is yours, in another folder or on another computer: end that skep, and then run this one as ${SKEP.runAs(owner)}`;

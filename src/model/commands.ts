@@ -12,7 +12,7 @@ import { LABEL } from './swarm/labels.ts';
  */
 
 /** Quotes a word for the shell, since paths may contain spaces. */
-const typed = (word: string): string =>
+const quoteShellWord = (word: string): string =>
   /^[\w@%+=:,./…-]+$/.test(word) ? word : `'${word.replaceAll("'", String.raw`'\''`)}'`;
 
 const line = (...words: readonly (string | false | undefined)[]): string =>
@@ -30,7 +30,7 @@ export interface RecoverOptions {
 }
 
 const option = (name: string, value: string | null | undefined): string =>
-  value == null ? '' : `${name} ${typed(value)}`;
+  value == null ? '' : `${name} ${quoteShellWord(value)}`;
 
 /** skep commands, run on the controller's host. */
 export const SKEP = {
@@ -59,7 +59,7 @@ export const SKEP = {
   confirm: (cluster: string, change?: string) => line('skep confirm', cluster, option('--change', change)),
   connect: (cluster: string) => `skep connect ${cluster}`,
   /** @param from the spec file to copy */
-  create: (cluster: string, from: string) => `skep create ${cluster} --from ${typed(from)}`,
+  create: (cluster: string, from: string) => `skep create ${cluster} --from ${quoteShellWord(from)}`,
   /** @param command a Docker command, run on any reachable manager */
   docker: (cluster: string, command: string) => `skep docker ${cluster} -- ${command}`,
   doctor: (file?: string) => line('skep doctor', file),
@@ -98,7 +98,7 @@ export const SKEP = {
   runDemo: () => 'skep run --demo',
   /** Runs the pending work, then exits. */
   runOnce: () => 'skep run --once',
-  runAs: (owner?: string) => line('skep run --owner', owner && typed(owner)),
+  runAs: (owner?: string) => line('skep run --owner', owner && quoteShellWord(owner)),
   runWithWeb: () => 'skep run --web HOST:PORT',
   /** @param size a number of nodes, or a range such as `2..10` */
   scale: (cluster: string, pool: string, size: number | string, forTime?: string) =>
@@ -108,7 +108,7 @@ export const SKEP = {
   update: (cluster: string, path: string, value: number | string | boolean) =>
     `skep update ${cluster} --set ${path}=${value}`,
   upSimulated: () => 'skep up demo --provider simulated',
-  validate: (path: string) => `skep validate ${typed(path)}`,
+  validate: (path: string) => `skep validate ${quoteShellWord(path)}`,
   waitUntilReady: (cluster: string) => `skep wait ${cluster} --for=Ready`,
   removeStack: (stack: string) => `skep cloudformation down ${stack}`,
   /** @param resources resources that cannot be deleted */
@@ -123,7 +123,7 @@ const inSwarm = (command: string): string => SKEP.docker('NAME', command);
  * Docker commands that resolve a hold, drift or notice. Users paste them on the controller's host, where plain `docker`
  * does not reach a manager. The list is complete: a test runs each command in a shell against a real cluster.
  */
-export const CURES = {
+export const REMEDIATION_COMMANDS = {
   activate: (node: string) => inSwarm(`node update --availability active ${node}`),
   takeHoldOff: (node: string) => inSwarm(`node update --label-rm skep.hold ${node}`),
   promote: (node: string) => inSwarm(`node promote ${node}`),
@@ -166,7 +166,7 @@ const macOf = (address: string): string =>
 export const ON_SERVER = {
   /** @param location a volume or a directory on the node */
   listFiles: (location: string, directory: string, image: string) =>
-    `docker run --rm -v ${typed(`${location}:/old:ro`)} --entrypoint ls ${typed(image)} -lA ${typed(`/old/${directory}`)}`,
+    `docker run --rm -v ${quoteShellWord(`${location}:/old:ro`)} --entrypoint ls ${quoteShellWord(image)} -lA ${quoteShellWord(`/old/${directory}`)}`,
   beginSwarm: () => 'docker swarm init',
   /** For a node whose swarm is gone. Docker does not let a manager leave without `--force`. */
   forceLeaveSwarm: () => 'docker swarm leave --force',
@@ -224,10 +224,10 @@ export const ON_SERVER = {
 } as const;
 
 /** The option must be set to false: if the line is only removed, a reloaded engine retains the old value. */
-export const END_LIVE_RESTORE = `write "live-restore": false into /etc/docker/daemon.json, then run there: ${ON_SERVER.reloadEngine()}`;
+export const DISABLE_LIVE_RESTORE = `write "live-restore": false into /etc/docker/daemon.json, then run there: ${ON_SERVER.reloadEngine()}`;
 
 /** Commands for the Docker engine and the tools on the controller's host. */
-export const HERE = {
+export const ON_CONTROLLER_HOST = {
   pull: (image: string) => `docker pull ${image}`,
   load: () => 'docker load -i FILE',
   stop: (container: string) => `docker stop ${container}`,
@@ -240,7 +240,7 @@ export const HERE = {
   showLimits: () => 'grep -r . /proc/sys/fs/inotify',
   setLimits: (instances: number, watches: number) =>
     `sudo sysctl fs.inotify.max_user_instances=${instances} fs.inotify.max_user_watches=${watches}`,
-  showRoom: (path: string) => `df -h ${typed(path)}`,
+  showRoom: (path: string) => `df -h ${quoteShellWord(path)}`,
   /** Creates an SSH key without a passphrase, in the default location. */
   makeKey: () => "ssh-keygen -t ed25519 -N '' -f ~/.ssh/id_ed25519",
   loadModule: (module: string) => `sudo modprobe ${module}`,
@@ -255,7 +255,7 @@ export const HERE = {
   asRootBySsh: (ssh: string, command: string) => `${ssh} sudo ${command}`,
   /** @param ssh the full SSH login command */
   askEngine: (ssh: string) => `${ssh} docker version`,
-  untrack: (path: string) => `git rm --cached -- ${typed(path)}`,
+  untrack: (path: string) => `git rm --cached -- ${quoteShellWord(path)}`,
   pullCommits: () => 'git pull',
   /** For a detached HEAD, where `git pull` does not work. */
   checkOut: (commit: string) => `git checkout ${commit.slice(0, 10)}`,
@@ -293,5 +293,5 @@ export const withName = (text: string, cluster: string): string => text.replace(
 export const onManager = (text: string): string => text.replaceAll(/skep docker \S+ -- /g, 'docker ');
 
 /** Tells the user to join a server that already runs containers. skep itself claims only unused servers. */
-export const bringIn = (server: string, cluster: string): string =>
-  `bring ${server} into the swarm yourself, with the command that this prints: ${withName(CURES.showJoinCommand(), cluster)}`;
+export const manualJoinHint = (server: string, cluster: string): string =>
+  `bring ${server} into the swarm yourself, with the command that this prints: ${withName(REMEDIATION_COMMANDS.showJoinCommand(), cluster)}`;

@@ -1,6 +1,6 @@
-import type { Complaint } from './complaint.ts';
 import type { Desired } from './desired.ts';
 import type { Source } from './record.ts';
+import type { SpecValidationError } from './validation-error.ts';
 
 /** The current state of one cluster in the specs directory. */
 export type Declared =
@@ -11,7 +11,7 @@ export type Declared =
       readonly behind?: string;
     }
   /** The file exists but is invalid. The last valid spec stays in effect. */
-  | { readonly kind: 'broken'; readonly complaints: readonly Complaint[] }
+  | { readonly kind: 'broken'; readonly complaints: readonly SpecValidationError[] }
   /** Several specs use the name. None is applied. */
   | { readonly kind: 'conflict'; readonly places: readonly Source[] }
   /** No spec uses the name. safety.md 9 defines when that means deletion. */

@@ -8,7 +8,7 @@ import { type AwsMachine, awsMachineOf, machineHashInputs, machineHashV1 } from 
 import { type HealthPolicy, healthPolicy } from './policy/health-policy.ts';
 import type { Maintenance } from './policy/maintenance.ts';
 import type { PoolSizes } from './policy/pool-size.ts';
-import { MANAGERS_ROLL, type RolloutPolicy, rolloutPolicy } from './policy/rollout-policy.ts';
+import { MANAGER_ROLLOUT_OVERRIDES, type RolloutPolicy, rolloutPolicy } from './policy/rollout-policy.ts';
 import { type ListedMachine, type ProviderTraits, traitsOf } from './provider-traits.ts';
 import type { Source } from './record.ts';
 import type { LiveSwarmOptions, Role, SwarmInitOptions } from './swarm/swarm-view.ts';
@@ -80,12 +80,12 @@ export function expand(spec: ClusterSpec, source: Source, sizes: PoolSizes = {})
       nodeLabels: managers.nodeLabels,
       availability: managers.availability === 'Drain' ? 'drain' : 'active',
       localData: 'Protect',
-      rollout: rolloutPolicy(rollout, MANAGERS_ROLL, managers.count),
+      rollout: rolloutPolicy(rollout, MANAGER_ROLLOUT_OVERRIDES, managers.count),
       health: healthPolicy(health, {}, managers.count),
     },
     ...workers.map((pool): DesiredPool => {
       const range = rangeOf(pool.count);
-      const count = range ? within(range, sizes[pool.name]?.count ?? range.min) : Number(pool.count);
+      const count = range ? clampToRange(range, sizes[pool.name]?.count ?? range.min) : Number(pool.count);
       return {
         ...madeOf(pool),
         name: pool.name,
@@ -123,7 +123,7 @@ export function expand(spec: ClusterSpec, source: Source, sizes: PoolSizes = {})
   };
 }
 
-export const within = ({ min, max }: Range, count: number): number => Math.min(max, Math.max(min, count));
+export const clampToRange = ({ min, max }: Range, count: number): number => Math.min(max, Math.max(min, count));
 
 /** Applies the pool sizes from the record. */
 export const withSizes = (desired: Desired, sizes: PoolSizes | undefined): Desired =>

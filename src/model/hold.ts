@@ -41,7 +41,7 @@ export type HoldReason = keyof typeof HOLDS;
 export const HOLD_REASONS = Object.keys(HOLDS) as [HoldReason, ...HoldReason[]];
 export const holdKind = (reason: HoldReason): HoldKind => HOLDS[reason];
 /** Whether the hold means that the whole swarm is down. Such holds are reported first. */
-export const isOfSwarm = ({ reason }: { readonly reason: string }): boolean =>
+export const isSwarmWideHold = ({ reason }: { readonly reason: string }): boolean =>
   reason === 'QuorumLost' || reason === 'SwarmUnreachable';
 /** The page that explains the reason. The package ships docs/. */
 export const holdPage = (reason: string): string => `docs/holds.md#${reason.toLowerCase()}`;
@@ -49,8 +49,8 @@ export const holdPage = (reason: string): string => `docs/holds.md#${reason.toLo
 export const FORMER_HOLD_REASONS = ['NotYet'] as const;
 
 /** Kinds of intents that release holds. */
-export const HOLD_ASKS = ['confirm', 'confirm-change', 'resume', 'rollout', 'retry'] as const;
-export type HoldAsk = (typeof HOLD_ASKS)[number];
+export const HOLD_RELEASE_INTENTS = ['confirm', 'confirm-change', 'resume', 'rollout', 'retry'] as const;
+export type HoldReleaseIntent = (typeof HOLD_RELEASE_INTENTS)[number];
 
 /** A step that is blocked until an operator approves it or conditions change. */
 export interface Hold {
@@ -68,5 +68,5 @@ export interface Hold {
   /** True if an operator requested this hold, although its reason normally raises an alert. */
   readonly isWished?: true;
   /** The intent that releases the hold; `release` has the command. Omitted if no intent alone releases it. */
-  readonly ask?: HoldAsk;
+  readonly ask?: HoldReleaseIntent;
 }

@@ -5,7 +5,7 @@ export function isoTime(ms: number): string {
 }
 
 /** Formats a time for messages: `2026-11-21 14:02:11 UTC`. */
-export const timeInWords = (ms: number): string => `${isoTime(ms).slice(0, 19).replace('T', ' ')} UTC`;
+export const formatUtcTime = (ms: number): string => `${isoTime(ms).slice(0, 19).replace('T', ' ')} UTC`;
 
 /** Parses ISO 8601 into ms since the epoch. NaN if invalid. */
 export function fromIsoTime(text: string): number {

@@ -22,7 +22,7 @@ export const awsMachineOf = ({ machine }: DeclaredPool): AwsMachine => ({ ...AWS
  * The AWS machine fields that the first release hashed, even at their defaults. Never add to this list: skep would
  * replace every machine.
  */
-const FIRST: Fields = {
+const FIRST_RELEASE_FIELDS: Fields = {
   instanceType: true,
   disk: { sizeGiB: true, type: true },
   spot: true,
@@ -31,14 +31,18 @@ const FIRST: Fields = {
   agent: { source: true, sha256: true },
   userData: { before: true, after: true },
 };
-const LEAST = { region: 'eu-west-3', image: {}, agent: { source: 'https://example.com', sha256: '0'.repeat(64) } };
-const DEFAULTS = { ...awsSchema.parse(LEAST), ...AWS_MACHINE };
+const MINIMAL_AWS_SPEC = {
+  region: 'eu-west-3',
+  image: {},
+  agent: { source: 'https://example.com', sha256: '0'.repeat(64) },
+};
+const DEFAULTS = { ...awsSchema.parse(MINIMAL_AWS_SPEC), ...AWS_MACHINE };
 
 /**
  * Per provider, the spec and pool fields that can change only by replacing the machine. The engine configuration is
  * included for every provider.
  */
-const MADE_OF: Readonly<Record<ProviderKind, (spec: ClusterSpec['spec'], pool: DeclaredPool) => object>> = {
+const HASHED_FIELDS: Readonly<Record<ProviderKind, (spec: ClusterSpec['spec'], pool: DeclaredPool) => object>> = {
   aws: (spec, pool) => {
     const { keyName, image, agent, network, userData, enableCloudWatchLogs } = spec.aws ?? {};
     const groups = network?.securityGroupIds ?? [];
@@ -48,7 +52,9 @@ const MADE_OF: Readonly<Record<ProviderKind, (spec: ClusterSpec['spec'], pool: D
       ...((userData?.before || userData?.after) && { userData }),
       ...(enableCloudWatchLogs && { enableCloudWatchLogs }),
     };
-    return Object(withoutNewDefaults({ ...awsMachineOf(pool), keyName, image, agent, ...more }, DEFAULTS, FIRST));
+    return Object(
+      withoutNewDefaults({ ...awsMachineOf(pool), keyName, image, agent, ...more }, DEFAULTS, FIRST_RELEASE_FIELDS),
+    );
   },
   cloud: ({ cloud: block, engine: { version } }, pool) => {
     const engine = version === null ? {} : { engineVersion: version };
@@ -73,7 +79,7 @@ export function machineHashInputs({ spec }: ClusterSpec, pool: DeclaredPool): un
   const { provider, engine } = spec;
   // Omitted when empty, so that hashes from before this field existed stay the same.
   const configured = Object.keys(engine.config).length > 0 ? { engineConfig: engine.config } : {};
-  return { provider, ...MADE_OF[provider](spec, pool), ...configured };
+  return { provider, ...HASHED_FIELDS[provider](spec, pool), ...configured };
 }
 
 export function machineHashV1(inputs: unknown): string {
@@ -87,7 +93,7 @@ export function machineHashOf(spec: ClusterSpec, pool: string): string {
   return machineHashV1(machineHashInputs(spec, declared));
 }
 
-interface Made {
+interface HashedMachine {
   /** The machine hash, from any version of the formula. */
   readonly hash: string;
 }
@@ -103,8 +109,8 @@ interface RecordedHashes {
  * Whether the machine was created from a different spec than its pool now has. False if that cannot be determined
  * (S14).
  */
-export function isOutdated(machine: Made, pool: PoolHash, record: RecordedHashes | null): boolean {
-  const hash = todaysHash(machine, pool, record);
+export function isOutdated(machine: HashedMachine, pool: PoolHash, record: RecordedHashes | null): boolean {
+  const hash = currentFormulaHash(machine, pool, record);
   return hash !== null && hash !== pool.machineHash;
 }
 
@@ -112,11 +118,11 @@ export function isOutdated(machine: Made, pool: PoolHash, record: RecordedHashes
  * Whether the hash is from another version of the formula and the record lacks its inputs. skep then cannot determine
  * whether the machine is outdated.
  */
-export const unknownHash = (machine: Made, pool: PoolHash, record: RecordedHashes | null): boolean =>
-  todaysHash(machine, pool, record) === null;
+export const unknownHash = (machine: HashedMachine, pool: PoolHash, record: RecordedHashes | null): boolean =>
+  currentFormulaHash(machine, pool, record) === null;
 
 /** The machine's hash under the current formula. Null if unknown. */
-function todaysHash({ hash }: Made, pool: PoolHash, record: RecordedHashes | null): string | null {
+function currentFormulaHash({ hash }: HashedMachine, pool: PoolHash, record: RecordedHashes | null): string | null {
   if (versionOf(hash) === versionOf(pool.machineHash)) return hash;
   const inputs = record?.hashInputs[hash];
   return inputs === undefined ? null : machineHashV1(inputs);

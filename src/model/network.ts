@@ -56,16 +56,16 @@ interface NetworkTask {
   readonly addresses: Readonly<Record<string, string>>;
 }
 
-/** The probes to run on one server. Built by `questionFor`. */
-export interface NetworkQuestion {
+/** The probes to run on one server. Built by `probeRequestFor`. */
+export interface NetworkProbeRequest {
   /** The networks that the server is attached to. It reports its own address in each. */
   readonly networks: readonly Pick<OverlayNetwork, 'id' | 'isIngress'>[];
   readonly ways: readonly { readonly to: NodeId; readonly network: string; readonly address: string }[];
-  readonly names: readonly NameAsked[];
-  readonly entries: readonly EntryAsked[];
+  readonly names: readonly DnsProbe[];
+  readonly entries: readonly ExpectedEntry[];
 }
 
-interface NameAsked {
+interface DnsProbe {
   readonly network: string;
   /** The service's name. */
   readonly name: string;
@@ -74,7 +74,7 @@ interface NameAsked {
 }
 
 /** The expected forwarding entry for an overlay address. */
-export interface EntryAsked {
+export interface ExpectedEntry {
   readonly network: string;
   readonly address: string;
   /** The server that hosts the address, and that server's underlay address. */
@@ -88,10 +88,10 @@ export interface NetworkFindings {
   readonly addresses: Readonly<Record<string, string>>;
   /** The server's `--data-path-addr`. Null if it uses its control address. Omitted if unknown. */
   readonly dataAddress?: string | null;
-  readonly ways: readonly WayFound[];
+  readonly ways: readonly PathProbeResult[];
   /** DNS names that resolve to too few tasks. */
-  readonly names: readonly (NameAsked & { readonly found: number })[];
-  readonly entries: readonly EntryFound[];
+  readonly names: readonly (DnsProbe & { readonly found: number })[];
+  readonly entries: readonly FaultyEntry[];
   /** DNS names that resolve to all their tasks. */
   readonly resolved?: readonly string[];
   /** The checks that could not run, if any. */
@@ -111,7 +111,7 @@ export const noFindings = (reason: SkippedCheck['reason'], detail?: string): Net
   unknown: skipAll(NETWORK_CHECKS, reason, detail),
 });
 
-export interface WayFound {
+export interface PathProbeResult {
   readonly to: NodeId;
   readonly network: string;
   /** `tcp-lost`: pings arrive, but TCP connections fail. `large-lost`: only small packets arrive. */
@@ -120,7 +120,7 @@ export interface WayFound {
   readonly carries?: number;
 }
 
-export interface EntryFound extends EntryAsked {
+export interface FaultyEntry extends ExpectedEntry {
   /**
    * `no-neighbour`: no neighbor entry. `no-way`: no FDB entry for the MAC. `astray`: the FDB entry points to the wrong
    * server.
@@ -155,7 +155,7 @@ export interface NetworkFault {
   /** The unreachable service. Omitted if the fault is not specific to one. */
   readonly service?: { readonly id: string; readonly name: string };
   /** For `WayLost`: the entries to repair on each of `servers`. */
-  readonly entries?: readonly (EntryFound & { readonly on: NodeId })[];
+  readonly entries?: readonly (FaultyEntry & { readonly on: NodeId })[];
   /** For `PacketsTooLarge`: the underlay's MTU in bytes. Omitted if unknown. */
   readonly carries?: number;
   /** For `PacketsLost`: true if DNS records are also missing, so the gossip ports may be blocked too. */

@@ -1,10 +1,10 @@
 import type { Result } from '../base/result.ts';
 import type { ObservedData } from './data/data-work.ts';
 import type { DiskUse } from './hosts/disk-use.ts';
-import type { HostRoom } from './hosts/host-facts.ts';
-import type { Sign } from './hosts/signs.ts';
-import type { Silence } from './hosts/silence.ts';
+import type { HostCondition } from './hosts/host-conditions.ts';
+import type { HostCapacity } from './hosts/host-facts.ts';
 import type { SkippedCheck } from './hosts/skipped-check.ts';
+import type { UnreachableCause } from './hosts/unreachable-cause.ts';
 import type { ClusterName, MachineId, NodeId, SwarmId } from './ids.ts';
 import type { NetworkView } from './network/watch.ts';
 import type { Prices } from './prices.ts';
@@ -12,7 +12,7 @@ import type { Problem } from './problem.ts';
 import type { ClusterRecord } from './record.ts';
 import type { ObservedStack } from './stack.ts';
 import type { Leaving } from './swarm/leaving.ts';
-import type { LocalThing } from './swarm/local-thing.ts';
+import type { LocalDataItem } from './swarm/local-data-item.ts';
 import type { SwarmView } from './swarm/swarm-view.ts';
 
 /** The observed state of one cluster in one reconciliation. Each part records whether its observation succeeded. */
@@ -25,7 +25,7 @@ export interface Observed {
   /** Null if every running machine was queried and none is in a swarm. */
   readonly swarm: Result<SwarmView | null, Problem>;
   /** Free capacity of the host that runs the machines. Omitted or null if they share no host, or if it is unknown. */
-  readonly host?: HostRoom | null;
+  readonly host?: HostCapacity | null;
   /** The Compose stacks that skep manages or used to manage, if any. */
   readonly stacks?: readonly ObservedStack[];
   /** Operations on service data. Omitted if the spec configures no backups, or skep does not run them there. */
@@ -55,7 +55,7 @@ export interface Machine {
   /** The provider's explanation of why the machine is not running, e.g. an exit code. */
   readonly detail: string | null;
   /** Why the engine is unreachable over SSH. Omitted if it is reachable, or SSH has reported nothing yet. */
-  readonly silence?: Silence;
+  readonly silence?: UnreachableCause;
   /** True if an operator paused the machine's container. */
   readonly isPaused?: true;
   /** Set if the provider is reclaiming the machine, or skep has requested its termination. */
@@ -86,7 +86,7 @@ export interface Machine {
     readonly failed?: string;
   };
   /** Host conditions that become problems if ignored. Omitted if there are none or they are unknown. */
-  readonly signs?: readonly Sign[];
+  readonly signs?: readonly HostCondition[];
   /** The host checks that could not run, if any. */
   readonly skippedChecks?: readonly SkippedCheck[];
   /** Omitted if not yet known, or if the spec does not allow image cleanup. */
@@ -102,7 +102,7 @@ export interface Machine {
   /** True if the provider reports the machine as unhealthy. */
   readonly unhealthy?: true;
   /** The disk's contents, as last reported by the engine. Null if never reported. Omitted by older agents. */
-  readonly things?: readonly LocalThing[] | null;
+  readonly things?: readonly LocalDataItem[] | null;
 }
 
 /** The state that a machine's own engine reports, queried through the provider. */
@@ -133,7 +133,7 @@ export interface InfrastructureView {
    */
   readonly shared: SharedInfrastructure;
   /** Unmanaged resources that appear to belong to this cluster. They are reported and never modified. */
-  readonly strangers: readonly Stranger[];
+  readonly strangers: readonly UnmanagedResource[];
   /** Disks left by manually removed machines, if any. */
   readonly leftDisks?: readonly LeftDisk[];
   /** Ports forwarded for services. Omitted if the provider forwards none. */
@@ -147,7 +147,7 @@ export interface InfrastructureView {
   /** Listed machines that skep cannot put into service now, if any. */
   readonly refused?: readonly RefusedMachine[];
   /** Machines that were declared lost (`model/hosts/lost.ts`) and are reachable again. Nothing depends on them. */
-  readonly returned?: readonly Returned[];
+  readonly returned?: readonly ReturnedMachine[];
 }
 
 /**
@@ -191,7 +191,7 @@ export interface RefusedMachine {
  * `member`: the engine still considers itself part of the swarm that continued without it. `stopped`: skep stopped that
  * engine, and its disk holds the old swarm state. `free`: harmless.
  */
-export interface Returned {
+export interface ReturnedMachine {
   readonly id: MachineId;
   readonly as: 'member' | 'stopped' | 'free';
 }
@@ -202,7 +202,7 @@ export interface LeftDisk {
   /** The volume on the host's engine. */
   readonly volume: string;
   /** The disk's contents, as in `Machine`. */
-  readonly things: readonly LocalThing[] | null;
+  readonly things: readonly LocalDataItem[] | null;
   /**
    * True if the disk is still in use, e.g. by a machine that is being removed. No action is taken yet, but what is
    * known about the disk must be retained.
@@ -243,7 +243,7 @@ export interface HeldChange {
   readonly differences: readonly string[];
 }
 
-export interface Stranger {
+export interface UnmanagedResource {
   readonly what: string;
   readonly why: string;
 }

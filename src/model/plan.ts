@@ -18,7 +18,7 @@ export interface Plan {
   /** Differences that neither the spec nor skep caused. */
   readonly drift: readonly Drift[];
   /** Connectivity failures, which can occur even when everything matches the spec. */
-  readonly unreached?: readonly Unreached[];
+  readonly unreached?: readonly ConnectivityFailure[];
   /** The state of the Compose stacks. Omitted if this plan does not evaluate them. */
   readonly stacks?: readonly StackState[];
   /** The state of the scheduled jobs. Omitted if this plan does not evaluate them. */
@@ -32,7 +32,7 @@ export interface Plan {
 }
 
 /** Services that some nodes cannot reach, grouped by cause. */
-export interface Unreached {
+export interface ConnectivityFailure {
   readonly kind: NetworkFault['kind'];
   /** The nodes that cannot reach the services, or that cause the fault. */
   readonly nodes: readonly string[];
@@ -76,10 +76,10 @@ export interface Difference {
   readonly change: string;
 }
 
-export type ForecastStep = Step & { readonly note: StepNote };
+export type ForecastStep = Step & { readonly note: StepImpact };
 
 /** The expected impact of a step, shown to operators in advance. */
-export interface StepNote {
+export interface StepImpact {
   /** Manager fault tolerance after the step's batch. Null if there is no swarm then. */
   readonly marginAfter: number | null;
   /** Services that have a brief outage, because their tasks stop before the replacements run. */

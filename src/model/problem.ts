@@ -1,5 +1,5 @@
 import { fail, type Result } from '../base/result.ts';
-import type { Silence } from './hosts/silence.ts';
+import type { UnreachableCause } from './hosts/unreachable-cause.ts';
 
 /** Every failure that a provider or swarm can return. Providers use `unreachable` for anything not covered. */
 export type Problem =
@@ -22,7 +22,7 @@ export type Problem =
       readonly kind: 'unreachable';
       readonly what: string;
       readonly detail: string;
-      readonly silence?: Silence;
+      readonly silence?: UnreachableCause;
       readonly isAnswer?: true;
     }
   /** The swarm reported that it has no leader: the quorum is lost or an election is in progress. */

@@ -1,11 +1,11 @@
 import { z } from 'zod';
 import { fail, ok, type Result } from '../base/result.ts';
 import { type ClusterSpec, clusterSpecSchema } from './cluster-spec/schema.ts';
-import { backupsNoteSchema } from './data/backups.ts';
+import { backupsRecordSchema } from './data/backups.ts';
 import { volumeLocationsSchema } from './data/volume-locations.ts';
 import { specHashOf } from './desired.ts';
 import { type ClusterName, MANAGERS, type MachineId, type SwarmId } from './ids.ts';
-import { jobNoteSchema } from './jobs/job.ts';
+import { jobRecordSchema } from './jobs/job.ts';
 import { poolSizeSchema } from './policy/pool-size.ts';
 import type { Problem } from './problem.ts';
 import { type ClusterRecord, intentSchema } from './record.ts';
@@ -17,7 +17,7 @@ const duration = z.exactOptional(z.object({ ms: z.number(), count: z.int() }));
 const named = <Name extends string>() => z.string().transform((text) => text as Name);
 
 /** The record's format and writer version. Parsed first, so that the error for an unsupported format can name them. */
-const frameSchema = z.object({ format: z.number(), writer: z.string() });
+const recordHeaderSchema = z.object({ format: z.number(), writer: z.string() });
 
 /** Fields that were added later are optional here. `readRecord` fills them in for older records. */
 const recordSchema = z.object({
@@ -83,9 +83,9 @@ const recordSchema = z.object({
       }),
     ),
   ),
-  backups: z.exactOptional(backupsNoteSchema),
+  backups: z.exactOptional(backupsRecordSchema),
   volumes: z.exactOptional(volumeLocationsSchema),
-  jobs: z.exactOptional(z.record(z.string(), jobNoteSchema)),
+  jobs: z.exactOptional(z.record(z.string(), jobRecordSchema)),
   renewals: z.exactOptional(z.array(z.object({ service: z.string(), forceUpdate: z.number(), at: z.number() }))),
   sizes: z.exactOptional(z.record(z.string(), poolSizeSchema)),
   corrections: z.record(z.string(), z.object({ count: z.int(), at: z.number() })).default({}),
@@ -126,7 +126,7 @@ export function readRecord(cluster: ClusterName, stored: unknown): Result<Cluste
   const unreadable = (detail: string) =>
     fail<Problem>({ kind: 'unreadable', what: `the record of ${cluster}`, detail });
   const value = typeof stored === 'string' ? parseJson(stored) : stored;
-  const frame = frameSchema.safeParse(value);
+  const frame = recordHeaderSchema.safeParse(value);
   if (!frame.success) return unreadable('it is no record of skep');
   const { format, writer } = frame.data;
   if (format !== FORMAT) return unreadable(`skep ${writer} wrote it in format ${format}, this one reads ${FORMAT}`);

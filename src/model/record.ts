@@ -1,11 +1,11 @@
 import { z } from 'zod';
 import type { ClusterSpec } from './cluster-spec/schema.ts';
-import type { BackupsNote } from './data/backups.ts';
+import type { BackupsRecord } from './data/backups.ts';
 import { snapshotSchema } from './data/snapshot.ts';
 import type { VolumeLocations } from './data/volume-locations.ts';
-import type { HealthNote } from './health-note.ts';
+import type { HealthMarker } from './health-note.ts';
 import type { ClusterName, MachineId, SwarmId } from './ids.ts';
-import type { JobNote } from './jobs/job.ts';
+import type { JobRecord } from './jobs/job.ts';
 import type { Durations } from './policy/durations.ts';
 import type { PoolSizes } from './policy/pool-size.ts';
 import { recoverySchema } from './recovery.ts';
@@ -27,7 +27,7 @@ export interface ClusterRecord {
   /** The minor version of the last writer, e.g. `0.1`. An older skep only observes the cluster. */
   readonly writer: string;
   /** The controller that wrote last, and so manages the cluster. Omitted by older versions and by commands. */
-  readonly keeper?: Keeper;
+  readonly keeper?: ManagingController;
   /** Incremented on each write. Also salts new machine names, so that no name is reused. */
   readonly revision: number;
   /** The last accepted valid spec, normalized. It stays in effect while the file is invalid. */
@@ -49,7 +49,7 @@ export interface ClusterRecord {
    */
   readonly recoveredAt?: number;
   /** Managers that an operator declared lost and that have not returned. */
-  readonly lost?: readonly Lost[];
+  readonly lost?: readonly LostManager[];
   /** The swarm's last reported security settings. If omitted, Docker's defaults. */
   readonly security?: KnownSecurity;
   /** Image reference → image id, resolved once. */
@@ -65,7 +65,7 @@ export interface ClusterRecord {
   /** Drift corrections on a running cluster, by subject. Prevents correcting the same thing in a tight loop. */
   readonly corrections: Readonly<Record<string, Correction>>;
   /** Self-healing state that neither the machines nor the swarm can provide. */
-  readonly health: readonly HealthNote[];
+  readonly health: readonly HealthMarker[];
   /** Set while outdated nodes are replaced. */
   readonly rollout: Rollout | null;
   /** Set while services are rebalanced, after a rollout or on request. */
@@ -76,18 +76,18 @@ export interface ClusterRecord {
   /** Where services last ran with their volumes. Omitted if no service has any. */
   readonly volumes?: VolumeLocations;
   /** Service backups and the operations on them. Omitted if the spec configures none. */
-  readonly backups?: BackupsNote;
+  readonly backups?: BackupsRecord;
   /** Scheduled jobs, by service name. */
-  readonly jobs?: Readonly<Record<string, JobNote>>;
+  readonly jobs?: Readonly<Record<string, JobRecord>>;
   /** The last reboot of each server that skep has rebooted or is rebooting. */
   readonly restarts?: readonly Restart[];
   /** Services that skep restarted within the last hour because their DNS records were missing. */
-  readonly renewals?: readonly Renewal[];
+  readonly renewals?: readonly ServiceRestart[];
   /** The sizes of autoscaled worker pools. */
   readonly sizes?: PoolSizes;
 }
 
-export interface Keeper {
+export interface ManagingController {
   /**
    * Identifies the controller's lease store. A controller with the same owner but a different store manages other
    * clusters.
@@ -100,7 +100,7 @@ export interface Keeper {
 /**
  * A manager that an operator declared lost and that skep cannot terminate. It may return with its old state of `swarm`.
  */
-export interface Lost {
+export interface LostManager {
   readonly machine: MachineId;
   readonly swarm: SwarmId;
 }
@@ -128,7 +128,7 @@ export interface Rebalance {
 }
 
 /** Persisted before a service's tasks are restarted, so that no other controller repeats the restart. */
-export interface Renewal {
+export interface ServiceRestart {
   /** The service ID. */
   readonly service: string;
   /** The value before the restart. A higher value means that the restart happened. */

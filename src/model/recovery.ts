@@ -39,6 +39,6 @@ export const recoverySchema = z.discriminatedUnion('how', [
 
 export type Recovery = Readonly<z.infer<typeof recoverySchema>>;
 
-type Begun = Extract<Recovery, { how: 'survivor' }> & { readonly isBegun: true };
-export const isBegun = (recovery: Recovery | undefined): recovery is Begun =>
+type StartedRecovery = Extract<Recovery, { how: 'survivor' }> & { readonly isBegun: true };
+export const isRecoveryStarted = (recovery: Recovery | undefined): recovery is StartedRecovery =>
   recovery?.how === 'survivor' && recovery.isBegun === true;

@@ -1,4 +1,4 @@
-import type { Sign } from './hosts/signs.ts';
+import type { HostCondition } from './hosts/host-conditions.ts';
 import type { MachineId } from './ids.ts';
 
 /** The last reboot that skep scheduled for a server. Stored on the record, so any controller can continue it. */
@@ -20,15 +20,15 @@ export interface Restart {
 }
 
 /** How long a reboot request stays valid. Nobody expects a reboot days later. */
-export const REBOOT_FOR_MS = 24 * 3_600_000;
+export const REBOOT_REQUEST_TTL_MS = 24 * 3_600_000;
 
 /**
  * Within this time after a reboot, the same reason is not considered new, e.g. a file that is recreated on every boot.
  */
-const SAME_WITHIN_MS = 3_600_000;
+const SAME_REASON_WINDOW_MS = 3_600_000;
 
 /** Whether a server still requests a reboot that it has already had. Another would not help. */
-export function isInVain({ what, since }: Sign, last: Restart | undefined): boolean {
+export function isRebootFutile({ what, since }: HostCondition, last: Restart | undefined): boolean {
   if (last?.state !== 'over') return false;
-  return since === undefined || since < last.at + (what === last.needed ? SAME_WITHIN_MS : 0);
+  return since === undefined || since < last.at + (what === last.needed ? SAME_REASON_WINDOW_MS : 0);
 }

@@ -1,11 +1,11 @@
 import { SKEP } from './commands.ts';
-import type { ListedMember } from './hosts/seen-host.ts';
+import type { ListedMember } from './hosts/observed-host.ts';
 import type { ClusterName, MachineId, SwarmId } from './ids.ts';
-import type { InfrastructureView, Returned, Stranger } from './observed.ts';
-import type { Lost } from './record.ts';
+import type { InfrastructureView, ReturnedMachine, UnmanagedResource } from './observed.ts';
+import type { LostManager } from './record.ts';
 
 /** What skep knows about the surviving swarm. */
-export interface GoneOn {
+export interface SurvivingSwarm {
   /** The swarm's members. Null if it is unreachable. */
   readonly members: readonly ListedMember[] | null;
   /** The IDs of its nodes that respond directly. */
@@ -15,15 +15,15 @@ export interface GoneOn {
 }
 
 /** The current state of the managers that were declared lost (`lost.ts`). */
-export interface Back {
-  readonly returned: readonly Returned[];
-  readonly strangers: readonly Stranger[];
+export interface LostManagerStates {
+  readonly returned: readonly ReturnedMachine[];
+  readonly strangers: readonly UnmanagedResource[];
   /** Why the remaining managers are unreachable. */
   readonly away: ReadonlyMap<MachineId, string>;
 }
 
 /** An engine's swarm state, from `GET /info`. */
-interface SaidOfSwarm {
+interface ReportedSwarmInfo {
   readonly NodeID: string;
   readonly LocalNodeState: string;
   readonly RemoteManagers?: readonly { readonly NodeID: string }[] | null;
@@ -33,11 +33,11 @@ interface SaidOfSwarm {
 /**
  * Classifies a lost manager by its engine's state. `free`: nothing of the old swarm remains, or it has rejoined Raft.
  */
-export function judgeReturned(
-  said: SaidOfSwarm,
-  lost: Lost,
-  { members, known }: GoneOn,
-): Exclude<Returned['as'], 'stopped'> | 'stranger' {
+export function classifyReturnedManager(
+  said: ReportedSwarmInfo,
+  lost: LostManager,
+  { members, known }: SurvivingSwarm,
+): Exclude<ReturnedMachine['as'], 'stopped'> | 'stranger' {
   if (said.LocalNodeState === 'inactive') return 'free';
   const self = members?.find(({ id }) => id === said.NodeID);
   if (self?.manager?.reachability === 'reachable') return 'free';
@@ -51,14 +51,14 @@ interface GivenUp {
   readonly cluster: ClusterName;
   /** The swarm that the record names. */
   readonly swarm?: SwarmId | null;
-  readonly lost?: readonly Lost[];
+  readonly lost?: readonly LostManager[];
 }
 
 /** skep does not trust a manager that was declared lost, and reuses it only once it is reachable and clean. */
 export function withReturned(
   view: InfrastructureView,
   { cluster, swarm, lost = [] }: GivenUp,
-  { returned, strangers, away }: Back,
+  { returned, strangers, away }: LostManagerStates,
 ): InfrastructureView {
   if (lost.length === 0) return view;
   const isOff = (id: MachineId): boolean => returned.some((one) => one.id === id && one.as === 'stopped');

@@ -2,22 +2,22 @@ import type { ClusterSpec } from './cluster-spec/schema.ts';
 import { isSameJson } from './same-json.ts';
 
 /** Longer values are not shown, because they would fill a line. */
-const LONGEST = 40;
+const MAX_VALUE_LENGTH = 40;
 /** Fields that may contain passwords. Changes are reported without values. */
 const SECRET = /(^|\.)(config|userData)(\.|$)/;
 
 /** The differences between two versions of a spec, one field per line: `engine.version: 28.5.2 → 29.1.2`. */
 export const changesOf = (before: ClusterSpec, after: ClusterSpec): readonly string[] => [
-  ...between(before.spec, after.spec, ''),
-  ...between(before.metadata.labels, after.metadata.labels, 'labels'),
+  ...diffValues(before.spec, after.spec, ''),
+  ...diffValues(before.metadata.labels, after.metadata.labels, 'labels'),
 ];
 
-function between(before: unknown, after: unknown, path: string): readonly string[] {
+function diffValues(before: unknown, after: unknown, path: string): readonly string[] {
   if (isSameJson(before, after)) return [];
   const [old, now] = [partsOf(before), partsOf(after)];
   if (old && now) {
     const keys = new Set([...Object.keys(old), ...Object.keys(now)]);
-    return [...keys].flatMap((key) => between(old[key], now[key], path === '' ? key : `${path}.${key}`));
+    return [...keys].flatMap((key) => diffValues(old[key], now[key], path === '' ? key : `${path}.${key}`));
   }
   if (before === undefined && now) return [`${path}: added`];
   if (after === undefined && old) return [`${path}: removed`];
@@ -36,5 +36,5 @@ function partsOf(value: unknown): Readonly<Record<string, unknown>> | null {
 function textOf(value: unknown): string | null {
   if (value === undefined || value === null) return 'none';
   const text = typeof value === 'string' ? value : JSON.stringify(value);
-  return text.length > LONGEST || text.includes('\n') ? null : text;
+  return text.length > MAX_VALUE_LENGTH || text.includes('\n') ? null : text;
 }

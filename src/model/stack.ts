@@ -9,7 +9,7 @@ export const STACK_LABEL = 'com.docker.stack.namespace';
 export const STACK_IMAGE_LABEL = 'com.docker.stack.image';
 
 /** Prefix of the error for a stack whose `env` file is missing on the controller's host. It may not be in git. */
-export const NO_VALUES = 'its values are missing: ';
+export const MISSING_ENV_PREFIX = 'its values are missing: ';
 
 /** What the files of one stack declare. */
 export interface DeclaredStack {

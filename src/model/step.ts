@@ -1,8 +1,8 @@
 import { never } from '../base/result.ts';
 import { type DataWork, describeWork } from './data/data-work.ts';
 import type { MachineId, NodeId } from './ids.ts';
-import type { EntryFound } from './network.ts';
-import type { Placement } from './policy/home.ts';
+import type { FaultyEntry } from './network.ts';
+import type { Placement } from './policy/pinned-node.ts';
 import type { ClusterRecord } from './record.ts';
 import type { LiveSettings } from './stack.ts';
 import type { KnownSecurity } from './swarm/swarm-security.ts';
@@ -70,7 +70,7 @@ export type Step = { readonly why: string } & (
   /** Reboots a drained server, once for each `at`, and tests its engine when it is back up. */
   | { readonly kind: 'restart-machine'; readonly machine: MachineId; readonly at: number }
   /** Repairs a server's FDB and neighbor entries for tasks on other servers. */
-  | { readonly kind: 'mend-way'; readonly machine: MachineId; readonly entries: readonly EntryFound[] }
+  | { readonly kind: 'mend-way'; readonly machine: MachineId; readonly entries: readonly FaultyEntry[] }
   | { readonly kind: 'remove-images'; readonly machine: MachineId; readonly images: readonly string[] }
   | {
       readonly kind: 'remove-member';
@@ -174,7 +174,7 @@ export type StackStep = Extract<
 >;
 
 /** The reason for a record write that only persists observed state. */
-export const LEARNT = 'something was learnt';
+export const OBSERVATION_ONLY_REASON = 'something was learnt';
 
 /** Describes a step in the present tense: `starts demo-web-k5ta`. Without the s, it would read as an instruction. */
 export const describeDoing = (step: Step): string => describeStep(step).replace(/^\w+/, '$&s');

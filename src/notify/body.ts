@@ -5,10 +5,10 @@ import type { Receiver } from './receivers.ts';
  * Teams rejects cards over 28,672 bytes, including its own additions: one of 24,453 bytes was too large. The workflow
  * has already accepted the message by then, so the failure would be silent.
  */
-const LONGEST_CARD_BYTES = 18_000;
+const MAX_CARD_BYTES = 18_000;
 
 export function fits({ kind }: Receiver, message: Message): boolean {
-  return kind !== 'teams' || Buffer.byteLength(JSON.stringify(BODIES.teams(message, 0))) <= LONGEST_CARD_BYTES;
+  return kind !== 'teams' || Buffer.byteLength(JSON.stringify(BODIES.teams(message, 0))) <= MAX_CARD_BYTES;
 }
 
 /** A line that contains only a URL. Slack links it automatically. */

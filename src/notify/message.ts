@@ -1,11 +1,11 @@
 import { SKEP } from '../model/commands.ts';
 import { clusterUrl, type FleetName } from '../model/fleet-name.ts';
-import { GIVEN_BACK } from '../model/status/coming-deletion.ts';
 import type { IndexFile } from '../model/status/fleet-status.ts';
-import { LASTS_MS, WAITS_FOR_WORD } from '../model/status/troubles.ts';
+import { RELEASED_PREFIX } from '../model/status/pending-deletion.ts';
+import { AWAITING_CONFIRMATION, DEFAULT_ALERT_DELAY_MS } from '../model/status/troubles.ts';
 import { printable } from '../report/printable.ts';
 import { nameList, plural } from '../report/words.ts';
-import { isDeletion, type News, type Trouble } from './troubles.ts';
+import { type AlertChanges, isDeletion, type Trouble } from './troubles.ts';
 
 /** A notification, before it is formatted for a receiver. */
 export interface Message {
@@ -32,9 +32,9 @@ interface NamedCluster {
 }
 
 /** Maximum clusters named in a message. One outage may affect a thousand. */
-const NAMED = 10;
+const MAX_NAMED_CLUSTERS = 10;
 /** Generous, because a message ends with the command to run and should rarely be truncated. */
-const LONGEST = 600;
+const MAX_DETAIL_LENGTH = 600;
 
 /** The fleet that a message is about. */
 export interface Fleet {
@@ -45,44 +45,49 @@ export interface Fleet {
 /** The first message to a receiver, which confirms that delivery works. */
 export function hello({ rows, fleet }: Fleet): Message {
   const kept = rows.filter(({ phase }) => phase !== 'Deleted').length;
-  const line = `It keeps ${plural(kept, 'cluster')}, and tells of trouble that lasts ${LASTS_MS / 60_000} minutes.`;
+  const line = `It keeps ${plural(kept, 'cluster')}, and tells of trouble that lasts ${DEFAULT_ALERT_DELAY_MS / 60_000} minutes.`;
   const lines = [line, ...(fleet.url ? [fleet.url] : [])];
-  return named({ type: 'hello', title: 'skep writes here from now on', lines, ...NOBODY }, fleet);
+  return withFleetName({ type: 'hello', title: 'skep writes here from now on', lines, ...NO_CLUSTERS }, fleet);
 }
 
-const NOBODY = { clusters: [], began: [], ended: [] };
+const NO_CLUSTERS = { clusters: [], began: [], ended: [] };
 
 /** Adds the fleet's name, because two fleets may post to one channel. */
-const named = (message: Message, { name }: FleetName): Message =>
+const withFleetName = (message: Message, { name }: FleetName): Message =>
   name === undefined ? message : { ...message, fleet: name, title: `${name}: ${message.title}` };
 
 /** Builds a message with details for as many clusters as `fits` allows, at most ten. The rest are only counted. */
 export function messageOf(
-  news: News,
+  news: AlertChanges,
   troubles: readonly Trouble[],
   about: Fleet,
   fits: (message: Message) => boolean,
 ): Message {
-  for (let detailed = NAMED; ; detailed -= 1) {
-    const message = named(messageAbout(detailed, news, troubles, about), about.fleet);
+  for (let detailed = MAX_NAMED_CLUSTERS; ; detailed -= 1) {
+    const message = withFleetName(messageAbout(detailed, news, troubles, about), about.fleet);
     if (detailed === 0 || fits(message)) return message;
   }
 }
 
-function messageAbout(detailed: number, news: News, troubles: readonly Trouble[], { rows, fleet }: Fleet): Message {
+function messageAbout(
+  detailed: number,
+  news: AlertChanges,
+  troubles: readonly Trouble[],
+  { rows, fleet }: Fleet,
+): Message {
   const { begun, over } = news;
   const names = namesOf(begun);
   const others = namesOf(troubles.filter(({ stands, toldAt }) => stands && toldAt !== null)).filter(
     (name) => !names.includes(name) && !over.includes(name),
   );
-  const rest = others.length === 0 ? [] : [`Told before and not over: ${nameList(others, NAMED)}.`];
-  const ends = endsOf(detailed, over, troubles, rows);
+  const rest = others.length === 0 ? [] : [`Told before and not over: ${nameList(others, MAX_NAMED_CLUSTERS)}.`];
+  const ends = resolutionsOf(detailed, over, troubles, rows);
   if (names.length === 0) {
     const title = ends.map(({ title }) => title).join('; ');
     const lines = [...ends.flatMap(({ line }) => line), ...(rest.length > 0 ? rest : ['No cluster is in trouble.'])];
     const [only = '', ...more] = over;
     const url = more.length === 0 ? clusterUrl(fleet, only) : fleet.url;
-    return { type: 'over', title, lines: [...lines, ...(url ? [url] : [])], ...NOBODY, ended: over };
+    return { type: 'over', title, lines: [...lines, ...(url ? [url] : [])], ...NO_CLUSTERS, ended: over };
   }
   const clusters = names.slice(0, detailed).map((name) => {
     const row = rows.find((one) => one.name === name);
@@ -94,7 +99,7 @@ function messageAbout(detailed: number, news: News, troubles: readonly Trouble[]
   });
   const going = namesOf(begun.filter(isDeletion));
   const isAsked = (name: string): boolean =>
-    begun.every(({ cluster, reason }) => cluster !== name || reason === WAITS_FOR_WORD);
+    begun.every(({ cluster, reason }) => cluster !== name || reason === AWAITING_CONFIRMATION);
   const asked = names.filter(isAsked);
   const unwell = names.filter((name) => !going.includes(name) && !asked.includes(name));
   return {
@@ -107,7 +112,7 @@ function messageAbout(detailed: number, news: News, troubles: readonly Trouble[]
     lines: [
       ...clusters.flatMap(({ name, simulated, url, troubles: each }) => [
         ...each.map(({ reason, because }) => {
-          const code = reason === WAITS_FOR_WORD ? '' : `${reason}. `;
+          const code = reason === AWAITING_CONFIRMATION ? '' : `${reason}. `;
           return `${name}${simulated ? ' (simulated)' : ''}: ${code}${because}`;
         }),
         ...(url ? [url] : []),
@@ -123,27 +128,27 @@ function messageAbout(detailed: number, news: News, troubles: readonly Trouble[]
   };
 }
 
-interface End {
+interface Resolution {
   readonly title: string;
   /** The names that the title only counts, or the state of clusters whose deletion was cancelled. */
   readonly line: readonly string[];
 }
 
 /** Groups resolved alerts by outcome, so that a deleted cluster is not reported as healthy. */
-function endsOf(
+function resolutionsOf(
   detailed: number,
   over: readonly string[],
   troubles: readonly Trouble[],
   rows: IndexFile['clusters'],
-): readonly End[] {
+): readonly Resolution[] {
   const rowOf = (name: string) => rows.find((row) => row.name === name);
   const ended = over.filter((name) => (rowOf(name)?.phase ?? 'Deleted') === 'Deleted');
-  const given = ended.filter((name) => rowOf(name)?.because.startsWith(GIVEN_BACK));
+  const given = ended.filter((name) => rowOf(name)?.because.startsWith(RELEASED_PREFIX));
   const gone = ended.filter((name) => !given.includes(name));
   const there = over.filter((name) => !ended.includes(name));
   const isSaved = (name: string): boolean => troubles.some((one) => one.cluster === name && isDeletion(one));
   const [saved, well] = [there.filter(isSaved), there.filter((name) => !isSaved(name))];
-  const listed = (names: readonly string[]) => (names.length === 1 ? [] : [`${nameList(names, NAMED)}.`]);
+  const listed = (names: readonly string[]) => (names.length === 1 ? [] : [`${nameList(names, MAX_NAMED_CLUSTERS)}.`]);
   const stateOf = (name: string): string => `${name}: ${clip(printable(rowOf(name)?.because ?? ''))}`;
   const ends: readonly (readonly [names: readonly string[], what: string, line: readonly string[]])[] = [
     [gone, `${were(gone)} deleted`, listed(gone)],
@@ -173,4 +178,5 @@ const subject = (names: readonly string[]): string =>
 const are = (names: readonly string[]): string => (names.length === 1 ? 'is' : 'are');
 const were = (names: readonly string[]): string => (names.length === 1 ? 'was' : 'were');
 
-const clip = (text: string): string => (text.length <= LONGEST ? text : `${text.slice(0, LONGEST)}…`);
+const clip = (text: string): string =>
+  text.length <= MAX_DETAIL_LENGTH ? text : `${text.slice(0, MAX_DETAIL_LENGTH)}…`;

@@ -11,7 +11,7 @@ import { fits } from './body.ts';
 import { hello, messageOf } from './message.ts';
 import { parseReceivers, type Receiver } from './receivers.ts';
 import { send } from './send.ts';
-import { afterTelling, isDeletion, newsOf, type Trouble, updateTroubles } from './troubles.ts';
+import { afterDelivery, alertChangesOf, isDeletion, type Trouble, updateTroubles } from './troubles.ts';
 
 interface NotifyNeeds {
   /** The notify file. It is reread on every poll, so a new URL needs no restart. */
@@ -24,7 +24,7 @@ interface NotifyNeeds {
 }
 
 /** The delivery state of one receiver. */
-interface Memory {
+interface ReceiverState {
   troubles: readonly Trouble[];
   /** True until the receiver has received a message. */
   isNew: boolean;
@@ -39,13 +39,13 @@ interface Memory {
   why: string | null;
 }
 
-const LOOK_MS = 10_000;
+const POLL_INTERVAL_MS = 10_000;
 /** The index reflects a status change within this time. */
-const SUMMED_UP_MS = 1_000;
+const INDEX_DELAY_MS = 1_000;
 /** Minimum interval between messages to one receiver. */
-const QUIET_MS = 60_000;
+const MIN_MESSAGE_INTERVAL_MS = 60_000;
 /** Maximum backoff. A receiver that keeps failing may still display each message, e.g. if it only responds too late. */
-const LONGEST_QUIET_MS = 900_000;
+const MAX_BACKOFF_MS = 900_000;
 
 /**
  * Notifies the receivers of problems in the fleet until `signal` aborts. Runs only on the leader. Nothing is queued:
@@ -56,7 +56,7 @@ export async function notify(
   signal: AbortSignal,
 ): Promise<void> {
   const told = { ...(await statuses.readTold())?.receivers };
-  const memories = new Map<string, Memory>();
+  const memories = new Map<string, ReceiverState>();
   let complained = '';
   let lastText = '';
   let written: Promise<unknown> = Promise.resolve();
@@ -70,7 +70,7 @@ export async function notify(
     // Without the index the fleet's state is unknown, which must not look healthy. Receivers are served concurrently,
     // so that one that hangs does not block the others.
     if (index) await Promise.all((await receivers()).map((receiver) => tend(receiver, index.clusters)));
-    if (await nudge.wait(LOOK_MS, signal)) await clock.sleep(SUMMED_UP_MS, signal).catch(() => {});
+    if (await nudge.wait(POLL_INTERVAL_MS, signal)) await clock.sleep(INDEX_DELAY_MS, signal).catch(() => {});
   }
   leave();
 
@@ -98,7 +98,7 @@ export async function notify(
         Object.assign(memory, { quietUntil: since, restsUntil: since, failures: 0, why: null });
   }
 
-  function memoryOf({ id }: Receiver): Memory {
+  function memoryOf({ id }: Receiver): ReceiverState {
     const since = clock.monotonic();
     const troubles = (told[id] ?? []).map((one) => ({ ...one, stands: true, since }));
     const rests = { quietUntil: since, restsUntil: since };
@@ -111,7 +111,7 @@ export async function notify(
     const memory = memories.get(receiver.id) ?? memoryOf(receiver);
     const [now, monotonic] = [clock.now(), clock.monotonic()];
     memory.troubles = updateTroubles(memory.troubles, rows, monotonic);
-    const news = memory.isNew ? { begun: [], over: [] } : newsOf(memory.troubles, { now, monotonic });
+    const news = memory.isNew ? { begun: [], over: [] } : alertChangesOf(memory.troubles, { now, monotonic });
     // An identical message about a later problem must get a new ID.
     if (!news) memory.failed = null;
     if (!news || monotonic < (news.begun.some(isDeletion) ? memory.restsUntil : memory.quietUntil)) return;
@@ -125,7 +125,7 @@ export async function notify(
     if (signal.aborted && !answer.ok) return;
     const what = `${receiver.kind} ${receiver.host} (line ${receiver.line})`;
     if (!answer.ok) {
-      const quietMs = Math.min(QUIET_MS * 2 ** memory.failures, LONGEST_QUIET_MS);
+      const quietMs = Math.min(MIN_MESSAGE_INTERVAL_MS * 2 ** memory.failures, MAX_BACKOFF_MS);
       memory.failures += 1;
       memory.quietUntil = clock.monotonic() + Math.max(quietMs, answer.waitMs);
       memory.restsUntil = clock.monotonic() + answer.waitMs;
@@ -138,11 +138,11 @@ export async function notify(
     }
     sink.emit('SKP511', { what: `${what}: ${message.title}` });
     const wasNew = memory.isNew;
-    const troubles = afterTelling(memory.troubles, news, now);
+    const troubles = afterDelivery(memory.troubles, news, now);
     Object.assign(memory, {
       troubles,
       isNew: false,
-      quietUntil: monotonic + QUIET_MS,
+      quietUntil: monotonic + MIN_MESSAGE_INTERVAL_MS,
       failed: null,
       failures: 0,
       why: null,

@@ -18,7 +18,7 @@ export interface Receiver {
 
 /** The key format of the standardwebhooks.com libraries. */
 const KEY = /^whsec_([A-Za-z0-9+/]{32,}={0,2})$/;
-const LONGEST_KEY_BYTES = 64;
+const MAX_KEY_BYTES = 64;
 
 /**
  * Parses `slack URL`, `teams URL` and `json URL [KEY]`, one per line. Errors never quote a line, which may be secret.
@@ -36,9 +36,9 @@ export function parseReceivers(text: string): {
     if (typeof receiver === 'string') complaints.push(`line ${index + 1}: ${receiver}`);
     else receivers.push(receiver);
     // Only report a long key: some libraries accept it, so a working receiver keeps working.
-    if (typeof receiver !== 'string' && (receiver.key?.length ?? 0) > LONGEST_KEY_BYTES)
+    if (typeof receiver !== 'string' && (receiver.key?.length ?? 0) > MAX_KEY_BYTES)
       complaints.push(
-        `line ${index + 1}: its key is longer than the ${LONGEST_KEY_BYTES} bytes that Standard Webhooks allows, so the receiver may refuse what skep signs`,
+        `line ${index + 1}: its key is longer than the ${MAX_KEY_BYTES} bytes that Standard Webhooks allows, so the receiver may refuse what skep signs`,
       );
   }
   return { receivers, complaints };

@@ -5,27 +5,33 @@ import { BODIES } from './body.ts';
 import type { Message } from './message.ts';
 import type { Receiver } from './receivers.ts';
 
-export type Answer =
+export type DeliveryResult =
   | { readonly ok: true }
-  /** `why` never holds the URL. `waitMs`: how long the receiver wants to be left alone; `Infinity`: for good. */
+  /**
+   * `why` never contains the URL. `waitMs` is the delay that the receiver requested, or `Infinity` if it is permanently
+   * gone.
+   */
   | { readonly ok: false; readonly why: string; readonly waitMs: number };
 
-/** Long: a receiver that answers later may have taken the message, and would get it twice. */
-const ANSWERS_WITHIN_MS = 15_000;
-/** The status of an address that wants no more messages, by Standard Webhooks; in Slack, that of an archived channel. */
+/** Generous, because a slow receiver may have accepted the message and would get it twice. */
+const SEND_TIMEOUT_MS = 15_000;
+/** In Standard Webhooks, the endpoint wants no more messages. In Slack, the channel is archived. */
 const GONE = 410;
 
-/** @param now ms since the epoch. @param id the same for each try to send one message */
+/**
+ * @param now ms since the epoch
+ * @param id the same for every attempt to send one message
+ */
 export async function send(
   { kind, url, key }: Receiver,
   message: Message,
   { now, id }: { readonly now: number; readonly id: string },
   signal: AbortSignal,
-): Promise<Answer> {
+): Promise<DeliveryResult> {
   const body = JSON.stringify(BODIES[kind](message, now));
   const headers = { 'content-type': 'application/json', ...(kind === 'json' ? signed(body, key, now, id) : {}) };
   let proxy: URL | null = null;
-  const limit = AbortSignal.timeout(ANSWERS_WITHIN_MS);
+  const limit = AbortSignal.timeout(SEND_TIMEOUT_MS);
   const ends = AbortSignal.any([signal, limit]);
   try {
     proxy = proxyFor(new URL(url), process.env);
@@ -39,7 +45,7 @@ export async function send(
   } catch (error) {
     const { code = 'the request could not be made' } = error as NodeJS.ErrnoException;
     const way = proxy ? ` by the proxy ${proxy.host}` : '';
-    const why = limit.aborted ? `no answer within ${ANSWERS_WITHIN_MS / 1000} s` : `no connection${way} (${code})`;
+    const why = limit.aborted ? `no answer within ${SEND_TIMEOUT_MS / 1000} s` : `no connection${way} (${code})`;
     return { ok: false, why, waitMs: 0 };
   }
 }

@@ -5,14 +5,14 @@ import type { DataHelper, DataWork, Listing } from '../model/data/data-work.ts';
 import type { ReplacedData, ReplacedQuery } from '../model/data/replaced-data.ts';
 import type { CheckUp } from '../model/hosts/check-up.ts';
 import type { FreeServer } from '../model/hosts/free-server.ts';
-import type { HostRoom } from '../model/hosts/host-facts.ts';
-import type { MachineExam, ShownHostKey, Survey, SurveyOptions } from '../model/hosts/survey.ts';
+import type { HostCapacity } from '../model/hosts/host-facts.ts';
+import type { MachinePreflight, ShownHostKey, Survey, SurveyOptions } from '../model/hosts/survey.ts';
 import type { ClusterName, MachineId, NodeId, ProviderKind, SwarmId } from '../model/ids.ts';
-import type { EntryFound, ExaminedNetworks } from '../model/network.ts';
-import type { InfrastructureView, Machine, Stranger } from '../model/observed.ts';
-import type { Placement } from '../model/policy/home.ts';
+import type { ExaminedNetworks, FaultyEntry } from '../model/network.ts';
+import type { InfrastructureView, Machine, UnmanagedResource } from '../model/observed.ts';
+import type { Placement } from '../model/policy/pinned-node.ts';
 import type { Answer } from '../model/problem.ts';
-import type { ClusterRecord, Lost } from '../model/record.ts';
+import type { ClusterRecord, LostManager } from '../model/record.ts';
 import type { MachineRequest } from '../model/step.ts';
 import type { KnownSecurity } from '../model/swarm/swarm-security.ts';
 import type { Availability, LiveSwarmOptions, NewSwarmOptions, SwarmView } from '../model/swarm/swarm-view.ts';
@@ -33,7 +33,7 @@ export interface SwarmRef {
   /** The declared spec, if the caller knows it. */
   readonly spec?: ClusterSpec;
   /** The lost managers that the swarm continued without, if any. */
-  readonly lost?: readonly Lost[];
+  readonly lost?: readonly LostManager[];
 }
 
 /** A cluster with the spec that its machines are created from. */
@@ -139,7 +139,7 @@ export interface Infrastructure {
    * Repairs a machine's FDB and neighbor entries for these addresses, if tasks still have them and the entries are
    * still wrong. Only for providers that probe networks (`InfrastructureView.network`).
    */
-  mendWay?(ref: ClusterRef, machine: MachineId, entries: readonly EntryFound[], signal: AbortSignal): Answer;
+  mendWay?(ref: ClusterRef, machine: MachineId, entries: readonly FaultyEntry[], signal: AbortSignal): Answer;
   /** Copies an image into a machine's engine. */
   loadImage(ref: ClusterRef, machine: MachineId, image: string, signal: AbortSignal): Answer;
   /**
@@ -244,7 +244,7 @@ export interface ServiceRef {
 }
 
 /** A restic repository and its settings. `env` contains secrets, which go only to the node's memory. */
-export interface BackupStore {
+export interface BackupRepository {
   /** The restic repository URL, e.g. `s3:https://s3.example.com/backups`. */
   readonly to: string;
   readonly env: Readonly<Record<string, string>>;
@@ -274,19 +274,19 @@ export interface ServiceData {
    * Stops any other work on this machine and starts this one. Work already started under this ID continues, or stays
    * finished. Once accepted, `look` reports the progress, including a failure to start.
    */
-  begin(ref: DataRef, machine: MachineId, work: DataWork, store: BackupStore, signal: AbortSignal): Answer;
+  begin(ref: DataRef, machine: MachineId, work: DataWork, store: BackupRepository, signal: AbortSignal): Answer;
   /**
    * Starts a standby container in the background, so that a later `begin` with the same work ID takes less time. The
    * container does not touch the data before that. If it fails or is lost, `begin` creates a container as usual.
    */
-  prepare?(ref: DataRef, machine: MachineId, work: DataWork, store: BackupStore): void;
+  prepare?(ref: DataRef, machine: MachineId, work: DataWork, store: BackupRepository): void;
   /** Stops the work and removes its container. Succeeds if there is none. */
   end(ref: DataRef, machine: MachineId, signal: AbortSignal): Answer;
   /**
    * Lists the snapshots tagged with the cluster name `of`, from a short-lived container on this machine. It takes no
    * lock and changes nothing, so it runs next to other work. It may have to pull the image first.
    */
-  list(ref: SwarmRef, machine: MachineId, of: string, store: BackupStore, signal: AbortSignal): Answer<Listing>;
+  list(ref: SwarmRef, machine: MachineId, of: string, store: BackupRepository, signal: AbortSignal): Answer<Listing>;
   /** What restores and moves have left on this machine. Like `list`, it uses a short-lived container. */
   listReplaced(
     ref: SwarmRef,
@@ -313,12 +313,12 @@ export interface Provider {
    */
   learn?(document: ClusterDocument): void;
   /** This owner's resources whose cluster has no record, e.g. after an incomplete manual deletion. */
-  strangers(signal: AbortSignal): Answer<readonly Stranger[]>;
+  strangers(signal: AbortSignal): Answer<readonly UnmanagedResource[]>;
   /**
    * The free capacity of the host that runs all machines. Returns null if unreadable. Undefined if the machines share
    * no host.
    */
-  hostRoom?(signal: AbortSignal): Promise<HostRoom | null>;
+  hostRoom?(signal: AbortSignal): Promise<HostCapacity | null>;
   /**
    * Opens a byte stream to a reachable manager's engine (a Docker API connection), for `skep docker` and `skep
    * connect`. Simulated clusters refuse.
@@ -362,7 +362,7 @@ export interface Provider {
   /** Checks whether servers could form a swarm, for `skep doctor`. Changes nothing. Only for existing machines. */
   lookAtServers?(servers: readonly string[], ssh: SshSettings, signal: AbortSignal): Promise<readonly FreeServer[]>;
   /** Checks whether each machine in a spec is usable, for `skep doctor`. Read-only. Only for existing machines. */
-  examine?(document: ClusterDocument, signal: AbortSignal): Promise<readonly MachineExam[]>;
+  examine?(document: ClusterDocument, signal: AbortSignal): Promise<readonly MachinePreflight[]>;
   /** The host key that each of these machines currently presents. Does not log in. Only for existing machines. */
   hostKeys?(
     document: ClusterDocument,

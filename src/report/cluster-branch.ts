@@ -1,28 +1,28 @@
-import { bytesInWords } from '../model/bytes.ts';
+import { formatByteSize } from '../model/bytes.ts';
 import { holdPage } from '../model/hold.ts';
-import { timeInWords } from '../model/iso-time.ts';
+import { formatUtcTime } from '../model/iso-time.ts';
 import { costText } from '../model/prices.ts';
 import { isSimulated } from '../model/provider-traits.ts';
+import { countReadyNodes } from '../model/status/count-ready-nodes.ts';
 import { summaryOf } from '../model/status/health.ts';
-import { readyIn } from '../model/status/ready-in.ts';
 import type { ClusterStatus, StatusFile } from '../model/status/status.ts';
+import { activityBranches } from './activity.ts';
 import { type Branch, branch } from './branch.ts';
-import { careBranches } from './care.ts';
 import { headlineOf } from './headline.ts';
 import { describeLostQuorum } from './lost-quorum.ts';
 import { poolBranches } from './pool-branches.ts';
 import { rolloutOf } from './rollout.ts';
-import { isNote } from './shown-forecast.ts';
+import { isBookkeepingStep } from './shown-forecast.ts';
 import { ago, span } from './time.ts';
 import {
   describeDrift,
-  lookOfBackup,
-  lookOfJob,
-  lookOfMove,
-  lookOfStack,
   nameList,
   plural,
   progressBar,
+  styleOfBackup,
+  styleOfJob,
+  styleOfMove,
+  styleOfStack,
 } from './words.ts';
 
 /** The marker that every command shows for a simulated cluster. */
@@ -37,7 +37,7 @@ export function clusterBranch(file: StatusFile, now: number): Branch {
   const because = why === '' ? [] : [branch('', why, '', tone === 'good' ? 'dim' : tone)];
   const children = [
     ...because,
-    ...complaintBranches(status),
+    ...validationErrorBranches(status),
     ...holdsOf(status).map((hold) => holdBranch(hold, now)),
     ...failureBranches(status),
     ...rolloutBranch(status),
@@ -48,7 +48,7 @@ export function clusterBranch(file: StatusFile, now: number): Branch {
     ...backupBranches(status, (at) => ago(at, now)),
     ...moveBranches(status),
     ...remarkBranches(status),
-    ...careBranches(status, now),
+    ...activityBranches(status, now),
     ...next(status),
     ...status.endpoints.map((endpoint) => branch('→', endpoint, '', 'good')),
   ];
@@ -67,7 +67,7 @@ export function whyOf(status: ClusterStatus): string {
 export const holdsOf = ({ holds, complaints }: ClusterStatus): ClusterStatus['holds'] =>
   complaints.length === 0 ? holds : holds.filter(({ reason }) => reason !== 'SpecInvalid');
 
-const complaintBranches = ({ complaints }: ClusterStatus): Branch[] =>
+const validationErrorBranches = ({ complaints }: ClusterStatus): Branch[] =>
   complaints.map((complaint) => branch('✗', complaint, '', 'bad'));
 
 /** A warning shown above stale node and service data. */
@@ -77,7 +77,7 @@ const staleBranch = ({ staleSince, nodes }: ClusterStatus): Branch[] =>
     : [
         branch(
           '?',
-          `nodes and services as of ${timeInWords(Date.parse(staleSince))}`,
+          `nodes and services as of ${formatUtcTime(Date.parse(staleSince))}`,
           'without what is gone since',
           'warn',
         ),
@@ -120,7 +120,7 @@ const remarkBranches = (status: ClusterStatus): Branch[] => [
 
 /** Everything except nodes, holds and next steps, for pages that render those themselves. */
 export const otherBranches = (status: ClusterStatus): Branch[] => [
-  ...complaintBranches(status),
+  ...validationErrorBranches(status),
   ...failureBranches(status),
   ...remarkBranches(status),
 ];
@@ -142,14 +142,14 @@ function headOf({ metadata, status }: StatusFile): [string, string] {
 /** `3 of 5 nodes ready` */
 export function nodesReady({ pools }: ClusterStatus): string {
   const declared = pools.reduce((sum, pool) => sum + pool.declared, 0);
-  return `${readyIn(pools)} of ${plural(declared, 'node')} ready`;
+  return `${countReadyNodes(pools)} of ${plural(declared, 'node')} ready`;
 }
 
 /** Stale data is never shown as healthy. */
 export const stackBranches = ({ stacks = [], staleSince }: ClusterStatus): Branch[] =>
   stacks.map(({ name, state, because, notices = [] }) => {
     const isOld = staleSince !== undefined && state === 'Healthy';
-    const { sign, tone } = isOld ? ({ sign: '?', tone: 'warn' } as const) : lookOfStack(state);
+    const { sign, tone } = isOld ? ({ sign: '?', tone: 'warn' } as const) : styleOfStack(state);
     const remarks = notices.map((notice) => branch('', notice));
     return branch(sign, `stack ${name}  ${state}`, because, tone, remarks);
   });
@@ -157,11 +157,11 @@ export const stackBranches = ({ stacks = [], staleSince }: ClusterStatus): Branc
 /** @param said formats a past time */
 export const jobBranches = ({ jobs = [] }: ClusterStatus, said: (at: number) => string): Branch[] =>
   jobs.map(({ service, schedule, state, because, last, nextAt }) => {
-    const { sign, tone } = lookOfJob(state);
+    const { sign, tone } = styleOfJob(state);
     const parts = [
       last ? `last run ended ${said(Date.parse(last.endedAt))}` : '',
       because,
-      nextAt === null ? '' : `next ${timeInWords(Date.parse(nextAt))}`,
+      nextAt === null ? '' : `next ${formatUtcTime(Date.parse(nextAt))}`,
     ];
     return branch(
       sign,
@@ -175,8 +175,8 @@ export const jobBranches = ({ jobs = [] }: ClusterStatus, said: (at: number) => 
 export const backupBranches = ({ backups = [] }: ClusterStatus, said: (at: number) => string): Branch[] =>
   backups.flatMap(({ service, state, because, lastGoodAt, bytes, restore, restoreTestFailed }) => {
     if (state === 'None') return [];
-    const { sign, tone } = lookOfBackup(state === 'Good' && restoreTestFailed !== undefined ? 'Unproved' : state);
-    const last = lastGoodAt === null ? [] : [`${said(Date.parse(lastGoodAt))}, ${bytesInWords(bytes ?? 0)}`];
+    const { sign, tone } = styleOfBackup(state === 'Good' && restoreTestFailed !== undefined ? 'Unproved' : state);
+    const last = lastGoodAt === null ? [] : [`${said(Date.parse(lastGoodAt))}, ${formatByteSize(bytes ?? 0)}`];
     const why = state === 'Old' || state === 'Shrank' || state === 'Unproved' ? '' : because;
     const tried = restore
       ? [`last good restore ${said(Date.parse(restore.at))}, ${restore.count.toLocaleString('en')} ${restore.of}`]
@@ -188,7 +188,7 @@ export const backupBranches = ({ backups = [] }: ClusterStatus, said: (at: numbe
 export const moveBranches = ({ move }: ClusterStatus): Branch[] => {
   if (!move) return [];
   const { service, with: others = [], from, to, state, because, awaySeconds } = move;
-  const { sign, tone } = lookOfMove(state);
+  const { sign, tone } = styleOfMove(state);
   const away = awaySeconds === undefined ? '' : `; downtime ${awaySeconds} s`;
   return [branch(sign, `move of ${nameList([service, ...others])}  ${from} → ${to}`, `${because}${away}`, tone)];
 };
@@ -245,14 +245,14 @@ function infrastructureBranch({ infrastructure, phase }: ClusterStatus): Branch[
   return [branch('◐', what, nameList(infrastructure.differences ?? [], 4), 'busy')];
 }
 
-const NEXT_SHOWN = 5;
+const MAX_NEXT_STEPS = 5;
 
 /** A Ready cluster shows no next steps, because only bookkeeping remains. */
 function next({ plan, phase }: ClusterStatus): Branch[] {
-  const batch = plan?.nextBatch.filter((step) => !isNote(step)) ?? [];
+  const batch = plan?.nextBatch.filter((step) => !isBookkeepingStep(step)) ?? [];
   if (!plan || batch.length === 0 || phase === 'Ready') return [];
-  const steps = batch.slice(0, NEXT_SHOWN).map(({ what, why }) => branch('', what, why));
-  const more = batch.length - NEXT_SHOWN;
+  const steps = batch.slice(0, MAX_NEXT_STEPS).map(({ what, why }) => branch('', what, why));
+  const more = batch.length - MAX_NEXT_STEPS;
   if (more > 0) steps.push(branch('', `and ${plural(more, 'more step')}`));
   return [branch('◐', 'next', `plan ${plan.digest.slice(0, 12)}`, 'busy', steps)];
 }

@@ -1,6 +1,6 @@
 import { SKEP } from '../model/commands.ts';
 import { isSimulated } from '../model/provider-traits.ts';
-import { comingDeletion } from '../model/status/coming-deletion.ts';
+import { pendingDeletionMessage } from '../model/status/pending-deletion.ts';
 import type { StatusFile } from '../model/status/status.ts';
 import { type Branch, branch } from './branch.ts';
 import { clusterBranch, clusterLine, SIMULATED } from './cluster-branch.ts';
@@ -8,10 +8,10 @@ import { headlineOf } from './headline.ts';
 import { printableDeep } from './printable.ts';
 import { type Fleet, isAlive } from './status-files.ts';
 import { ago } from './time.ts';
-import { byTrouble, nameList, plural } from './words.ts';
+import { bySeverity, nameList, plural } from './words.ts';
 
 /** From this many ready clusters on, they are collapsed into one line. */
-const FOLD_FROM = 6;
+const COLLAPSE_THRESHOLD = 6;
 
 export interface TreeOptions {
   /** ms since the epoch */
@@ -28,17 +28,17 @@ export interface TreeOptions {
  */
 export function fleetTree(raw: Fleet, { now, all, own = false }: TreeOptions): readonly Branch[] {
   const fleet = printableDeep(raw);
-  const clusters = [...fleet.clusters].sort((a, b) => byTrouble(toneOf(a), toneOf(b)));
+  const clusters = [...fleet.clusters].sort((a, b) => bySeverity(toneOf(a), toneOf(b)));
   const open = clusters.filter(
     (file) => all || clusters.length === 1 || toneOf(file) !== 'good' || file.status.notices,
   );
   const quiet = clusters.filter((file) => !open.includes(file));
-  const isGoing = (file: StatusFile): boolean => comingDeletion(file) !== null;
+  const isGoing = (file: StatusFile): boolean => pendingDeletionMessage(file) !== null;
   const shown = (files: readonly StatusFile[]) => files.map((file) => clusterBranch(file, now));
   return [
-    ...(own ? [] : controllerTrouble(fleet, now)),
+    ...(own ? [] : controllerProblemBranches(fleet, now)),
     ...shown(open.filter(isGoing)),
-    ...directoryTrouble(fleet, new Set(open.flatMap(({ status }) => status.complaints))),
+    ...directoryProblemBranches(fleet, new Set(open.flatMap(({ status }) => status.complaints))),
     ...shown(open.filter((file) => !isGoing(file))),
     ...quietBranches(quiet),
   ];
@@ -46,18 +46,18 @@ export function fleetTree(raw: Fleet, { now, all, own = false }: TreeOptions): r
 
 export const toneOf = (file: StatusFile) => {
   const { tone } = headlineOf(file.status);
-  return tone === 'good' && hasTrouble(file) ? 'warn' : tone;
+  return tone === 'good' && needsAttention(file) ? 'warn' : tone;
 };
 
 /** Whether a cluster has something that the operator should see, even when it is Ready. */
-function hasTrouble({ status }: StatusFile): boolean {
+function needsAttention({ status }: StatusFile): boolean {
   return [status.complaints, status.holds, status.strangers].some((list) => list.length > 0);
 }
 
 function quietBranches(files: readonly StatusFile[]): Branch[] {
   return [false, true].flatMap((simulated) => {
     const group = files.filter((file) => isSimulated(file.status.provider) === simulated);
-    if (group.length < FOLD_FROM) return group.map(clusterLine);
+    if (group.length < COLLAPSE_THRESHOLD) return group.map(clusterLine);
     const names = nameList(
       group.map((file) => file.metadata.name),
       20,
@@ -66,7 +66,7 @@ function quietBranches(files: readonly StatusFile[]): Branch[] {
   });
 }
 
-export function controllerTrouble(
+export function controllerProblemBranches(
   { controller, clusters }: Pick<Fleet, 'controller'> & { readonly clusters: readonly unknown[] },
   now: number,
 ): Branch[] {
@@ -77,7 +77,7 @@ export function controllerTrouble(
 }
 
 /** @param told validation errors that are already shown with their clusters */
-export function directoryTrouble(
+export function directoryProblemBranches(
   { source, unreadable }: Pick<Fleet, 'source' | 'unreadable'>,
   told: ReadonlySet<string> = new Set(),
 ): Branch[] {

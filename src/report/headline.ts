@@ -1,7 +1,7 @@
 import { HEALTH_SEVERITY, type HealthReason, headlineProblemOf } from '../model/status/health.ts';
 import type { ClusterStatus, Phase } from '../model/status/status.ts';
 import type { Tone } from './paint.ts';
-import { lookOfPhase } from './words.ts';
+import { styleOfPhase } from './words.ts';
 
 /** The state of a cluster in a word or two. Every command and the web page show this instead of the bare phase. */
 export interface Headline {
@@ -20,7 +20,7 @@ const SEVERITY_STYLE = {
 } as const;
 
 export function headlineFor(phase: Phase, reason?: HealthReason): Headline {
-  if (reason === undefined) return { code: phase, label: phase, ...lookOfPhase(phase) };
+  if (reason === undefined) return { code: phase, label: phase, ...styleOfPhase(phase) };
   // The index of a newer version may contain reasons that this version does not know.
   const style = SEVERITY_STYLE[HEALTH_SEVERITY[reason] ?? 'warning'];
   const words = reason.replace(/\B[A-Z]/g, (letter) => ` ${letter.toLowerCase()}`);

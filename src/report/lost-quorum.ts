@@ -20,16 +20,16 @@ export function describeLostQuorum(status: ClusterStatus): string | null {
 function howServicesRun(services: NonNullable<ClusterStatus['services']>): string {
   if (services.length === 0) return '';
   const weak = services.filter(({ running, declared }) => running < (declared ?? 0));
-  return `${weak.length === 0 ? 'All services run.' : describeWeak(weak, services.length)} `;
+  return `${weak.length === 0 ? 'All services run.' : describeUnderReplicated(weak, services.length)} `;
 }
 
 /** Describes under-replicated services when all nodes are present. Null if there are none. */
-export const describeMissed = ({ servicesBelowStrength: weak, services = [] }: ClusterStatus): string | null =>
-  weak.length === 0 ? null : describeWeak(weak, services.length);
+export const describeServiceImpact = ({ servicesBelowStrength: weak, services = [] }: ClusterStatus): string | null =>
+  weak.length === 0 ? null : describeUnderReplicated(weak, services.length);
 
-type Weak = Pick<NonNullable<ClusterStatus['services']>[number], 'name' | 'running' | 'declared'>;
+type ServiceTaskCount = Pick<NonNullable<ClusterStatus['services']>[number], 'name' | 'running' | 'declared'>;
 
-function describeWeak(weak: readonly Weak[], all: number): string {
+function describeUnderReplicated(weak: readonly ServiceTaskCount[], all: number): string {
   const names = weak.map(({ name, running, declared }) =>
     running === 0 ? `${name} does not run` : `${name} runs ${running} of ${declared} tasks`,
   );

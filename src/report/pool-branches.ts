@@ -1,9 +1,9 @@
+import { countReadyNodes } from '../model/status/count-ready-nodes.ts';
 import type { NodeStatus } from '../model/status/node-status.ts';
-import { readyIn } from '../model/status/ready-in.ts';
 import type { ClusterStatus } from '../model/status/status.ts';
 import { type Branch, branch } from './branch.ts';
 import type { Tone } from './paint.ts';
-import { byTrouble, lookOfNode, nameList, plural, progressBar, worst } from './words.ts';
+import { bySeverity, nameList, plural, progressBar, styleOfNode, worst } from './words.ts';
 
 /** Pools with their nodes, sorted by severity. Nodes in the same state are collapsed into one line. */
 export function poolBranches(status: ClusterStatus): Branch[] {
@@ -23,14 +23,14 @@ export function poolBranches(status: ClusterStatus): Branch[] {
       tone: 'busy',
     });
   }
-  pools.sort((a, b) => byTrouble(a.tone, b.tone)); // stable: otherwise as declared, managers first
+  pools.sort((a, b) => bySeverity(a.tone, b.tone)); // stable: otherwise as declared, managers first
   return pools.map(({ name, nodes, scaling, summary, tone }) =>
     branch('', name, summary, tone, [...(scaling ? [branch('', scaling)] : []), ...nodeBranches(nodes)]),
   );
 }
 
 function poolSummary(pool: ClusterStatus['pools'][number], { managers }: ClusterStatus): string {
-  const parts = [`${readyIn([pool])} of ${pool.declared} ready`];
+  const parts = [`${countReadyNodes([pool])} of ${pool.declared} ready`];
   if (pool.machines !== pool.declared) parts.push(plural(pool.machines, 'machine'));
   if (pool.outdated > 0) parts.push(`${pool.outdated} outdated`);
   if (pool.role === 'manager' && managers) {
@@ -41,7 +41,7 @@ function poolSummary(pool: ClusterStatus['pools'][number], { managers }: Cluster
 
 function poolTone(pool: ClusterStatus['pools'][number], nodes: readonly NodeStatus[], status: ClusterStatus): Tone {
   if (pool.role === 'manager' && status.managers && status.managers.margin < 0) return 'bad';
-  const tone = worst(nodes.map((node) => lookOfNode(node).tone));
+  const tone = worst(nodes.map((node) => styleOfNode(node).tone));
   if (tone === 'bad' || tone === 'warn') return tone;
   return pool.ready === pool.declared && pool.machines === pool.declared && pool.outdated === 0 ? 'good' : 'busy';
 }
@@ -54,16 +54,16 @@ function nodeBranches(nodes: readonly NodeStatus[]): Branch[] {
     groups.set(key, [...(groups.get(key) ?? []), node]);
   }
   const folded = [...groups.values()].map((alike) => ({ alike, tone: toneOf(alike) }));
-  folded.sort((a, b) => byTrouble(a.tone, b.tone));
+  folded.sort((a, b) => bySeverity(a.tone, b.tone));
   return folded.map(({ alike, tone }) => nodeBranch(alike, tone));
 }
 
-const toneOf = ([first]: readonly NodeStatus[]): Tone => (first ? lookOfNode(first).tone : 'plain');
+const toneOf = ([first]: readonly NodeStatus[]): Tone => (first ? styleOfNode(first).tone : 'plain');
 
 function nodeBranch(alike: readonly NodeStatus[], tone: Tone): Branch {
   const [first] = alike;
   if (!first) return branch('', '');
-  const look = lookOfNode(first);
+  const look = styleOfNode(first);
   const state = first.state === 'leader' ? 'ready' : first.state;
   const names = nameList(alike.map((node) => (node.state === 'leader' ? `${node.name} (leads)` : node.name)));
   const bar = look.stage === null ? '' : `${progressBar(look.stage)} `;

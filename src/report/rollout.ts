@@ -13,7 +13,7 @@ export interface Rollout {
 }
 
 /** Phases in which a rollout can be running or waiting. */
-const ROLLS: readonly ClusterStatus['phase'][] = ['Updating', 'Degraded', 'Held', 'Paused'];
+const ROLLOUT_PHASES: readonly ClusterStatus['phase'][] = ['Updating', 'Degraded', 'Held', 'Paused'];
 
 /** Returns null if no rollout is in progress. */
 export function rolloutOf({
@@ -24,13 +24,13 @@ export function rolloutOf({
 }: Pick<ClusterStatus, 'phase' | 'pools' | 'plan' | 'change'>): Rollout | null {
   const declared = pools.reduce((sum, pool) => sum + pool.declared, 0);
   const outdated = pools.reduce((sum, pool) => sum + pool.outdated, 0);
-  if (outdated === 0 || !ROLLS.includes(phase)) return null;
+  if (outdated === 0 || !ROLLOUT_PHASES.includes(phase)) return null;
   const { estimate } = plan ?? {};
-  const left = phase === 'Updating' && estimate ? roughly(estimate) : '';
+  const left = phase === 'Updating' && estimate ? describeTimeLeft(estimate) : '';
   const commit = change?.commit ? [commitOf(change, change.commit)] : [];
   return {
-    ...renewal(declared, outdated),
-    text: `${renewal(declared, outdated).text}${left}`,
+    ...rolloutProgress(declared, outdated),
+    text: `${rolloutProgress(declared, outdated).text}${left}`,
     changes: change ? [...commit, ...change.lines] : [],
   };
 }
@@ -43,11 +43,12 @@ const commitOf = ({ subject, author }: NonNullable<ClusterStatus['change']>, com
  * Whether a rollout is progressing normally. Its progress is then shown alone, because the status message would sound
  * like a problem.
  */
-export const goesWell = (status: Pick<ClusterStatus, 'phase' | 'pools' | 'plan' | 'change' | 'holds'>): boolean =>
-  status.phase === 'Updating' && status.holds.length === 0 && rolloutOf(status) !== null;
+export const isRolloutProgressing = (
+  status: Pick<ClusterStatus, 'phase' | 'pools' | 'plan' | 'change' | 'holds'>,
+): boolean => status.phase === 'Updating' && status.holds.length === 0 && rolloutOf(status) !== null;
 
 /** Progress from the counts alone, as stored in the index. */
-export function renewal(declared: number, outdated: number): Omit<Rollout, 'changes'> {
+export function rolloutProgress(declared: number, outdated: number): Omit<Rollout, 'changes'> {
   const renewed = Math.max(0, declared - outdated);
   return { renewed, declared, text: `${renewed} of ${plural(declared, 'node')} renewed` };
 }
@@ -55,7 +56,7 @@ export function renewal(declared: number, outdated: number): Omit<Rollout, 'chan
 type Estimate = NonNullable<NonNullable<ClusterStatus['plan']>['estimate']>;
 
 /** Formats the remaining time, rounded to minutes from 90 s on. */
-function roughly({ totalMs, isCut }: Estimate): string {
+function describeTimeLeft({ totalMs, isCut }: Estimate): string {
   if (totalMs < 2_000) return '';
   const ms = totalMs < 90_000 ? Math.round(totalMs / 1_000) * 1_000 : Math.round(totalMs / 60_000) * 60_000;
   return `, ${isCut ? 'more than' : 'about'} ${span(0, ms)} left`;

@@ -1,9 +1,9 @@
 import type { Forecast, ForecastStep } from '../model/plan.ts';
-import { LEARNT } from '../model/step.ts';
+import { OBSERVATION_ONLY_REASON } from '../model/step.ts';
 
 /** Whether a step only persists observed state. Such steps appear in `-o json`, but not in human-readable output. */
-export const isNote = ({ kind, why }: { readonly kind: string; readonly why: string }): boolean =>
-  kind === 'write-record' && why === LEARNT;
+export const isBookkeepingStep = ({ kind, why }: { readonly kind: string; readonly why: string }): boolean =>
+  kind === 'write-record' && why === OBSERVATION_ONLY_REASON;
 
 /**
  * The forecast without bookkeeping steps. A batch that becomes empty is dropped, and its wait is added to the next
@@ -14,7 +14,7 @@ export function shownForecast(forecast: Forecast): Forecast {
   let waitMs = 0;
   for (const batch of forecast.batches) {
     waitMs += batch[0]?.note.waitMs ?? 0;
-    const steps = batch.filter((step) => !isNote(step));
+    const steps = batch.filter((step) => !isBookkeepingStep(step));
     if (steps.length === 0) continue;
     const waited = waitMs;
     shown.push(steps.map((step) => ({ ...step, note: { ...step.note, waitMs: waited } })));

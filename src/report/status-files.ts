@@ -18,10 +18,12 @@ export interface Fleet {
 }
 
 /** A controller counts as dead after this long without a heartbeat, which is three heartbeat intervals. */
-const ALIVE_MS = 15_000;
+const HEARTBEAT_TIMEOUT_MS = 15_000;
 
 export function isAlive(controller: ControllerFile | null, now: number): boolean {
-  return controller !== null && controller.role !== 'stopped' && now - Date.parse(controller.beatAt) < ALIVE_MS;
+  return (
+    controller !== null && controller.role !== 'stopped' && now - Date.parse(controller.beatAt) < HEARTBEAT_TIMEOUT_MS
+  );
 }
 
 export async function readFleet(statusDir: string): Promise<Fleet> {

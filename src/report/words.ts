@@ -6,7 +6,7 @@ import type { ClusterStatus, Phase } from '../model/status/status.ts';
 import type { Tone } from './paint.ts';
 
 /** The symbol and tone of each phase, shared by all commands. */
-const PHASE_LOOK: { readonly [P in Phase]: { readonly sign: string; readonly tone: Tone } } = {
+const PHASE_STYLE: { readonly [P in Phase]: { readonly sign: string; readonly tone: Tone } } = {
   Pending: { sign: '◌', tone: 'busy' },
   Creating: { sign: '◐', tone: 'busy' },
   Ready: { sign: '✓', tone: 'good' },
@@ -20,7 +20,7 @@ const PHASE_LOOK: { readonly [P in Phase]: { readonly sign: string; readonly ton
 };
 
 /** `stage` is the node's progress out of 4, or null if it is neither joining nor leaving. */
-const NODE_LOOK: {
+const NODE_STYLE: {
   readonly [S in NodeStatus['state']]: { readonly sign: string; readonly tone: Tone; readonly stage: number | null };
 } = {
   booting: { sign: '◐', tone: 'busy', stage: 1 },
@@ -57,36 +57,36 @@ export function nameList(names: readonly string[], limit = 12): string {
 
 /** Problems first, then work in progress, then steady states. */
 const ORDER: readonly Tone[] = ['bad', 'warn', 'busy', 'good', 'plain', 'dim'];
-export const byTrouble = (a: Tone, b: Tone): number => ORDER.indexOf(a) - ORDER.indexOf(b);
+export const bySeverity = (a: Tone, b: Tone): number => ORDER.indexOf(a) - ORDER.indexOf(b);
 
 /** The worst of several tones. */
-export const worst = (tones: readonly Tone[]): Tone => [...tones].sort(byTrouble)[0] ?? 'plain';
+export const worst = (tones: readonly Tone[]): Tone => [...tones].sort(bySeverity)[0] ?? 'plain';
 
 /** An unknown phase from a newer skep gets a fallback style. */
-export function lookOfPhase(phase: Phase): { readonly sign: string; readonly tone: Tone } {
-  return PHASE_LOOK[phase] ?? { sign: '?', tone: 'warn' };
+export function styleOfPhase(phase: Phase): { readonly sign: string; readonly tone: Tone } {
+  return PHASE_STYLE[phase] ?? { sign: '?', tone: 'warn' };
 }
 
-export function lookOfStack(state: StackState['state']): { readonly sign: string; readonly tone: Tone } {
+export function styleOfStack(state: StackState['state']): { readonly sign: string; readonly tone: Tone } {
   if (state === 'Healthy') return { sign: '✓', tone: 'good' };
   if (state === 'Failed' || state === 'RolledBack') return { sign: '✗', tone: 'bad' };
   const isBusy = state === 'Waiting' || state === 'Deploying' || state === 'Removing';
   return isBusy ? { sign: '◐', tone: 'busy' } : { sign: '!', tone: 'warn' };
 }
 
-export function lookOfJob(state: JobState['state']): { readonly sign: string; readonly tone: Tone } {
+export function styleOfJob(state: JobState['state']): { readonly sign: string; readonly tone: Tone } {
   if (state === 'Done') return { sign: '✓', tone: 'good' };
   if (state === 'Failed') return { sign: '✗', tone: 'bad' };
   return state === 'Missed' ? { sign: '!', tone: 'warn' } : { sign: '◐', tone: 'busy' };
 }
 
-export function lookOfBackup(state: BackupState['state']): { readonly sign: string; readonly tone: Tone } {
+export function styleOfBackup(state: BackupState['state']): { readonly sign: string; readonly tone: Tone } {
   if (state === 'Good') return { sign: '✓', tone: 'good' };
   if (state === 'Old') return { sign: '✗', tone: 'bad' };
   return state === 'Waiting' || state === 'Running' ? { sign: '◐', tone: 'busy' } : { sign: '!', tone: 'warn' };
 }
 
-export function lookOfMove(state: NonNullable<ClusterStatus['move']>['state']): {
+export function styleOfMove(state: NonNullable<ClusterStatus['move']>['state']): {
   readonly sign: string;
   readonly tone: Tone;
 } {
@@ -94,11 +94,11 @@ export function lookOfMove(state: NonNullable<ClusterStatus['move']>['state']): 
   return state === 'NotMoved' ? { sign: '!', tone: 'warn' } : { sign: '◐', tone: 'busy' };
 }
 
-export function lookOfNode({
+export function styleOfNode({
   state,
   aside,
-}: Pick<NodeStatus, 'state' | 'aside'>): (typeof NODE_LOOK)[NodeStatus['state']] {
+}: Pick<NodeStatus, 'state' | 'aside'>): (typeof NODE_STYLE)[NodeStatus['state']] {
   // A manually drained or paused node is not in transition.
-  if (aside) return NODE_LOOK.paused;
-  return NODE_LOOK[state] ?? { sign: '?', tone: 'warn', stage: null };
+  if (aside) return NODE_STYLE.paused;
+  return NODE_STYLE[state] ?? { sign: '?', tone: 'warn', stage: null };
 }

@@ -3,19 +3,19 @@ import type { Result } from '../base/result.ts';
 import type { InfrastructureView } from '../model/observed.ts';
 import type { Problem } from '../model/problem.ts';
 import type { Call, Fault } from '../providers/simulated/faults.ts';
-import type { CallFault, FaultKind } from './story.ts';
+import type { CallFault, FaultKind } from './scenario.ts';
 
 /** Pending faults, each waiting for a matching call. Cleared when fault injection stops. */
-export interface FaultBox {
+export interface PendingFaults {
   add(fault: CallFault): void;
   clear(): void;
   /** Consumes the pending fault for this call, if any. */
   take(method: string, isWrite: boolean): CallFault | null;
 }
 
-const LOOKS: readonly FaultKind[] = ['stale', 'partial'];
+const OBSERVATION_FAULTS: readonly FaultKind[] = ['stale', 'partial'];
 
-export function createFaultBox(onMet: (how: FaultKind, method: string) => void): FaultBox {
+export function createPendingFaults(onMet: (how: FaultKind, method: string) => void): PendingFaults {
   let waiting: { readonly fault: CallFault; left: number }[] = [];
   return {
     add: (fault) => void waiting.push({ fault, left: fault.calls }),
@@ -36,7 +36,7 @@ export function createFaultBox(onMet: (how: FaultKind, method: string) => void):
 export const isWrite = ({ port, method }: Pick<Call, 'port' | 'method'>): boolean =>
   port !== 'provider' && !['observe', 'list', 'read'].includes(method);
 
-/** Translates a fault for the simulated provider. Stale and partial observations are handled by `createLies`. */
+/** Translates a fault for the simulated provider. Stale and partial observations are handled by `createObservationFaults`. */
 export function faultOf({ how, ms }: CallFault, call: Call): Fault | null {
   const what = `${call.port} ${call.method}`;
   const refuse = (problem: Problem): Fault => ({ kind: 'refuse', problem });
@@ -65,13 +65,13 @@ export function faultOf({ how, ms }: CallFault, call: Call): Fault | null {
 type Answer = Result<unknown, Problem>;
 
 /** Maximum plausible age of a lagging manager's response. */
-const STALEST_MS = 5_000;
+const MAX_STALENESS_MS = 5_000;
 
 /**
  * Filters one process's observations. Returns the true result, the previous result, or the true result with one machine
  * hidden.
  */
-export function createLies(clock: Clock, pick: () => number) {
+export function createObservationFaults(clock: Clock, pick: () => number) {
   const last = new Map<string, { readonly at: number; readonly answer: Answer }>();
 
   function withHidden(view: InfrastructureView): InfrastructureView {
@@ -86,7 +86,7 @@ export function createLies(clock: Clock, pick: () => number) {
       const key = `${call.port}:${call.cluster}`;
       const before = last.get(key);
       last.set(key, { at: clock.monotonic(), answer });
-      const isYoung = before !== undefined && clock.monotonic() - before.at <= STALEST_MS;
+      const isYoung = before !== undefined && clock.monotonic() - before.at <= MAX_STALENESS_MS;
       if (how === 'stale' && isYoung) return before.answer;
       const isPartial = how === 'partial' && call.port === 'infrastructure' && answer.ok;
       return isPartial ? { ok: true, value: withHidden(answer.value as InfrastructureView) } : answer;
@@ -94,4 +94,4 @@ export function createLies(clock: Clock, pick: () => number) {
   });
 }
 
-export const isLie = (how: FaultKind): boolean => LOOKS.includes(how);
+export const isObservationFault = (how: FaultKind): boolean => OBSERVATION_FAULTS.includes(how);

@@ -3,12 +3,12 @@ import { seededRandom } from '../base/random.ts';
 import { createBackupListings } from '../controller/backup-listings.ts';
 import { createBackupStores } from '../controller/backup-stores.ts';
 import { runController } from '../controller/loop/controller.ts';
-import type { Age } from '../controller/loop/git-age.ts';
+import type { Ancestry } from '../controller/loop/git-ancestry.ts';
 import { inProcessParser } from '../controller/loop/parse-worker.ts';
 import { createSource } from '../controller/loop/source.ts';
-import type { PassContext, PassNeeds } from '../controller/pass.ts';
 import { makeForecast } from '../controller/plan/forecast/forecast.ts';
 import { reconcile } from '../controller/reconcile.ts';
+import type { ReconcileContext, ReconcileDeps } from '../controller/reconcile-context.ts';
 import { createRecordsReader } from '../controller/records-reader.ts';
 import { createStacks } from '../controller/stacks/stacks.ts';
 import { createInbox } from '../controller/store/inbox.ts';
@@ -18,12 +18,12 @@ import type { Observed } from '../model/observed.ts';
 import type { Plan } from '../model/plan.ts';
 import { describeStep } from '../model/step.ts';
 import { diskOf, filesOf, leaseOf } from './in-memory/of-process.ts';
-import { isDestructive } from './invariants/looks.ts';
+import { isDestructive } from './invariants/observations.ts';
 import type { SimulatedProcess } from './process.ts';
-import { count, type Decide, PATHS, type Simulation } from './simulation.ts';
-import { drawnFiles } from './stacks/compose.ts';
-import type { Entry, Look } from './trace.ts';
-import { type Passes, type PassFacts, watchedProvider } from './watched-provider.ts';
+import { count, PATHS, type PlannerFunction, type Simulation } from './simulation.ts';
+import { generatedComposeRenderer } from './stacks/compose.ts';
+import type { Entry, ReconcileEntry } from './trace.ts';
+import { type ActiveReconcile, type ActiveReconciles, tracedProvider } from './traced-provider.ts';
 
 /** The defaults of `skep run`. */
 export const DEFAULTS = { resyncMs: 60_000, relistMs: 10_000, deletionGraceMs: 30_000, maxDeletions: 1 } as const;
@@ -41,12 +41,17 @@ export function startController(sim: Simulation, process: SimulatedProcess, owne
   } satisfies Parameters<typeof createInbox>[1];
   const disk = diskOf(sim, process);
   const statuses = createStatusFiles(PATHS.status, disk);
-  const passes: Passes = new Map();
-  const provider = watchedProvider(sim, process, passes, owner);
+  const passes: ActiveReconciles = new Map();
+  const provider = tracedProvider(sim, process, passes, owner);
   const records = createRecordsReader([provider], new Set([provider.kind]));
-  const stacks = createStacks({ specs: PATHS.specs, env: {}, run: noPrograms, renderer: drawnFiles });
-  const stores = createBackupStores({ specs: PATHS.specs, env: {}, run: noPrograms });
-  const needs: PassNeeds = {
+  const stacks = createStacks({
+    specs: PATHS.specs,
+    env: {},
+    run: rejectSubprocess,
+    renderer: generatedComposeRenderer,
+  });
+  const stores = createBackupStores({ specs: PATHS.specs, env: {}, run: rejectSubprocess });
+  const needs: ReconcileDeps = {
     stacks,
     stores,
     listings: createBackupListings(stores, clock),
@@ -95,29 +100,29 @@ export function startController(sim: Simulation, process: SimulatedProcess, owne
       clock,
       random,
       sink,
-      reconcile: (cluster, cx) => pass(sim, process, { needs, passes }, cluster, cx),
+      reconcile: (cluster, cx) => reconcileAndTrace(sim, process, { needs, passes }, cluster, cx),
     },
     // The controller is never stopped gracefully; its process is killed.
     new AbortController().signal,
   );
 }
 
-const noPrograms = (): Promise<never> => Promise.reject(new Error('a simulated controller starts no program'));
+const rejectSubprocess = (): Promise<never> => Promise.reject(new Error('a simulated controller starts no program'));
 
-function pass(
+function reconcileAndTrace(
   sim: Simulation,
   process: SimulatedProcess,
-  { needs, passes }: { readonly needs: PassNeeds; readonly passes: Passes },
+  { needs, passes }: { readonly needs: ReconcileDeps; readonly passes: ActiveReconciles },
   cluster: ClusterName,
-  cx: PassContext,
+  cx: ReconcileContext,
 ) {
-  const patience = patienceWith(sim, cluster);
-  const facts: PassFacts = { term: cx.term, look: null, lies: [] };
+  const patience = busyLoopBreaker(sim, cluster);
+  const facts: ActiveReconcile = { term: cx.term, look: null, lies: [] };
   passes.set(cluster, facts);
   const before = sim.worlds.read(cluster);
-  const plan: Decide = (declared, observed, known) => {
+  const plan: PlannerFunction = (declared, observed, known) => {
     const decided = patience(sim.decide(declared, observed, known));
-    const look: Look = {
+    const look: ReconcileEntry = {
       kind: 'look',
       at: sim.clock.monotonic(),
       by: process.id,
@@ -160,7 +165,7 @@ const withoutNetwork = (observed: Observed): Observed => {
  * The destructive steps that are missing from the plan without network faults. That plan is computed only if there are
  * destructive steps.
  */
-function forNetwork({ batch }: Plan, other: () => Plan): Pick<Look, 'forNetwork'> {
+function forNetwork({ batch }: Plan, other: () => Plan): Pick<ReconcileEntry, 'forNetwork'> {
   const taken = batch.filter(isDestructive).map(describeStep);
   const left = taken.length === 0 ? [] : other().batch.map(describeStep);
   const more = taken.filter((what) => !left.includes(what));
@@ -171,22 +176,24 @@ function forNetwork({ batch }: Plan, other: () => Plan): Pick<Look, 'forNetwork'
  * After this many reconciliations of one cluster at the same instant, the simulation forces time to advance to break
  * the busy loop. S12 reports the loop.
  */
-const MAX_AT_ONCE = 100;
+const MAX_RECONCILES_PER_INSTANT = 100;
 
-function patienceWith({ clock, entries }: Simulation, cluster: ClusterName): (plan: Plan) => Plan {
+function busyLoopBreaker({ clock, entries }: Simulation, cluster: ClusterName): (plan: Plan) => Plan {
   const now = clock.monotonic();
-  const isCircling = entries.at(-MAX_AT_ONCE)?.at === now && looksNow(entries, cluster, now) > MAX_AT_ONCE;
+  const isCircling =
+    entries.at(-MAX_RECONCILES_PER_INSTANT)?.at === now &&
+    countReconcilesAt(entries, cluster, now) > MAX_RECONCILES_PER_INSTANT;
   const wait = { what: 'the simulation ends a circle in which no time passes', recheckMs: 1_000 };
   return (plan) => (isCircling ? { ...plan, batch: [], waits: [wait] } : plan);
 }
 
-function looksNow(entries: readonly Entry[], cluster: ClusterName, now: number): number {
+function countReconcilesAt(entries: readonly Entry[], cluster: ClusterName, now: number): number {
   const first = entries.findLastIndex(({ at }) => at < now) + 1;
   return entries.slice(first).filter((e) => e.kind === 'look' && e.cluster === cluster).length;
 }
 
 /** Compares two commits as git would in a full clone. */
-function ageOf({ commits }: Simulation, commit: string, other: string): Age {
+function ageOf({ commits }: Simulation, commit: string, other: string): Ancestry {
   const descends = (from: string, to: string): boolean => {
     for (let at: string | null = from; at !== null; at = commits.get(at) ?? null) if (at === to) return true;
     return false;

@@ -1,9 +1,9 @@
 import { LEASE_TIMES } from '../controller/loop/lease-times.ts';
 import { startController } from './controller.ts';
-import type { Performed } from './machine-acts.ts';
+import type { Performed } from './machine-failures.ts';
 import { createProcess, type SimulatedProcess } from './process.ts';
+import type { ScenarioEvent } from './scenario.ts';
 import { count, OWNER, type Simulation } from './simulation.ts';
-import type { StoryEvent } from './story.ts';
 
 /** The controller processes. A supervisor restarts any that crash. */
 export interface Controllers {
@@ -12,7 +12,7 @@ export interface Controllers {
   startAs(owner: string): void;
   owner(): string;
   perform(
-    act: Extract<StoryEvent, { kind: 'die' | 'suspend' | 'second-controller' | 'lease-gone' | 'move-folder' }>,
+    act: Extract<ScenarioEvent, { kind: 'die' | 'suspend' | 'second-controller' | 'lease-gone' | 'move-folder' }>,
   ): Performed;
   /**
    * Resumes all processes and cancels pending crashes. Returns the virtual time in ms by which a restarted process will
@@ -23,9 +23,9 @@ export interface Controllers {
 }
 
 /** The owner after a move. An owner's name is derived from its directory paths. */
-const MOVED = 'moved';
+const MOVED_OWNER = 'moved';
 /** Maximum time until a crashed process's lease is taken over. */
-const TAKES_OVER_MS = LEASE_TIMES.leaseMs + LEASE_TIMES.lookMs * (1 + LEASE_TIMES.lookJitter);
+const MAX_FAILOVER_MS = LEASE_TIMES.leaseMs + LEASE_TIMES.lookMs * (1 + LEASE_TIMES.lookJitter);
 
 export function createControllers(sim: Simulation): Controllers {
   const processes: SimulatedProcess[] = [];
@@ -78,8 +78,8 @@ export function createControllers(sim: Simulation): Controllers {
       if (act.kind === 'move-folder') {
         const isKept = sim.worlds.list().some((name) => sim.worlds.read(name)?.record);
         if (!isKept) return { what: 'skep keeps nothing yet, and stays in its folder' };
-        startAs(MOVED);
-        return { what: `skep starts in another folder, as owner ${MOVED}` };
+        startAs(MOVED_OWNER);
+        return { what: `skep starts in another folder, as owner ${MOVED_OWNER}` };
       }
       if (act.kind === 'lease-gone') {
         sim.lease.takeAway();
@@ -101,7 +101,7 @@ export function createControllers(sim: Simulation): Controllers {
         process.resume();
         process.doom(Number.POSITIVE_INFINITY, 'before');
       }
-      return backAt + TAKES_OVER_MS;
+      return backAt + MAX_FAILOVER_MS;
     },
     end() {
       isOver = true;

@@ -1,13 +1,13 @@
 import { describeEvent } from '../base/events.ts';
 import { describeStep } from '../model/step.ts';
 import type { World } from '../providers/simulated/world.ts';
-import type { Broken, Entry, Trace } from './trace.ts';
+import type { Entry, Trace, Violation } from './trace.ts';
 
 /**
  * Formats a trace as text: time, process, event and a summary of the world. Invariant violations appear in
  * chronological order.
  */
-export function formatTrace({ entries }: Trace, broken: readonly Broken[]): string {
+export function formatTrace({ entries }: Trace, broken: readonly Violation[]): string {
   let before: string | null = null;
   const lines = entries.flatMap((entry) => {
     const text = lineOf(entry);
@@ -48,7 +48,7 @@ function lineOf(entry: Entry): string | null {
       return parts.length === 0 ? null : `${entry.by} t${entry.term} ${entry.cluster}${lies}: ${parts.join('; ')}`;
     }
     case 'change':
-      return `        ${entry.cause} took effect: ${inShort(entry.after)}`;
+      return `        ${entry.cause} took effect: ${summarizeWorld(entry.after)}`;
     case 'said':
       return /^SKP40[1-6]|SKP409|SKP412/.test(entry.code)
         ? `${entry.by}: ${describeEvent(entry.code, entry.data)}`
@@ -60,7 +60,7 @@ function lineOf(entry: Entry): string | null {
 }
 
 /** For example `managers 3 (3/3) · web 2, 1 drained`. */
-function inShort(world: World | null): string {
+function summarizeWorld(world: World | null): string {
   if (!world) return 'nothing is left';
   const members = world.swarms.flatMap((swarm) => swarm.members);
   const pools = [...new Set(world.machines.map((m) => m.pool))].sort().map((pool) => {

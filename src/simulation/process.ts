@@ -1,7 +1,7 @@
 import type { Clock } from '../base/clock.ts';
 
 /** Whether a process crashes before or after a call. */
-export type Side = 'before' | 'after';
+export type CrashSide = 'before' | 'after';
 
 /**
  * A simulated controller process: running, paused or dead. All its external calls go through `through`, so it can crash
@@ -18,7 +18,7 @@ export interface SimulatedProcess {
   /** Calls `act` immediately if the process is running, or when it resumes. */
   callBack(act: () => void): void;
   /** A crash point within a request that has several effects. Returns true if the process dies here. */
-  diesAt(call: string, side: Side): boolean;
+  diesAt(call: string, side: CrashSide): boolean;
   pause(): void;
   resume(): void;
   kill(): void;
@@ -26,19 +26,23 @@ export interface SimulatedProcess {
    * Schedules a crash on the given side of the `calls`-th call from now.
    * @param on counts only this kind of call
    */
-  doom(calls: number, side: Side, on?: string): void;
+  doom(calls: number, side: CrashSide, on?: string): void;
 }
 
-export function createProcess(id: string, clock: Clock, onDeath: (call: string, side: Side) => void): SimulatedProcess {
+export function createProcess(
+  id: string,
+  clock: Clock,
+  onDeath: (call: string, side: CrashSide) => void,
+): SimulatedProcess {
   const life = new AbortController();
   let isPaused = false;
-  let doomed: { left: number; readonly side: Side; readonly on: string | undefined } | null = null;
+  let doomed: { left: number; readonly side: CrashSide; readonly on: string | undefined } | null = null;
   let waiting: (() => void)[] = [];
 
   const isDead = (): boolean => life.signal.aborted;
   const goesOn = (): Promise<void> => new Promise((go) => waiting.push(go));
 
-  function diesAt(call: string, side: Side): boolean {
+  function diesAt(call: string, side: CrashSide): boolean {
     if (isDead() || doomed?.side !== side || (doomed.on ?? call) !== call) return isDead();
     doomed.left -= 1;
     if (doomed.left > 0) return false;

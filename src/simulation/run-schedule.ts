@@ -1,16 +1,16 @@
 import { planCluster } from '../controller/plan/plan-cluster.ts';
 import type { ClusterName } from '../model/ids.ts';
-import { createActs } from '../providers/simulated/acts.ts';
+import { createActs } from '../providers/simulated/actions.ts';
+import { isBusyLooping } from './busy-loop.ts';
 import { DEFAULTS } from './controller.ts';
 import { type Controllers, createControllers } from './controllers.ts';
-import { createDocuments, type Documents } from './documents.ts';
-import { judge } from './invariants/all.ts';
-import { type Acts, type MachineAct, type Performed, performOnMachines } from './machine-acts.ts';
-import { comeToRest } from './rest.ts';
-import { createSimulation, type Decide, OWNER, type Simulation } from './simulation.ts';
-import { clusterOf, type Story, type StoryEvent } from './story.ts';
-import { isCircling } from './tight-circle.ts';
-import type { Broken, Trace } from './trace.ts';
+import { checkInvariants } from './invariants/all.ts';
+import { type MachineFailureEvent, type Performed, performOnMachines, type WorldActions } from './machine-failures.ts';
+import { clusterOf, type Scenario, type ScenarioEvent } from './scenario.ts';
+import { runUntilSettled } from './settle.ts';
+import { createSimulatedSpecs, type SimulatedSpecs } from './simulated-specs.ts';
+import { createSimulation, OWNER, type PlannerFunction, type Simulation } from './simulation.ts';
+import type { Trace, Violation } from './trace.ts';
 
 /** Time advances in steps of this length. After each, the simulation checks for a busy loop. */
 const STEP_MS = 5_000;
@@ -18,41 +18,41 @@ const STEP_MS = 5_000;
 /** Secrets that a daemon.json may hold. Every output is searched for them. */
 export const SECRETS = ['hunter2-proxy-password', 'hunter2-splunk-token'] as const;
 
-export interface Ran {
-  readonly story: Story;
+export interface ScenarioResult {
+  readonly story: Scenario;
   readonly trace: Trace;
-  readonly broken: readonly Broken[];
+  readonly broken: readonly Violation[];
   /** How often each fault was injected into each kind of call. */
   readonly met: ReadonlyMap<string, number>;
 }
 
 /** The environment in which a scenario runs. */
-export interface Stage {
-  readonly story: Story;
+export interface ScenarioContext {
+  readonly story: Scenario;
   readonly sim: Simulation;
   readonly crew: Controllers;
-  readonly documents: Documents;
-  readonly acts: Acts;
+  readonly documents: SimulatedSpecs;
+  readonly acts: WorldActions;
 }
 
 /** Events that need no simulated users, and so also occur in `skep simulate`. */
 type OwnKind =
-  | MachineAct['kind']
+  | MachineFailureEvent['kind']
   | Parameters<Controllers['perform']>[0]['kind']
   | 'edit'
   | 'deploy'
   | 'change-leader'
   | 'rotate-root'
   | 'fault';
-type ActOfPeople = Exclude<StoryEvent, { kind: OwnKind }>;
+type UserEvent = Exclude<ScenarioEvent, { kind: OwnKind }>;
 
 /** The simulated users of the cluster. */
-export interface People {
+export interface SimulatedUsers {
   /** Called before any controller starts. */
   prepare(): Promise<void>;
   /** Called when the controllers have started. */
   begin(): Promise<void>;
-  perform(cluster: ClusterName, act: ActOfPeople): Promise<Performed>;
+  perform(cluster: ClusterName, act: UserEvent): Promise<Performed>;
   end(): Promise<void>;
 }
 
@@ -61,18 +61,18 @@ export interface People {
  * @param onBegin receives the simulation for read-only observation
  */
 export async function runStory(
-  story: Story,
-  plan: Decide = planCluster,
+  story: Scenario,
+  plan: PlannerFunction = planCluster,
   onBegin: (sim: Simulation) => void = () => {},
-  createPeople?: (stage: Stage) => People,
-): Promise<Ran> {
-  const sim = createSimulation(story.seed, unhurried(plan, story.leastRecheckMs ?? 0), {
+  createPeople?: (stage: ScenarioContext) => SimulatedUsers,
+): Promise<ScenarioResult> {
+  const sim = createSimulation(story.seed, withMinRecheckDelay(plan, story.leastRecheckMs ?? 0), {
     hasHosts: story.hosts !== undefined,
     hasPeople: story.operator !== undefined,
   });
   onBegin(sim);
   const crew = createControllers(sim);
-  const documents = createDocuments(sim, story.files, story.folder ?? null);
+  const documents = createSimulatedSpecs(sim, story.files, story.folder ?? null);
   const acts = createActs(sim.worlds);
   /** Pending undo actions, with their due times. */
   const undoings: { readonly at: number; readonly undo: () => Promise<unknown>; readonly what: string }[] = [];
@@ -85,7 +85,7 @@ export async function runStory(
   const note = (what: string): void => sim.note({ kind: 'act', at: passed(), what });
 
   async function pass(at: number): Promise<void> {
-    while (passed() < at && !isCircling(sim.entries, passed())) {
+    while (passed() < at && !isBusyLooping(sim.entries, passed())) {
       await sim.clock.step(Math.min(STEP_MS, at - passed()));
     }
   }
@@ -115,7 +115,7 @@ export async function runStory(
   await until(undoings.reduce((last, { at }) => Math.max(last, at), passed()));
   note('from here on nothing goes wrong any more');
   await until(crew.allWell());
-  const end = await comeToRest(sim, documents, story.patienceMs);
+  const end = await runUntilSettled(sim, documents, story.patienceMs);
   await people?.end();
   crew.end();
   const trace: Trace = {
@@ -126,11 +126,11 @@ export async function runStory(
     maxDeletions: DEFAULTS.maxDeletions,
     end,
   };
-  return { story, trace, broken: judge(trace), met: sim.met };
+  return { story, trace, broken: checkInvariants(trace), met: sim.met };
 }
 
-const unhurried =
-  (plan: Decide, leastMs: number): Decide =>
+const withMinRecheckDelay =
+  (plan: PlannerFunction, leastMs: number): PlannerFunction =>
   (...seen) => {
     const decided = plan(...seen);
     const waits = decided.waits.map((w) => (w.recheckMs < leastMs ? { ...w, recheckMs: leastMs } : w));
@@ -141,9 +141,9 @@ const unhurried =
   };
 
 async function perform(
-  { story, sim, crew, documents, acts }: Stage,
-  act: StoryEvent,
-  people?: People,
+  { story, sim, crew, documents, acts }: ScenarioContext,
+  act: ScenarioEvent,
+  people?: SimulatedUsers,
 ): Promise<Performed> {
   const name = clusterOf(story, act.cluster) as ClusterName;
   switch (act.kind) {

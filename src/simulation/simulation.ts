@@ -5,14 +5,14 @@ import type { planCluster } from '../controller/plan/plan-cluster.ts';
 import type { Provider } from '../providers/provider.ts';
 import type { Faults } from '../providers/simulated/faults.ts';
 import { createWorldStore, type WorldStore } from '../providers/simulated/world-store.ts';
-import { createFaultBox, type FaultBox } from './call-faults.ts';
+import { createPendingFaults, type PendingFaults } from './call-faults.ts';
 import { createFileTree, type FileTree } from './in-memory/file-tree.ts';
 import { createSharedLease, type SharedLease } from './in-memory/lease.ts';
 import type { SimulatedProcess } from './process.ts';
 import type { Entry } from './trace.ts';
 
 /** The planner, or a variant with a deliberate bug. */
-export type Decide = typeof planCluster;
+export type PlannerFunction = typeof planCluster;
 
 /** Creates a controller's provider from its dependencies and its process. */
 export type MakeProvider = (
@@ -42,8 +42,8 @@ export interface Simulation {
   readonly hasHosts: boolean;
   readonly tree: FileTree;
   readonly lease: SharedLease;
-  readonly faults: FaultBox;
-  readonly decide: Decide;
+  readonly faults: PendingFaults;
+  readonly decide: PlannerFunction;
   /**
    * Whether to compute the full forecast, as the real controller always does. It is only informational and takes a
    * third of the run time.
@@ -68,12 +68,12 @@ const FORECASTS_EVERY = 150;
 /** A Saturday. Only maintenance windows depend on it. */
 const START = Date.UTC(2027, 0, 2, 12);
 
-interface Around {
+interface SimulationOptions {
   readonly hasHosts?: boolean;
   readonly hasPeople?: boolean;
 }
 
-export function createSimulation(seed: number, decide: Decide, around: Around = {}): Simulation {
+export function createSimulation(seed: number, decide: PlannerFunction, around: SimulationOptions = {}): Simulation {
   const { hasHosts = false, hasPeople = false } = around;
   const people = { idle: Promise.resolve() };
   const clock = hasPeople ? createVirtualClock(START, () => whenIdle(people)) : createVirtualClock(START);
@@ -91,7 +91,7 @@ export function createSimulation(seed: number, decide: Decide, around: Around = 
     hasHosts,
     tree,
     lease: createSharedLease(),
-    faults: createFaultBox((how, method) => count(met, `${how} × ${method}`)),
+    faults: createPendingFaults((how, method) => count(met, `${how} × ${method}`)),
     decide,
     withForecasts: seed % FORECASTS_EVERY === 0,
     entries,

@@ -1,11 +1,11 @@
-import { otherEngine } from '../model/hosts/stale-engine.ts';
+import { engineVersionMismatch } from '../model/hosts/stale-engine.ts';
 import type { Machine } from '../model/observed.ts';
-import { areTheirs } from '../model/provider-traits.ts';
+import { usesExistingMachines } from '../model/provider-traits.ts';
 import type { ClusterRecord } from '../model/record.ts';
 import type { Member, SwarmView } from '../model/swarm/swarm-view.ts';
 import { viewMachine, viewSwarm } from '../providers/simulated/view.ts';
 import type { World, WorldSwarm } from '../providers/simulated/world.ts';
-import type { Change, Look } from './trace.ts';
+import type { Change, ReconcileEntry } from './trace.ts';
 
 /** A cluster's observed or true state, in a common form so that one rule can check both. */
 export interface Snapshot {
@@ -26,7 +26,7 @@ export function snapshotOf(world: World | null): Snapshot {
 }
 
 /** Parts whose observation failed are empty. S6 checks what skep may do without them. */
-export function snapshotOfLook({ observed: { infrastructure, swarm, record } }: Look): Snapshot {
+export function observedSnapshotOf({ observed: { infrastructure, swarm, record } }: ReconcileEntry): Snapshot {
   return {
     machines: infrastructure.ok ? infrastructure.value.machines : [],
     swarm: swarm.ok ? swarm.value : null,
@@ -40,7 +40,7 @@ export function snapshotOfLook({ observed: { infrastructure, swarm, record } }: 
  * covers incomplete observations.
  */
 export function snapshotsOf({ look, before }: Change): readonly Snapshot[] {
-  return look ? [snapshotOfLook(look), snapshotOf(before)] : [snapshotOf(before)];
+  return look ? [observedSnapshotOf(look), snapshotOf(before)] : [snapshotOf(before)];
 }
 
 /**
@@ -48,8 +48,8 @@ export function snapshotsOf({ look, before }: Change): readonly Snapshot[] {
  * temporarily down.
  */
 export function isStale({ record }: Snapshot, { engine }: Machine): boolean {
-  if (!record || engine === null || !areTheirs(record.spec.spec.provider)) return false;
-  return otherEngine(engine, record.spec.spec.engine.version) !== null;
+  if (!record || engine === null || !usesExistingMachines(record.spec.spec.provider)) return false;
+  return engineVersionMismatch(engine, record.spec.spec.engine.version) !== null;
 }
 
 /** Whether skep is rebooting this host, so that its node is temporarily down. */

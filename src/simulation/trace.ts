@@ -8,10 +8,21 @@ import type { StepKind } from '../model/step.ts';
 import type { World, WorldMachine } from '../providers/simulated/world.ts';
 
 /** An entry in a schedule's trace, used by the invariants and for display. `at` is virtual time in ms. */
-export type Entry = Look | Change | Act | Harm | Followed | OldForm | Call | Said | Status | Life | Files;
+export type Entry =
+  | ReconcileEntry
+  | Change
+  | ActionEntry
+  | Harm
+  | FollowedAdvice
+  | StaleFormEntry
+  | Call
+  | LogEntry
+  | Status
+  | LifecycleEntry
+  | Files;
 
 /** What one reconciliation observed and planned. */
-export interface Look {
+export interface ReconcileEntry {
   readonly kind: 'look';
   readonly at: number;
   readonly by: string;
@@ -47,11 +58,11 @@ export interface Change {
    */
   readonly hosts?: { readonly before: readonly WorldMachine[]; readonly after: readonly WorldMachine[] };
   /** The reconciliation that started the change. Null if no plan did, as when intents are written to the record. */
-  readonly look: Look | null;
+  readonly look: ReconcileEntry | null;
 }
 
 /** An injected failure or a user action. */
-interface Act {
+interface ActionEntry {
   readonly kind: 'act';
   readonly at: number;
   readonly what: string;
@@ -65,7 +76,7 @@ interface Harm {
 }
 
 /** A user ran a command that skep suggested. */
-export interface Followed {
+export interface FollowedAdvice {
   readonly kind: 'followed';
   readonly at: number;
   readonly command: string;
@@ -76,7 +87,7 @@ export interface Followed {
 }
 
 /** The web UI accepted a form that was opened earlier. */
-interface OldForm {
+interface StaleFormEntry {
   readonly kind: 'old-form';
   readonly at: number;
   readonly cluster: ClusterName;
@@ -101,7 +112,7 @@ export interface Call {
 }
 
 /** A log event. */
-interface Said {
+interface LogEntry {
   readonly kind: 'said';
   readonly at: number;
   readonly by: string;
@@ -119,7 +130,7 @@ export interface Status {
 }
 
 /** A controller process started, crashed, was suspended or resumed. */
-interface Life {
+interface LifecycleEntry {
   readonly kind: 'life';
   readonly at: number;
   readonly by: string;
@@ -157,7 +168,7 @@ export interface Trace {
 }
 
 /** An invariant violation. */
-export interface Broken {
+export interface Violation {
   /** The name of the rule, e.g. S1. */
   readonly invariant: string;
   readonly at: number;
@@ -165,12 +176,13 @@ export interface Broken {
 }
 
 /** Checks a whole trace. */
-export type Invariant = (trace: Trace) => readonly Broken[];
+export type Invariant = (trace: Trace) => readonly Violation[];
 
 export const changesOf = ({ entries }: Trace, ...causes: readonly StepKind[]): readonly Change[] =>
   entries.filter((e): e is Change => e.kind === 'change' && (causes.length === 0 || causes.includes(e.cause)));
 
-export const looksOf = ({ entries }: Trace): readonly Look[] => entries.filter((e): e is Look => e.kind === 'look');
+export const reconcileEntriesOf = ({ entries }: Trace): readonly ReconcileEntry[] =>
+  entries.filter((e): e is ReconcileEntry => e.kind === 'look');
 
 /** S1, S2, S4, S5, S13, S16 and S18 do not apply once the record is marked for deletion. */
 export const isBeingDeleted = ({ before }: Change): boolean => before?.record?.deletion != null;

@@ -4,7 +4,7 @@ import { describeError, type EventSink } from '../base/events.ts';
 import { decodeText } from '../base/text-file.ts';
 
 /** A user who may view the pages. */
-export interface Asker {
+export interface WebUser {
   /** The name recorded on this user's requests. Null if unknown, which makes the user read-only. */
   readonly name: string | null;
   readonly mayAct: boolean;
@@ -80,10 +80,13 @@ export function createGrants(file: string, sink: EventSink): () => Promise<reado
 }
 
 /** Authenticates a request. Returns null if access is denied. */
-export function whoAsks(grants: readonly Grant[], { remote, httpVersion, header, tokens }: Origin): Asker | null {
+export function authenticateRequest(
+  grants: readonly Grant[],
+  { remote, httpVersion, header, tokens }: Origin,
+): WebUser | null {
   const known = tokens.flatMap((token) => {
-    const grant = grants.find((each) => isSame(each.token, token));
-    return grant ? [askerOf(grant, header('x-forwarded-user'))] : [];
+    const grant = grants.find((each) => constantTimeEquals(each.token, token));
+    return grant ? [userOfGrant(grant, header('x-forwarded-user'))] : [];
   });
   const asker = known.find(({ mayAct }) => mayAct) ?? known[0];
   if (asker) return asker;
@@ -94,7 +97,7 @@ export function whoAsks(grants: readonly Grant[], { remote, httpVersion, header,
   return isHere ? { name: null, mayAct: false, byToken: false, formKey: '' } : null;
 }
 
-function askerOf(grant: Grant, person: string | undefined): Asker {
+function userOfGrant(grant: Grant, person: string | undefined): WebUser {
   const name = grant.name === '*' ? (person?.slice(0, 100) ?? null) : grant.name;
   const formKey = createHmac('sha256', grant.token).update(`form of ${name}`).digest('base64url');
   return { name, mayAct: grant.right === 'act' && name !== null, byToken: true, formKey };
@@ -114,7 +117,7 @@ function parseGrants(text: string): { readonly grants: readonly Grant[]; readonl
 }
 
 /** Compares in constant time. */
-export function isSame(one: string, other: string): boolean {
+export function constantTimeEquals(one: string, other: string): boolean {
   const digest = (text: string) => createHash('sha256').update(text).digest();
   return timingSafeEqual(digest(one), digest(other));
 }

@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { LEVELS } from '../base/events.ts';
 import { time } from '../model/status/time.ts';
-import { ACTS, type ActKind } from './acts.ts';
+import { type ActionKind, WEB_ACTIONS } from './actions.ts';
 import { REQUEST_ID } from './submit-request.ts';
 
 /** API request and response schemas, other than the status files. */
@@ -30,7 +30,7 @@ export const eventsSchema = z.strictObject({
     .describe('Oldest first'),
 });
 
-const KINDS = Object.keys(ACTS) as [ActKind, ...ActKind[]];
+const KINDS = Object.keys(WEB_ACTIONS) as [ActionKind, ...ActionKind[]];
 
 export const intentSchema = z.strictObject({
   kind: z.enum(KINDS).describe('What skep is asked for, as by the command of this name'),

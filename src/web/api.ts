@@ -5,25 +5,25 @@ import type { Context, Hono } from 'hono';
 import { z } from 'zod';
 import { describeError } from '../base/events.ts';
 import { readStatus } from '../report/status-files.ts';
-import { isOfUse } from './acts.ts';
+import { isActionApplicable } from './actions.ts';
 import { CLUSTER_NAME, eventsQuerySchema, intentSchema } from './api-schema.ts';
-import type { WebEnv, WebNeeds } from './needs.ts';
+import type { WebDependencies, WebEnv } from './dependencies.ts';
 import { openApiDocument } from './openapi.ts';
-import { answer, type PageCache, stampOf } from './page-cache.ts';
+import { type PageCache, sendPage, stampOf } from './page-cache.ts';
 import { submitRequest } from './submit-request.ts';
 
 /** Content types that a browser sends cross-site without a CORS preflight. */
 const FORM = /^\s*($|(application\/x-www-form-urlencoded|multipart\/form-data|text\/plain)\b)/i;
 
 /** The JSON API: raw status files, events and intents. */
-export function addApi(app: Hono<WebEnv>, needs: WebNeeds, cache: PageCache): void {
+export function addApi(app: Hono<WebEnv>, needs: WebDependencies, cache: PageCache): void {
   const { paths } = needs;
 
   async function file(c: Context<WebEnv>, name: string, none = { error: `there is no ${name}` }): Promise<Response> {
     const path = join(paths.status, name);
     const read = () => readFile(path, 'utf8').catch(() => '');
     const page = await cache(path, () => stampOf(path), read);
-    return page.text === '' ? c.json(none, 404) : answer(c, page, 'application/json');
+    return page.text === '' ? c.json(none, 404) : sendPage(c, page, 'application/json');
   }
 
   app.get('/api/clusters', (c) => file(c, 'index.json'));
@@ -66,7 +66,8 @@ export function addApi(app: Hono<WebEnv>, needs: WebNeeds, cache: PageCache): vo
     const status = CLUSTER_NAME.test(name) ? await readStatus(paths.status, name) : null;
     if (status === null) return c.json(unknown(name), 404);
     const { kind, change, reason = null, until, id = randomBytes(12).toString('hex') } = asked.data;
-    if (!isOfUse(kind, status.status, change)) return c.json({ error: `${name} has no hold that ${kind} ends` }, 409);
+    if (!isActionApplicable(kind, status.status, change))
+      return c.json({ error: `${name} has no hold that ${kind} ends` }, 409);
     const request = { kind, id, by, reason, change, until: until === undefined ? null : Date.parse(until) };
     if (request.until !== null && request.until <= needs.clock.now()) {
       return c.json({ error: `until: ${until} is over` }, 409);
@@ -81,7 +82,7 @@ export function addApi(app: Hono<WebEnv>, needs: WebNeeds, cache: PageCache): vo
 
   app.get('/api/openapi.json', async (c) => {
     const text = async () => JSON.stringify(openApiDocument(needs.version));
-    return answer(c, await cache('openapi', async () => '', text), 'application/json');
+    return sendPage(c, await cache('openapi', async () => '', text), 'application/json');
   });
 }
 

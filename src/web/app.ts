@@ -5,13 +5,13 @@ import { secureHeaders } from 'hono/secure-headers';
 import { describeError } from '../base/events.ts';
 import { addApi } from './api.ts';
 import { addAssets } from './assets.ts';
-import { addGate } from './gate.tsx';
+import { addAuthentication } from './authentication.tsx';
+import type { WebDependencies, WebEnv } from './dependencies.ts';
 import { addHistory } from './history.tsx';
-import type { WebEnv, WebNeeds } from './needs.ts';
-import { createFindOtherEnd } from './other-end.ts';
 import { createPageCache } from './page-cache.ts';
 import { addPages } from './pages.tsx';
 import { htmlOf, NoSuchPage } from './parts.tsx';
+import { createFindPeerProcess } from './peer-process.ts';
 
 const SELF = ["'self'"];
 const HEADERS = secureHeaders({
@@ -32,7 +32,7 @@ const HEADERS = secureHeaders({
   originAgentCluster: false,
 });
 /** A typical request has a few hundred bytes. */
-const MOST_BYTES = 16_384;
+const MAX_BODY_BYTES = 16_384;
 
 /**
  * `bodyLimit` copies a request of unknown length, but the global `Request` cannot copy the server's own request class.
@@ -46,10 +46,10 @@ const asPlainRequest: MiddlewareHandler<WebEnv> = async (c, next) => {
 };
 
 /** All routes. Links are relative, so the UI works under any proxy path prefix. */
-export function createApp(needs: WebNeeds, findOtherEnd = createFindOtherEnd()): Hono<WebEnv> {
+export function createApp(needs: WebDependencies, findOtherEnd = createFindPeerProcess()): Hono<WebEnv> {
   const app = new Hono<WebEnv>();
   const cache = createPageCache(needs.clock);
-  app.use(HEADERS, asPlainRequest, bodyLimit({ maxSize: MOST_BYTES }));
+  app.use(HEADERS, asPlainRequest, bodyLimit({ maxSize: MAX_BODY_BYTES }));
   app.onError((error, c) => {
     if (error instanceof HTTPException) return c.json({ error: error.message || 'refused' }, error.status);
     needs.sink.emit('SKP504', { what: `${c.req.method} ${c.req.path}: ${describeError(error)}` });
@@ -70,7 +70,7 @@ export function createApp(needs: WebNeeds, findOtherEnd = createFindOtherEnd()):
   });
   app.get('/healthz', (c) => c.text('ok\n'));
   addAssets(app, cache, needs.fleet?.name);
-  addGate(app, needs, findOtherEnd);
+  addAuthentication(app, needs, findOtherEnd);
   addPages(app, needs, cache);
   addHistory(app, needs, cache);
   addApi(app, needs, cache);

@@ -2,9 +2,9 @@ import { readFile } from 'node:fs/promises';
 import { createRequire } from 'node:module';
 import { fileURLToPath } from 'node:url';
 import type { Hono } from 'hono';
+import type { WebEnv } from './dependencies.ts';
 import { iconOf } from './icon.ts';
-import type { WebEnv } from './needs.ts';
-import { answer, type PageCache } from './page-cache.ts';
+import { type PageCache, sendPage } from './page-cache.ts';
 
 const own = (name: string): string => fileURLToPath(new URL(`../../manifests/web/${name}`, import.meta.url));
 
@@ -22,6 +22,6 @@ const FILES = {
 export function addAssets(app: Hono<WebEnv>, cache: PageCache, fleet?: string): void {
   for (const [name, { type, path }] of Object.entries(FILES)) {
     const read = async () => (fleet && name === 'icon.svg' ? iconOf(fleet) : readFile(path(), 'utf8'));
-    app.get(`/web/${name}`, async (c) => answer(c, await cache(name, async () => '', read), type));
+    app.get(`/web/${name}`, async (c) => sendPage(c, await cache(name, async () => '', read), type));
   }
 }

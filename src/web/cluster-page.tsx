@@ -1,10 +1,10 @@
 import type { Child } from 'hono/jsx';
 import { SKEP } from '../model/commands.ts';
-import { timeInWords } from '../model/iso-time.ts';
+import { formatUtcTime } from '../model/iso-time.ts';
 import { costText } from '../model/prices.ts';
 import { headlineProblemOf, summaryOf } from '../model/status/health.ts';
 import type { ClusterStatus, StatusFile } from '../model/status/status.ts';
-import { isCalm } from '../report/care.ts';
+import { isCalm } from '../report/activity.ts';
 import {
   backupBranches,
   jobBranches,
@@ -13,21 +13,21 @@ import {
   otherBranches,
   stackBranches,
 } from '../report/cluster-branch.ts';
-import { describeLostQuorum, describeMissed } from '../report/lost-quorum.ts';
-import { goesWell, rolloutOf } from '../report/rollout.ts';
-import { isNote } from '../report/shown-forecast.ts';
+import { describeLostQuorum, describeServiceImpact } from '../report/lost-quorum.ts';
+import { isRolloutProgressing, rolloutOf } from '../report/rollout.ts';
+import { isBookkeepingStep } from '../report/shown-forecast.ts';
 import { span } from '../report/time.ts';
 import { nameList, plural } from '../report/words.ts';
-import { otherActs } from './acts.ts';
+import { otherActions } from './actions.ts';
+import { ActivitySummary } from './activity-summary.tsx';
 import { badgeOfStatus } from './badge.ts';
-import { Care } from './care.tsx';
-import { ComingDeletion, ComingMark } from './coming-deletion.tsx';
-import { shortly } from './fleet-page.tsx';
-import { path, wordsOf } from './history-page.tsx';
-import { ActLink, capital, HoldCard } from './hold-card.tsx';
-import type { LoggedEvent } from './needs.ts';
+import type { LoggedEvent } from './dependencies.ts';
+import { stripStatusTimes } from './fleet-page.tsx';
+import { historyTextOf, path } from './history-page.tsx';
+import { ActionLink, capitalizeSentence, HoldCard } from './hold-card.tsx';
 import { Nodes } from './nodes.tsx';
 import { Badge, Branches, Frame, Progress, type Viewer } from './parts.tsx';
+import { PendingDeletion, PendingDeletionBadge } from './pending-deletion.tsx';
 import { Sentence } from './sentence.tsx';
 import { areAllHealthy, Services } from './services.tsx';
 import { Time, Timed } from './time.tsx';
@@ -51,7 +51,7 @@ export const ClusterPage = ({ file, events, viewer, filter, isAsked, alive, firs
   const { name } = metadata;
   const lostQuorum = describeLostQuorum(status);
   // The Ready phase covers only nodes.
-  const lead = lostQuorum ?? (status.phase === 'Ready' ? describeMissed(status) : null);
+  const lead = lostQuorum ?? (status.phase === 'Ready' ? describeServiceImpact(status) : null);
   // Do not repeat what the lead sentences say.
   const isSaid = (head: string): boolean =>
     lostQuorum !== null ? /^(service|last problem)/.test(head) : status.holds.some(({ why }) => why.includes(head));
@@ -60,7 +60,7 @@ export const ClusterPage = ({ file, events, viewer, filter, isAsked, alive, firs
   const tabSign = badge.tone === 'bad' || badge.tone === 'warn' ? `${badge.sign} ` : '';
   const problem = headlineProblemOf(status);
   const isInLead = problem?.reason === 'ServiceDown' || problem?.reason === 'ServiceDegraded';
-  const acts = viewer.mayAct ? otherActs(status) : [];
+  const acts = viewer.mayAct ? otherActions(status) : [];
   return (
     <Frame
       title={status.deletesAt ? `✗ ${name} will be deleted` : `${tabSign}${name} ${badge.label}`}
@@ -80,7 +80,7 @@ export const ClusterPage = ({ file, events, viewer, filter, isAsked, alive, firs
       )}
       <div class="title">
         <h1>{name}</h1>
-        {status.deletesAt ? <ComingMark /> : <Badge of={badge} />}
+        {status.deletesAt ? <PendingDeletionBadge /> : <Badge of={badge} />}
         <span class="quiet">
           {nodesReady(status)}
           {status.provider && `, ${status.provider}`}
@@ -89,7 +89,7 @@ export const ClusterPage = ({ file, events, viewer, filter, isAsked, alive, firs
         {acts.length > 0 && (
           <div class="acts">
             {acts.map((kind) => (
-              <ActLink name={name} kind={kind} {...(kind === 'rebalance' && { isRare: true })} />
+              <ActionLink name={name} kind={kind} {...(kind === 'rebalance' && { isRare: true })} />
             ))}
           </div>
         )}
@@ -105,15 +105,17 @@ export const ClusterPage = ({ file, events, viewer, filter, isAsked, alive, firs
       )}
       {lead !== null && <p class="lead">{lead}</p>}
       {status.deletesAt && (
-        <ComingDeletion name={name} at={status.deletesAt} why={shortly(status.because)} viewer={viewer} />
+        <PendingDeletion name={name} at={status.deletesAt} why={stripStatusTimes(status.because)} viewer={viewer} />
       )}
-      {problem && status.phase !== 'Ready' && lostQuorum === null && <p class="lead">{capital(problem.message)}</p>}
+      {problem && status.phase !== 'Ready' && lostQuorum === null && (
+        <p class="lead">{capitalizeSentence(problem.message)}</p>
+      )}
       {(lead === null || (problem && !isInLead)) &&
         status.holds.length === 0 &&
         !status.deletesAt &&
-        !goesWell(status) && (
+        !isRolloutProgressing(status) && (
           <p class={problem && lead === null && status.phase === 'Ready' ? 'lead' : 'because'}>
-            <Timed text={capital(shortly(summaryOf(status)))} />
+            <Timed text={capitalizeSentence(stripStatusTimes(summaryOf(status)))} />
           </p>
         )}
       {status.holds.map((hold) => (
@@ -125,19 +127,19 @@ export const ClusterPage = ({ file, events, viewer, filter, isAsked, alive, firs
           <Branches of={others} />
         </section>
       )}
-      {isCalm(status) && <Care status={status} now={viewer.now} />}
+      {isCalm(status) && <ActivitySummary status={status} now={viewer.now} />}
       <RolloutProgress status={status} />
       <Services file={file} />
       {status.jobs && (
         <section>
           <h2>Jobs</h2>
-          <Branches of={jobBranches(status, timeInWords)} />
+          <Branches of={jobBranches(status, formatUtcTime)} />
         </section>
       )}
-      {status.backups && !saysAll(status) && (
+      {status.backups && !isBackupSummaryEnough(status) && (
         <section>
           <h2>Backups</h2>
-          <Branches of={backupBranches(status, timeInWords)} />
+          <Branches of={backupBranches(status, formatUtcTime)} />
         </section>
       )}
       {status.move && (
@@ -172,7 +174,7 @@ export const ClusterPage = ({ file, events, viewer, filter, isAsked, alive, firs
 };
 
 /** Whether the "Last backup" line makes the backups section redundant. */
-const saysAll = (status: ClusterStatus): boolean =>
+const isBackupSummaryEnough = (status: ClusterStatus): boolean =>
   isCalm(status) &&
   status.backups?.length === 1 &&
   status.backups[0]?.state === 'Good' &&
@@ -200,10 +202,10 @@ const RolloutProgress = ({ status }: { readonly status: ClusterStatus }) => {
     <section>
       <h2>Rollout</h2>
       <Progress {...rollout} />
-      {goesWell(status) && (
+      {isRolloutProgressing(status) && (
         <details>
           <summary>At the moment</summary>
-          <Timed text={capital(shortly(status.because))} />
+          <Timed text={capitalizeSentence(stripStatusTimes(status.because))} />
         </details>
       )}
       {rollout.changes.length > 0 && (
@@ -220,10 +222,10 @@ const RolloutProgress = ({ status }: { readonly status: ClusterStatus }) => {
 };
 
 /** The number of steps listed. */
-const STEPS = 5;
+const MAX_LISTED_STEPS = 5;
 
 const Next = ({ status: { plan, phase } }: { readonly status: ClusterStatus }) => {
-  const steps = plan?.road.filter((step) => !isNote(step)) ?? [];
+  const steps = plan?.road.filter((step) => !isBookkeepingStep(step)) ?? [];
   if (!plan || steps.length === 0 || phase === 'Ready') return null;
   const { estimate } = plan;
   return (
@@ -237,14 +239,16 @@ const Next = ({ status: { plan, phase } }: { readonly status: ClusterStatus }) =
         )}
       </h2>
       <ol class="steps">
-        {steps.slice(0, STEPS).map(({ what, why, blinks = [] }) => (
+        {steps.slice(0, MAX_LISTED_STEPS).map(({ what, why, blinks = [] }) => (
           <li>
             <b>{what}</b> <span class="quiet">{why}</span>
             {blinks.length > 0 && <span class="warn"> {nameList(blinks, 4)} blinks</span>}
           </li>
         ))}
       </ol>
-      {steps.length > STEPS && <p class="quiet">and {plural(steps.length - STEPS, 'more step')}</p>}
+      {steps.length > MAX_LISTED_STEPS && (
+        <p class="quiet">and {plural(steps.length - MAX_LISTED_STEPS, 'more step')}</p>
+      )}
     </section>
   );
 };
@@ -257,7 +261,7 @@ const Events = ({ events, cluster }: { readonly events: readonly LoggedEvent[]; 
         <li class={event.level}>
           <Time at={event.at} />{' '}
           <span>
-            <Timed text={shortly(wordsOf(event))} />
+            <Timed text={stripStatusTimes(historyTextOf(event))} />
           </span>
         </li>
       ))}

@@ -2,7 +2,7 @@ import type { IndexFile } from '../model/status/fleet-status.ts';
 import { HEALTH_REASONS } from '../model/status/health.ts';
 import { PHASES, type Phase } from '../model/status/status.ts';
 import { type Headline, headlineFor } from '../report/headline.ts';
-import { byTrouble, plural } from '../report/words.ts';
+import { bySeverity, plural } from '../report/words.ts';
 import { badgeOfRow, QUORUM_LOST } from './badge.ts';
 
 type Row = IndexFile['clusters'][number];
@@ -18,12 +18,12 @@ export function stateOf(row: Row): State {
 
 const isPhase = (state: State): state is Phase => PHASES.some((phase) => phase === state);
 
-function lookOf(state: State): Headline {
+function headlineOfState(state: State): Headline {
   if (state === 'QuorumLost') return QUORUM_LOST;
   return isPhase(state) ? headlineFor(state) : headlineFor('Ready', state);
 }
 
-export const wordOf = (state: State): string => lookOf(state).label;
+export const labelOfState = (state: State): string => headlineOfState(state).label;
 
 interface CountsQuery {
   readonly filter: string;
@@ -37,18 +37,18 @@ export const Counts = ({ rows, query }: { readonly rows: readonly Row[]; readonl
   const phases = [...STATES]
     .map((phase) => ({ phase, count: rows.filter((row) => stateOf(row) === phase).length }))
     .filter(({ count }) => count > 0)
-    .sort((a, b) => byTrouble(lookOf(a.phase).tone, lookOf(b.phase).tone));
+    .sort((a, b) => bySeverity(headlineOfState(a.phase).tone, headlineOfState(b.phase).tone));
   if (rows.length === 0) return null;
   return (
     <nav class="counts" aria-label="Clusters by phase">
       {phases.map(({ phase, count }) => {
-        const { sign, tone } = lookOf(phase);
+        const { sign, tone } = headlineOfState(phase);
         const isChosen = phase === query.phase;
         const others = query.filter === '' ? [] : [`q=${encodeURIComponent(query.filter)}`];
         const asks = [...others, ...(isChosen ? [] : [`phase=${phase}`])].join('&');
         return (
           <a class={tone} href={asks === '' ? './' : `?${asks}`} aria-current={isChosen ? 'true' : undefined}>
-            <span aria-hidden="true">{sign}</span> <b>{count}</b> {wordOf(phase)}
+            <span aria-hidden="true">{sign}</span> <b>{count}</b> {labelOfState(phase)}
           </a>
         );
       })}

@@ -1,23 +1,23 @@
 import { SKEP } from '../model/commands.ts';
-import { isOfSwarm } from '../model/hold.ts';
+import { isSwarmWideHold } from '../model/hold.ts';
 import type { ControllerFile, IndexFile, SourceFile } from '../model/status/fleet-status.ts';
 import type { StatusFile } from '../model/status/status.ts';
-import { controllerTrouble, directoryTrouble } from '../report/fleet-tree.ts';
+import { controllerProblemBranches, directoryProblemBranches } from '../report/fleet-tree.ts';
 import { describeLostQuorum } from '../report/lost-quorum.ts';
 import type { Tone } from '../report/paint.ts';
-import { renewal, rolloutOf } from '../report/rollout.ts';
-import { byTrouble, plural } from '../report/words.ts';
+import { rolloutOf, rolloutProgress } from '../report/rollout.ts';
+import { bySeverity, plural } from '../report/words.ts';
 import { badgeOfRow } from './badge.ts';
-import { ComingDeletion, ComingMark } from './coming-deletion.tsx';
-import { Counts, type State, stateOf, wordOf } from './counts.tsx';
-import { ActLink, capital, HoldCard } from './hold-card.tsx';
+import { Counts, labelOfState, type State, stateOf } from './counts.tsx';
+import { ActionLink, capitalizeSentence, HoldCard } from './hold-card.tsx';
 import { Badge, Branches, Frame, Progress, type Viewer } from './parts.tsx';
+import { PendingDeletion, PendingDeletionBadge } from './pending-deletion.tsx';
 import type { SearchHit } from './search.ts';
 import { Time, Timed } from './time.tsx';
 
 export type Row = IndexFile['clusters'][number];
 
-export interface FleetLook {
+export interface FleetSnapshot {
   /** Worst first. */
   readonly rows: readonly Row[];
   /** Recently deleted clusters, which only a search shows. */
@@ -29,7 +29,7 @@ export interface FleetLook {
 }
 
 /** Healthy or changing clusters are listed up to this number, and collapsed into one line beyond it. */
-const LISTED = 60;
+const MAX_LISTED_CLUSTERS = 60;
 
 export function toneOf(row: Row): Tone {
   const { phase, troubles = [], staleSince, deletesAt } = row;
@@ -45,8 +45,8 @@ export function toneOf(row: Row): Tone {
  */
 export function worstFirst(rows: readonly Row[]): readonly Row[] {
   const isGoing = ({ phase }: Row): number => Number(phase === 'Deleting');
-  const weight = ({ troubles = [] }: Row): number => (troubles.some(isOfSwarm) ? 2 : Number(troubles.length > 0));
-  return [...rows].sort((a, b) => isGoing(b) - isGoing(a) || byTrouble(toneOf(a), toneOf(b)) || weight(b) - weight(a));
+  const weight = ({ troubles = [] }: Row): number => (troubles.some(isSwarmWideHold) ? 2 : Number(troubles.length > 0));
+  return [...rows].sort((a, b) => isGoing(b) - isGoing(a) || bySeverity(toneOf(a), toneOf(b)) || weight(b) - weight(a));
 }
 
 /** The filter's matches in each matching cluster. Null if there is no filter. */
@@ -67,7 +67,7 @@ export const FleetPage = ({
   query,
   viewer,
 }: {
-  readonly look: FleetLook;
+  readonly look: FleetSnapshot;
   readonly found: SearchHits;
   readonly query: FleetQuery;
   readonly viewer: Viewer;
@@ -78,7 +78,7 @@ export const FleetPage = ({
   const isWell = (row: Row) => ['good', 'dim'].includes(toneOf(row));
   const well = rows.filter(isWell);
   const moving = rows.filter((row) => toneOf(row) === 'busy');
-  const isMany = moving.length > LISTED;
+  const isMany = moving.length > MAX_LISTED_CLUSTERS;
   // A pause was requested, so one line is enough.
   const paused = rows.filter(
     (row) => row.phase === 'Paused' && !row.deletesAt && !row.problem && !row.troubles?.length,
@@ -97,13 +97,13 @@ export const FleetPage = ({
       byToken={viewer.byToken}
     >
       <h1 class="hidden">Clusters</h1>
-      <FleetTroubles look={look} now={viewer.now} />
+      <FleetProblems look={look} now={viewer.now} />
       <Counts rows={look.rows} query={query} />
-      {look.rows.length === 0 && <Nothing directory={look.source?.directory} />}
+      {look.rows.length === 0 && <EmptyFleet directory={look.source?.directory} />}
       {look.rows.length > 0 && rows.length + gone.length === 0 && (
         <p class="empty">
           {query.phase
-            ? `No cluster has the status ${wordOf(query.phase)}.`
+            ? `No cluster has the status ${labelOfState(query.phase)}.`
             : `No cluster has “${query.filter}”: not in its name, labels, nodes, services and images, nor in its state.`}{' '}
           <a href="./">Show all</a>
         </p>
@@ -119,7 +119,13 @@ export const FleetPage = ({
       {paused.length > 0 && <Paused rows={paused} look={look} found={found} viewer={viewer} />}
       {isMany && <Folded rows={moving} found={found} sign="◐" are="on their way" isListed={isAsked} />}
       {well.length > 0 && (
-        <Folded rows={well} found={found} sign="✓" are="ready" isListed={isAsked || well.length <= LISTED} />
+        <Folded
+          rows={well}
+          found={found}
+          sign="✓"
+          are="ready"
+          isListed={isAsked || well.length <= MAX_LISTED_CLUSTERS}
+        />
       )}
       {gone.length > 0 && <Folded rows={gone} found={null} sign="·" are="deleted" isListed />}
     </Frame>
@@ -127,12 +133,12 @@ export const FleetPage = ({
 };
 
 /** Problems with the controller or the specs directory. Omits those already shown with a cluster. */
-export const FleetTroubles = ({ look, now }: { readonly look: FleetLook; readonly now: number }) => {
+export const FleetProblems = ({ look, now }: { readonly look: FleetSnapshot; readonly now: number }) => {
   const said = new Set(look.opened.flatMap(({ status }) => status.complaints));
   const source = look.source && { ...look.source, heldDeletions: [] };
   const troubles = [
-    ...controllerTrouble({ controller: look.controller, clusters: look.rows }, now),
-    ...directoryTrouble({ source, unreadable: [] }, said),
+    ...controllerProblemBranches({ controller: look.controller, clusters: look.rows }, now),
+    ...directoryProblemBranches({ source, unreadable: [] }, said),
   ];
   if (troubles.length === 0) return null;
   return (
@@ -162,7 +168,7 @@ const ClusterCard = ({
 }) => (
   <article class={`card ${toneOf(row)}`} id={`cluster-${row.name}`}>
     <div class="head">
-      {row.deletesAt ? <ComingMark /> : <Badge of={badgeOfRow(row)} />}
+      {row.deletesAt ? <PendingDeletionBadge /> : <Badge of={badgeOfRow(row)} />}
       <h2>
         <a href={`clusters/${row.name}`}>{row.name}</a>
       </h2>
@@ -171,41 +177,44 @@ const ClusterCard = ({
       </span>
     </div>
     {row.phase === 'Updating' && row.outdated ? (
-      <Progress {...((file && rolloutOf(file.status)) ?? renewal(row.declared, row.outdated))} />
+      <Progress {...((file && rolloutOf(file.status)) ?? rolloutProgress(row.declared, row.outdated))} />
     ) : null}
-    {row.staleSince && !row.troubles?.some(isOfSwarm) && (
+    {row.staleSince && !row.troubles?.some(isSwarmWideHold) && (
       <p>
         skep cannot look at it since <Time at={row.staleSince} />: this is how it was.
       </p>
     )}
     {file && describeLostQuorum(file.status) !== null && <p>{describeLostQuorum(file.status)}</p>}
-    {row.problem && row.phase !== 'Ready' && stateOf(row) !== 'QuorumLost' && <p>{capital(row.problem.message)}</p>}
+    {row.problem && row.phase !== 'Ready' && stateOf(row) !== 'QuorumLost' && (
+      <p>{capitalizeSentence(row.problem.message)}</p>
+    )}
     {row.deletesAt ? (
-      <ComingDeletion name={row.name} at={row.deletesAt} why={shortly(row.because)} viewer={viewer} />
+      <PendingDeletion name={row.name} at={row.deletesAt} why={stripStatusTimes(row.because)} viewer={viewer} />
     ) : file && file.status.holds.length > 0 ? (
       file.status.holds.slice(0, 3).map((hold) => <HoldCard name={row.name} hold={hold} viewer={viewer} isShort />)
     ) : row.phase === 'Updating' && row.outdated ? null : (
       <p>
-        <Timed text={capital(shortly(row.because))} />
+        <Timed text={capitalizeSentence(stripStatusTimes(row.because))} />
       </p>
     )}
     {found.length > 0 && (
       <p>
-        <Things of={found} cluster={row.name} />
+        <HitList of={found} cluster={row.name} />
       </p>
     )}
   </article>
 );
 
 /** Strips the times from a status message. They are shown on the cluster's own page. */
-export const shortly = (because: string): string => because.replace(/; (not Ready since|looks again) .*$/s, '');
+export const stripStatusTimes = (because: string): string =>
+  because.replace(/; (not Ready since|looks again) .*$/s, '');
 
 /** The number of search matches shown per cluster. */
-const NAMED = 3;
+const MAX_SHOWN_HITS = 3;
 
-const Things = ({ of, cluster }: { readonly of: readonly SearchHit[]; readonly cluster: string }) => (
+const HitList = ({ of, cluster }: { readonly of: readonly SearchHit[]; readonly cluster: string }) => (
   <span class="found">
-    {of.slice(0, NAMED).map(({ kind, text }, i) => (
+    {of.slice(0, MAX_SHOWN_HITS).map(({ kind, text }, i) => (
       <>
         {i > 0 && ', '}
         {kind}{' '}
@@ -214,7 +223,7 @@ const Things = ({ of, cluster }: { readonly of: readonly SearchHit[]; readonly c
         </a>
       </>
     ))}
-    {of.length > NAMED && ` and ${of.length - NAMED} more`}
+    {of.length > MAX_SHOWN_HITS && ` and ${of.length - MAX_SHOWN_HITS} more`}
   </span>
 );
 
@@ -226,7 +235,7 @@ const Paused = ({
   viewer,
 }: {
   readonly rows: readonly Row[];
-  readonly look: FleetLook;
+  readonly look: FleetSnapshot;
   readonly found: SearchHits;
   readonly viewer: Viewer;
 }) => (
@@ -242,10 +251,10 @@ const Paused = ({
           <li id={`cluster-${name}`}>
             <a href={`clusters/${name}`}>{name}</a>
             <span class="quiet">
-              <Timed text={capital(hold?.why ?? shortly(because))} />{' '}
-              <Things of={found?.get(name) ?? []} cluster={name} />
+              <Timed text={capitalizeSentence(hold?.why ?? stripStatusTimes(because))} />{' '}
+              <HitList of={found?.get(name) ?? []} cluster={name} />
             </span>
-            {viewer.mayAct && hold?.ask === 'resume' && <ActLink name={name} kind="resume" />}
+            {viewer.mayAct && hold?.ask === 'resume' && <ActionLink name={name} kind="resume" />}
           </li>
         );
       })}
@@ -273,8 +282,8 @@ const Folded = ({ rows, found, sign, are, isListed }: FoldedProps) => (
         {rows.map(({ name, ready }) => (
           <li>
             <a href={`clusters/${name}`}>{name}</a> <span class="quiet">{plural(ready, 'node')}</span>
-            {rows.length <= LISTED && found?.get(name)?.length ? (
-              <Things of={found.get(name) ?? []} cluster={name} />
+            {rows.length <= MAX_LISTED_CLUSTERS && found?.get(name)?.length ? (
+              <HitList of={found.get(name) ?? []} cluster={name} />
             ) : null}
           </li>
         ))}
@@ -283,7 +292,7 @@ const Folded = ({ rows, found, sign, are, isListed }: FoldedProps) => (
   </section>
 );
 
-const Nothing = ({ directory }: { readonly directory: string | undefined }) => (
+const EmptyFleet = ({ directory }: { readonly directory: string | undefined }) => (
   <section class="empty">
     <h2>No clusters yet</h2>
     <p>

@@ -1,5 +1,5 @@
 import { EVENTS, type EventCode } from '../base/events.ts';
-import type { LoggedEvent } from './needs.ts';
+import type { LoggedEvent } from './dependencies.ts';
 import { Frame } from './parts.tsx';
 import { Sentence } from './sentence.tsx';
 import { Time } from './time.tsx';
@@ -26,11 +26,14 @@ interface HistoryProps {
  * Events whose details need no prefix: `“Room for the sale” by bob`, `as declared after 4s`, `moved db from w1 to w2`,
  * `pause by ada`.
  */
-const PLAIN: readonly EventCode[] = ['SKP205', 'SKP207', 'SKP211', 'SKP212', 'SKP306'];
+const SELF_EXPLANATORY_EVENTS: readonly EventCode[] = ['SKP205', 'SKP207', 'SKP211', 'SKP212', 'SKP306'];
 
 /** An event's text for the history list. */
-export const wordsOf = ({ code, text }: LoggedEvent): string =>
-  PLAIN.reduce((said, one) => (one === code ? said.replace(`${EVENTS[one].text}: `, '') : said), text);
+export const historyTextOf = ({ code, text }: LoggedEvent): string =>
+  SELF_EXPLANATORY_EVENTS.reduce(
+    (said, one) => (one === code ? said.replace(`${EVENTS[one].text}: `, '') : said),
+    text,
+  );
 
 /** Who requested what, which commit changed what, and how long it took. Includes deleted clusters. */
 export const HistoryPage = ({ query, events, isMore, byToken }: HistoryProps) => {
@@ -75,7 +78,7 @@ export const HistoryPage = ({ query, events, isMore, byToken }: HistoryProps) =>
                     <a href={path({ ...query, cluster: event.cluster, before: null })}>{event.cluster}</a>
                   )}{' '}
                   <span>
-                    <Sentence text={wordsOf(event)} />
+                    <Sentence text={historyTextOf(event)} />
                   </span>
                 </div>
               </li>

@@ -2,9 +2,9 @@ import type { Hono } from 'hono';
 import type { EventCode } from '../base/events.ts';
 import { printableDeep } from '../report/printable.ts';
 import { CLUSTER_NAME } from './api-schema.ts';
+import type { WebDependencies, WebEnv } from './dependencies.ts';
 import { HistoryPage } from './history-page.tsx';
-import type { WebEnv, WebNeeds } from './needs.ts';
-import { answer, type PageCache } from './page-cache.ts';
+import { type PageCache, sendPage } from './page-cache.ts';
 import { htmlOf } from './parts.tsx';
 
 /** Events for requests, commits and their outcomes. All others are intermediate steps or observations. */
@@ -13,12 +13,12 @@ export const CHANGES: readonly EventCode[] = [
   ...(['SKP306', 'SKP307'] as const),
 ];
 /** Events per page. */
-const SHOWN = 100;
+const PAGE_SIZE = 100;
 
 /** The maximum age of a cached page. */
-const STEP_MS = 5_000;
+const REFRESH_MS = 5_000;
 
-export function addHistory(app: Hono<WebEnv>, { clock, events, fleet }: WebNeeds, cache: PageCache): void {
+export function addHistory(app: Hono<WebEnv>, { clock, events, fleet }: WebDependencies, cache: PageCache): void {
   app.get('/history', async (c) => {
     const cluster = c.req.query('cluster') ?? '';
     const before = Number(c.req.query('before'));
@@ -33,15 +33,20 @@ export function addHistory(app: Hono<WebEnv>, { clock, events, fleet }: WebNeeds
         cluster: query.cluster,
         level: 'info',
         after: 0,
-        limit: SHOWN + 1,
+        limit: PAGE_SIZE + 1,
         ...(query.before !== null && { before: query.before }),
         ...(!query.all && { codes: CHANGES }),
       }).catch(() => null);
       const latest = found && printableDeep([...found].reverse());
-      const page = { query, events: latest?.slice(0, SHOWN) ?? null, isMore: (latest?.length ?? 0) > SHOWN, byToken };
+      const page = {
+        query,
+        events: latest?.slice(0, PAGE_SIZE) ?? null,
+        isMore: (latest?.length ?? 0) > PAGE_SIZE,
+        byToken,
+      };
       return htmlOf(<HistoryPage {...page} />, fleet);
     };
-    const stamp = async (): Promise<string> => String(Math.floor(clock.now() / STEP_MS));
-    return answer(c, await cache(JSON.stringify(['history', byToken, query]), stamp, draw), 'text/html');
+    const stamp = async (): Promise<string> => String(Math.floor(clock.now() / REFRESH_MS));
+    return sendPage(c, await cache(JSON.stringify(['history', byToken, query]), stamp, draw), 'text/html');
   });
 }

@@ -1,8 +1,8 @@
 import { span } from '../report/time.ts';
-import { ACTS, type ActKind, type Hold } from './acts.ts';
+import { type ActionKind, type Hold, WEB_ACTIONS } from './actions.ts';
 import { HoldHelp } from './hold-help.tsx';
 import type { Viewer } from './parts.tsx';
-import { Ways } from './sentence.tsx';
+import { RemediationList } from './sentence.tsx';
 import { Timed } from './time.tsx';
 
 interface HoldProps {
@@ -25,17 +25,17 @@ export const HoldCard = ({ name, hold, viewer, isShort = false }: HoldProps) => 
       </p>
       {hold.reason !== 'Paused' && (
         <p>
-          <Timed text={inFull(hold.why)} />
+          <Timed text={asFullSentence(hold.why)} />
         </p>
       )}
       <div class="ways">
         <span class="quiet">{hold.reason === 'Paused' ? 'To end it:' : 'What helps:'}</span>{' '}
-        <Ways text={hold.release} />
+        <RemediationList text={hold.release} />
       </div>
       {!isShort && hold.reason !== 'Paused' && <HoldHelp reason={hold.reason} cluster={name} />}
     </div>
     {viewer.mayAct && hold.ask && (
-      <ActLink
+      <ActionLink
         name={name}
         kind={hold.ask}
         {...(hold.change !== undefined && { change: hold.change })}
@@ -48,12 +48,12 @@ export const HoldCard = ({ name, hold, viewer, isShort = false }: HoldProps) => 
 /** A pause was requested, so its reason serves as the title. */
 function titleOf({ reason, what, why }: Hold): string {
   if (reason === 'QuorumLost') return 'Nothing can be changed';
-  return reason === 'Paused' ? capital(why) : `Held: ${what}`;
+  return reason === 'Paused' ? capitalizeSentence(why) : `Held: ${what}`;
 }
 
-interface ActProps {
+interface ActionLinkProps {
   readonly name: string;
-  readonly kind: ActKind;
+  readonly kind: ActionKind;
   readonly change?: string;
   /** Styles the link as the recommended action. */
   readonly isMain?: boolean;
@@ -62,13 +62,19 @@ interface ActProps {
 }
 
 /** The path of an action's confirmation page, relative to the home page. */
-export const actPath = (name: string, kind: ActKind, change: string | undefined): string =>
+export const actionPath = (name: string, kind: ActionKind, change: string | undefined): string =>
   `clusters/${name}/do/${kind}${change === undefined ? '' : `?change=${encodeURIComponent(change)}`}`;
 
 /** Links to an action's confirmation page. */
-export const ActLink = ({ name, kind, change, isMain = false, isRare = ACTS[kind].isFinal }: ActProps) => (
-  <a class={isMain ? 'button main' : isRare ? 'button rare' : 'button'} href={actPath(name, kind, change)}>
-    {ACTS[kind].label}…<span class="hidden"> ({name})</span>
+export const ActionLink = ({
+  name,
+  kind,
+  change,
+  isMain = false,
+  isRare = WEB_ACTIONS[kind].isFinal,
+}: ActionLinkProps) => (
+  <a class={isMain ? 'button main' : isRare ? 'button rare' : 'button'} href={actionPath(name, kind, change)}>
+    {WEB_ACTIONS[kind].label}…<span class="hidden"> ({name})</span>
   </a>
 );
 
@@ -78,8 +84,8 @@ const aged = (since: string, now: number): string => {
 };
 
 /** Formats a reason as a sentence. Engine messages already end with a period. */
-export const inFull = (why: string): string => `${capital(why)}${/\.\)?$/.test(why) ? '' : '.'}`;
+export const asFullSentence = (why: string): string => `${capitalizeSentence(why)}${/\.\)?$/.test(why) ? '' : '.'}`;
 
 /** Capitalizes the first word, unless it is a name. */
-export const capital = (text: string): string =>
+export const capitalizeSentence = (text: string): string =>
   /^(?!skep )[a-z]+[ :,]/.test(text) ? text.charAt(0).toUpperCase() + text.slice(1) : text;

@@ -15,7 +15,7 @@ export interface Metrics extends EventSink {
   read(): Promise<{ readonly contentType: string; readonly text: string }>;
 }
 
-interface MetricsNeeds {
+interface MetricsDependencies {
   readonly version: string;
   readonly clock: Clock;
   readonly statuses: Pick<StatusStore, 'readIndex'>;
@@ -23,7 +23,7 @@ interface MetricsNeeds {
   readonly fleet?: FleetName;
 }
 
-const PASS_SECONDS = [0.01, 0.03, 0.1, 0.3, 1, 3, 10, 30, 100];
+const RECONCILE_DURATION_BUCKETS = [0.01, 0.03, 0.1, 0.3, 1, 3, 10, 30, 100];
 
 /** Node metrics that are named like counters but are not. `promtool check metrics` rejects them. */
 const MISNAMED = ['handles', 'requests', 'resources'].map((what) => `nodejs_active_${what}_total`);
@@ -32,7 +32,7 @@ const MISNAMED = ['handles', 'requests', 'resources'].map((what) => `nodejs_acti
  * Label cardinality is kept low: no tasks, no free text, nodes only while they have a host condition or network fault,
  * and services only if they have backups.
  */
-export function createMetrics({ version, clock, statuses, fleet = {} }: MetricsNeeds): Metrics {
+export function createMetrics({ version, clock, statuses, fleet = {} }: MetricsDependencies): Metrics {
   const registry = new Registry();
   const registers = [registry];
   if (fleet.name) registry.setDefaultLabels({ fleet: fleet.name });
@@ -62,7 +62,7 @@ export function createMetrics({ version, clock, statuses, fleet = {} }: MetricsN
   const passes = new Histogram({
     name: 'skep_pass_duration_seconds',
     help: 'Time of one pass over one cluster',
-    buckets: PASS_SECONDS,
+    buckets: RECONCILE_DURATION_BUCKETS,
     registers,
   });
   // Without an initial zero, Prometheus misses the first event of each kind.

@@ -1,17 +1,17 @@
+import { countReadyNodes } from '../model/status/count-ready-nodes.ts';
 import type { NodeStatus } from '../model/status/node-status.ts';
-import { readyIn } from '../model/status/ready-in.ts';
 import type { ClusterStatus, StatusFile } from '../model/status/status.ts';
-import { byTrouble, lookOfNode, nameList, plural } from '../report/words.ts';
+import { bySeverity, nameList, plural, styleOfNode } from '../report/words.ts';
 import { Sign } from './parts.tsx';
-import { find } from './search.ts';
+import { matchFilter } from './search.ts';
 import { Time } from './time.tsx';
 
 /** With more nodes than this, the healthy ones are collapsed into one entry. */
-const TILES = 60;
+const MAX_TILES = 60;
 
 export const Nodes = ({ file, filter }: { readonly file: StatusFile; readonly filter: string }) => {
   const { pools, managers, staleSince } = file.status;
-  const nodes = file.status.nodes.filter((node) => hasAll(node, file.status, filter));
+  const nodes = file.status.nodes.filter((node) => matchesFilter(node, file.status, filter));
   const cluster = file.metadata.name;
   if (file.status.nodes.length === 0) return null;
   const declared = filter === '' ? pools.map(({ name }) => name) : [];
@@ -42,7 +42,7 @@ export const Nodes = ({ file, filter }: { readonly file: StatusFile; readonly fi
               {counts?.role === 'manager' && managers && <Margin managers={managers} />}
             </h3>
             {counts?.scaling && <p class="quiet">{counts.scaling}</p>}
-            <Tiles cluster={cluster} nodes={own} isFolded={nodes.length > TILES} isZoned={isZoned} />
+            <Tiles cluster={cluster} nodes={own} isFolded={nodes.length > MAX_TILES} isZoned={isZoned} />
           </div>
         );
       })}
@@ -52,7 +52,7 @@ export const Nodes = ({ file, filter }: { readonly file: StatusFile; readonly fi
 
 const countsOf = (pool: ClusterStatus['pools'][number]): string => {
   const { declared, machines } = pool;
-  return `${readyIn([pool])} of ${declared} ready${machines === declared ? '' : `, ${plural(machines, 'machine')}`}`;
+  return `${countReadyNodes([pool])} of ${declared} ready${machines === declared ? '' : `, ${plural(machines, 'machine')}`}`;
 };
 
 const Margin = ({ managers }: { readonly managers: NonNullable<ClusterStatus['managers']> }) => {
@@ -67,7 +67,7 @@ const Margin = ({ managers }: { readonly managers: NonNullable<ClusterStatus['ma
   return <span class={margin === 0 ? 'warn' : 'quiet'}>{margin === 0 ? 'none' : margin} may be lost</span>;
 };
 
-const toneOf = (node: NodeStatus) => lookOfNode(node).tone;
+const toneOf = (node: NodeStatus) => styleOfNode(node).tone;
 
 interface TilesProps {
   readonly cluster: string;
@@ -78,7 +78,7 @@ interface TilesProps {
 }
 
 const Tiles = ({ cluster, nodes, isFolded, isZoned }: TilesProps) => {
-  const sorted = [...nodes].sort((a, b) => byTrouble(toneOf(a), toneOf(b)));
+  const sorted = [...nodes].sort((a, b) => bySeverity(toneOf(a), toneOf(b)));
   const folded = isFolded ? sorted.filter((node) => toneOf(node) === 'good') : [];
   const shown = sorted.filter((node) => !folded.includes(node));
   return (
@@ -99,11 +99,11 @@ const Tiles = ({ cluster, nodes, isFolded, isZoned }: TilesProps) => {
 };
 
 /** The number of services named on a tile. */
-const NAMED = 5;
+const MAX_SERVICES_PER_TILE = 5;
 
 function tasksOf({ tasks, services = {} }: NodeStatus): string {
   const names = Object.entries(services).map(([name, count]) => (count === 1 ? name : `${name} (${count})`));
-  return `${plural(tasks, 'task')}${names.length > 0 ? `: ${nameList(names, NAMED)}` : ''}`;
+  return `${plural(tasks, 'task')}${names.length > 0 ? `: ${nameList(names, MAX_SERVICES_PER_TILE)}` : ''}`;
 }
 
 /** Lines for the address and engine, and for the unreserved resources. */
@@ -115,12 +115,12 @@ function factsOf({ address, engine, free }: NodeStatus): readonly string[] {
 const gibibytes = (mebibytes: number): number => Math.round(mebibytes / 102.4) / 10;
 
 /** Whether every word of the filter matches the node's name, location or services. */
-function hasAll(node: NodeStatus, { services = [] }: ClusterStatus, filter: string): boolean {
+function matchesFilter(node: NodeStatus, { services = [] }: ClusterStatus, filter: string): boolean {
   if (filter === '') return true;
   const here = services.filter(({ name }) => node.services?.[name]);
   const said = [node.name, node.pool, node.state, node.zone, node.address, node.engine, node.outdated && 'outdated'];
   return (
-    find(filter, said.filter(Boolean).join(' '), [
+    matchFilter(filter, said.filter(Boolean).join(' '), [
       { kind: 'node', text: node.name },
       ...here.flatMap(({ name, image = '' }) => [
         { kind: 'service' as const, text: name },
@@ -137,7 +137,7 @@ interface TileProps extends Pick<TilesProps, 'cluster' | 'isZoned'> {
 const Tile = ({ node, cluster, isZoned }: TileProps) => {
   const own = `${cluster}-${node.pool}-`;
   const prefix = node.name.startsWith(own) ? own : '';
-  const { sign } = lookOfNode(node);
+  const { sign } = styleOfNode(node);
   const words = [
     node.state === 'leader' ? 'leads' : node.state,
     ...(node.outdated ? ['outdated'] : []),

@@ -5,8 +5,8 @@ import { SKEP } from '../model/commands.ts';
 import type { WebAddress } from '../model/web-address.ts';
 import { firstToken } from './access.ts';
 import { createApp } from './app.ts';
-import { tokenFile } from './gate.tsx';
-import type { WebNeeds } from './needs.ts';
+import { tokenFile } from './authentication.tsx';
+import type { WebDependencies } from './dependencies.ts';
 
 export interface Web {
   /** E.g. `http://127.0.0.1:7537/`. */
@@ -17,19 +17,19 @@ export interface Web {
 }
 
 /** More than users keep open, but few enough that a runaway client cannot exhaust the controller's file descriptors. */
-const MOST_CONNECTIONS = 1_000;
+const MAX_CONNECTIONS = 1_000;
 
 /**
  * Serves the web UI and the API. Returns null if the address is in use or not permitted. Never throws, so that clusters
  * are still managed.
  */
-export async function openWeb(at: WebAddress, needs: WebNeeds, user: string): Promise<Web | null> {
+export async function openWeb(at: WebAddress, needs: WebDependencies, user: string): Promise<Web | null> {
   const { sink, paths } = needs;
   try {
     const token = await firstToken(tokenFile(paths.state), user);
     const { fetch } = createApp(needs);
     const server = createAdaptorServer({ fetch, overrideGlobalObjects: false }) as import('node:http').Server;
-    server.maxConnections = MOST_CONNECTIONS;
+    server.maxConnections = MAX_CONNECTIONS;
     await new Promise<void>((resolve, reject) => {
       server.once('error', reject);
       server.listen(at.port, at.host, resolve);

@@ -21,9 +21,9 @@ interface CachedPage {
 export type PageCache = (key: string, stamp: () => Promise<string>, make: () => Promise<string>) => Promise<Page>;
 
 /** Even hundreds of open tabs cause only one file check per half second. */
-const LOOK_MS = 500;
+const RECHECK_INTERVAL_MS = 500;
 /** Enough for the pages that users have open. Evicted pages are rendered again. */
-const MOST_KEPT = 100;
+const MAX_CACHED_PAGES = 100;
 
 const pack = promisify(gzip);
 
@@ -31,7 +31,7 @@ export function createPageCache(clock: Clock): PageCache {
   const kept = new Map<string, CachedPage>();
   return async (key, stampOf, make) => {
     const known = kept.get(key);
-    if (known && clock.monotonic() - known.lookedAt < LOOK_MS) return (await known.made).page;
+    if (known && clock.monotonic() - known.lookedAt < RECHECK_INTERVAL_MS) return (await known.made).page;
     // A failed render is retried.
     const last = known?.made.catch(() => null);
     const made = stampOf().then(async (stamp) => {
@@ -41,7 +41,7 @@ export function createPageCache(clock: Clock): PageCache {
     kept.delete(key);
     kept.set(key, { lookedAt: clock.monotonic(), made });
     const [oldest] = kept.keys();
-    if (kept.size > MOST_KEPT && oldest !== undefined) kept.delete(oldest);
+    if (kept.size > MAX_CACHED_PAGES && oldest !== undefined) kept.delete(oldest);
     return (await made).page;
   };
 }
@@ -58,7 +58,7 @@ export async function stampOf(...paths: readonly string[]): Promise<string> {
 }
 
 /** Sends the page, or 304 if the client's copy is current. */
-export function answer(c: Context, { text, packed, etag }: Page, type: string): Response {
+export function sendPage(c: Context, { text, packed, etag }: Page, type: string): Response {
   c.header('ETag', etag);
   c.header('Cache-Control', 'private, no-cache');
   c.header('Vary', 'Accept-Encoding, Cookie');

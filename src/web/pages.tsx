@@ -5,43 +5,43 @@ import { durationMs } from '../model/cluster-spec/duration.ts';
 import type { StatusFile } from '../model/status/status.ts';
 import { printable, printableDeep } from '../report/printable.ts';
 import { isAlive, readController, readStatus } from '../report/status-files.ts';
-import { isSame } from './access.ts';
-import { ActPage } from './act-page.tsx';
-import { type ActKind, isAct, isOfUse } from './acts.ts';
+import { constantTimeEquals } from './access.ts';
+import { ActionPage } from './action-page.tsx';
+import { type ActionKind, isActionApplicable, isActionKind } from './actions.ts';
 import { CLUSTER_NAME } from './api-schema.ts';
 import { ClusterPage, type ClusterProps } from './cluster-page.tsx';
 import { STATES } from './counts.tsx';
-import { FleetPage, FleetTroubles } from './fleet-page.tsx';
+import type { WebDependencies, WebEnv } from './dependencies.ts';
+import { FleetPage, FleetProblems } from './fleet-page.tsx';
 import { CHANGES } from './history.tsx';
-import type { WebEnv, WebNeeds } from './needs.ts';
-import { answer, type PageCache, stampOf } from './page-cache.ts';
+import { type PageCache, sendPage, stampOf } from './page-cache.ts';
 import { htmlOf, NoSuchPage } from './parts.tsx';
 import { readFleet } from './read-fleet.ts';
 import { createSearch } from './search.ts';
-import { REQUEST_ID, seenIn, submitRequest } from './submit-request.ts';
+import { formStateDigest, REQUEST_ID, submitRequest } from './submit-request.ts';
 
-type Ask = Context<WebEnv>;
+type RequestContext = Context<WebEnv>;
 
 /** The maximum staleness of ages and events while no status changes. */
-const STEP_MS = 10_000;
-const EVENTS = 8;
+const REFRESH_MS = 10_000;
+const MAX_SHOWN_EVENTS = 8;
 const PAUSES = ['1h', '4h', '24h'];
 
-export function addPages(app: Hono<WebEnv>, needs: WebNeeds, cache: PageCache): void {
+export function addPages(app: Hono<WebEnv>, needs: WebDependencies, cache: PageCache): void {
   const { clock, paths, fleet } = needs;
   const { status: dir } = paths;
   const search = createSearch(dir);
-  /** Changes when one of the files changes, a controller starts or stops, or `STEP_MS` elapses. */
+  /** Changes when one of the files changes, a controller starts or stops, or `REFRESH_MS` elapses. */
   async function stamp(...names: readonly string[]): Promise<string> {
     const files = await stampOf(...names.map((name) => join(dir, name)));
     const alive = isAlive(await readController(dir), clock.now());
-    return `${files} ${alive} ${Math.floor(clock.now() / STEP_MS)}`;
+    return `${files} ${alive} ${Math.floor(clock.now() / REFRESH_MS)}`;
   }
 
   /** The only cluster, if there is just one. Its page is then the home page. */
   let only: string | null = null;
 
-  const filterOf = (c: Ask): string => printable(c.req.query('q')?.trim().slice(0, 100) ?? '');
+  const filterOf = (c: RequestContext): string => printable(c.req.query('q')?.trim().slice(0, 100) ?? '');
 
   app.get('/', async (c) => {
     const { mayAct, byToken } = c.get('asker');
@@ -60,7 +60,7 @@ export function addPages(app: Hono<WebEnv>, needs: WebNeeds, cache: PageCache): 
         // The filter applies to the only cluster's nodes, unless it matches something else.
         const isFirst = found === null || found.get(only ?? '')?.some(({ kind }) => kind !== 'label');
         if (only !== null && isFirst && query.phase === null && !query.all) {
-          const above = <FleetTroubles look={look} now={clock.now()} />;
+          const above = <FleetProblems look={look} now={clock.now()} />;
           const page = await clusterPage(c, only, { filter: query.filter, first: { above } });
           if (page !== '') return page;
         }
@@ -70,7 +70,7 @@ export function addPages(app: Hono<WebEnv>, needs: WebNeeds, cache: PageCache): 
         );
       },
     );
-    return answer(c, page, 'text/html');
+    return sendPage(c, page, 'text/html');
   });
 
   app.get('/clusters', (c) => c.redirect('./', 302));
@@ -86,33 +86,33 @@ export function addPages(app: Hono<WebEnv>, needs: WebNeeds, cache: PageCache): 
       () => stamp(`${name}.json`),
       () => clusterPage(c, name, { filter, isAsked }),
     );
-    return page.text === '' ? unknown(c, name) : answer(c, page, 'text/html');
+    return page.text === '' ? unknown(c, name) : sendPage(c, page, 'text/html');
   });
 
   app.get('/clusters/:name/do/:kind', async (c) => {
     const [name, kind] = [c.req.param('name'), c.req.param('kind')];
-    const file = isAct(kind) ? await statusOf(name) : null;
-    if (!isAct(kind) || file === null) return unknown(c, name);
+    const file = isActionKind(kind) ? await statusOf(name) : null;
+    if (!isActionKind(kind) || file === null) return unknown(c, name);
     return c.html(actPage(c, file, kind, c.req.query('change'), null));
   });
 
   app.post('/clusters/:name/do/:kind', async (c) => {
     const [{ name: by, mayAct, formKey }, kind] = [c.get('asker'), c.req.param('kind')];
-    const file = isAct(kind) ? await statusOf(c.req.param('name')) : null;
-    if (!isAct(kind) || file === null) return unknown(c, c.req.param('name'));
+    const file = isActionKind(kind) ? await statusOf(c.req.param('name')) : null;
+    if (!isActionKind(kind) || file === null) return unknown(c, c.req.param('name'));
     const form = await c.req.parseBody();
     const text = (field: string): string => (typeof form[field] === 'string' ? form[field].trim() : '');
     const change = text('change') || undefined;
     const refuse = (why: string, status: 400 | 403 | 409 | 503) =>
       c.html(actPage(c, file, kind, change, why, text('reason')), status);
     if (!mayAct || by === null) return refuse('You may look here, not act. Nothing was done.', 403);
-    if (!isSame(text('key'), formKey)) {
+    if (!constantTimeEquals(text('key'), formKey)) {
       return refuse(
         'This form was made for somebody else or by another site, so nothing was done. Below is yours.',
         403,
       );
     }
-    if (text('seen') !== seenIn(file, kind, change) || !isOfUse(kind, file.status, change)) {
+    if (text('seen') !== formStateDigest(file, kind, change) || !isActionApplicable(kind, file.status, change)) {
       return refuse('This has changed since you looked, so nothing was done. Below is how it is now.', 409);
     }
     const { name } = file.metadata;
@@ -133,7 +133,7 @@ export function addPages(app: Hono<WebEnv>, needs: WebNeeds, cache: PageCache): 
 
   /** Returns an empty string if the cluster does not exist. */
   async function clusterPage(
-    c: Ask,
+    c: RequestContext,
     name: string,
     more: Partial<Pick<ClusterProps, 'filter' | 'isAsked' | 'first'>>,
   ): Promise<string> {
@@ -141,7 +141,7 @@ export function addPages(app: Hono<WebEnv>, needs: WebNeeds, cache: PageCache): 
     const file = await statusOf(name);
     if (file === null) return '';
     // Show the current state even if the history is unavailable.
-    const asked = { cluster: name, level: 'info', after: 0, limit: EVENTS, codes: CHANGES } as const;
+    const asked = { cluster: name, level: 'info', after: 0, limit: MAX_SHOWN_EVENTS, codes: CHANGES } as const;
     const events = printableDeep(await needs.events(asked).catch(() => []));
     const alive = isAlive(await readController(dir), clock.now());
     const viewer = { mayAct, byToken, now: clock.now() };
@@ -155,19 +155,19 @@ export function addPages(app: Hono<WebEnv>, needs: WebNeeds, cache: PageCache): 
   }
 
   const actPage = (
-    c: Ask,
+    c: RequestContext,
     file: StatusFile,
-    kind: ActKind,
+    kind: ActionKind,
     change: string | undefined,
     refusal: string | null,
     reason = '',
   ) => {
     const { mayAct, formKey } = c.get('asker');
-    const form = { formKey, id: randomBytes(12).toString('hex'), seen: seenIn(file, kind, change) };
-    return htmlOf(<ActPage {...{ file, kind, change, mayAct, refusal, reason, ...form }} />, fleet);
+    const form = { formKey, id: randomBytes(12).toString('hex'), seen: formStateDigest(file, kind, change) };
+    return htmlOf(<ActionPage {...{ file, kind, change, mayAct, refusal, reason, ...form }} />, fleet);
   };
 
-  const unknown = (c: Ask, name: string) =>
+  const unknown = (c: RequestContext, name: string) =>
     c.html(
       htmlOf(
         <NoSuchPage

@@ -2,13 +2,13 @@ import { mapLimit } from '../base/concurrency.ts';
 import type { IndexFile, SourceFile } from '../model/status/fleet-status.ts';
 import { printableDeep } from '../report/printable.ts';
 import { readController, readFileOfKind, readStatus } from '../report/status-files.ts';
-import { type FleetLook, toneOf, worstFirst } from './fleet-page.tsx';
+import { type FleetSnapshot, toneOf, worstFirst } from './fleet-page.tsx';
 
 /** Full statuses are read for at most this many clusters, more than anyone reads at once. */
-const OPENED = 20;
+const MAX_FULL_STATUSES = 20;
 
 /** Reads the fleet from the status directory. */
-export async function readFleet(statusDir: string): Promise<FleetLook> {
+export async function readFleet(statusDir: string): Promise<FleetSnapshot> {
   const [index, source, controller] = await Promise.all([
     readFileOfKind<IndexFile>(statusDir, 'index.json', 'FleetIndex'),
     readFileOfKind<SourceFile>(statusDir, '_source.json', 'SourceStatus'),
@@ -17,8 +17,8 @@ export async function readFleet(statusDir: string): Promise<FleetLook> {
   const clusters = index?.clusters ?? [];
   const rows = worstFirst(clusters.filter(({ phase }) => phase !== 'Deleted'));
   const gone = clusters.filter(({ phase }) => phase === 'Deleted');
-  const worst = rows.slice(0, OPENED).filter((row) => toneOf(row) !== 'good');
-  const files = await mapLimit(worst, OPENED, ({ name }) => readStatus(statusDir, name));
+  const worst = rows.slice(0, MAX_FULL_STATUSES).filter((row) => toneOf(row) !== 'good');
+  const files = await mapLimit(worst, MAX_FULL_STATUSES, ({ name }) => readStatus(statusDir, name));
   const opened = files.filter((file) => file !== null);
   return printableDeep({ rows, gone, source, controller, opened });
 }

@@ -37,7 +37,7 @@ const has = ({ kind, text }: SearchHit, term: Term): boolean =>
  * The items that match a filter. Null if any of its words matches nothing.
  * @param said additional text that is searched but not shown as a hit
  */
-export function find(filter: string, said: string, things: readonly SearchHit[]): readonly SearchHit[] | null {
+export function matchFilter(filter: string, said: string, things: readonly SearchHit[]): readonly SearchHit[] | null {
   const isSaid = (text: string): boolean => said.toLowerCase().includes(text);
   if (isSaid(filter.toLowerCase())) return [];
   const found = new Set<SearchHit>();
@@ -53,7 +53,7 @@ export function find(filter: string, said: string, things: readonly SearchHit[])
 export type Search = (rows: readonly Row[], filter: string) => Promise<ReadonlyMap<string, readonly SearchHit[]>>;
 
 /** The number of files read concurrently. */
-const AT_ONCE = 16;
+const READ_CONCURRENCY = 16;
 
 /** Searches full cluster statuses. Caches only the searchable items, and rereads a status when it changes. */
 export function createSearch(statusDir: string): Search {
@@ -64,7 +64,7 @@ export function createSearch(statusDir: string): Search {
     const before = known.get(name);
     if (before?.stamp === stamp) return before.things;
     const file = await readStatus(statusDir, name);
-    const things = file ? printableDeep(thingsOf(file)) : [];
+    const things = file ? printableDeep(searchableItemsOf(file)) : [];
     known.set(name, { stamp, things });
     return things;
   }
@@ -72,15 +72,15 @@ export function createSearch(statusDir: string): Search {
   return async (rows, filter) => {
     const names = new Set(rows.map(({ name }) => name));
     for (const name of known.keys()) if (!names.has(name)) known.delete(name);
-    const found = await mapLimit(rows, AT_ONCE, async ({ name, phase, because }) => {
-      const things = find(filter, `${name} ${phase} ${because}`, await thingsIn(name));
+    const found = await mapLimit(rows, READ_CONCURRENCY, async ({ name, phase, because }) => {
+      const things = matchFilter(filter, `${name} ${phase} ${because}`, await thingsIn(name));
       return things === null ? [] : [[name, things] as const];
     });
     return new Map(found.flat());
   };
 }
 
-function thingsOf({ metadata, status }: StatusFile): readonly SearchHit[] {
+function searchableItemsOf({ metadata, status }: StatusFile): readonly SearchHit[] {
   const services = status.services ?? [];
   const images = new Set(services.flatMap(({ image }) => image ?? []));
   return [

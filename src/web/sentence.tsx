@@ -8,9 +8,9 @@ const SKEP = 'adopt|docker|doctor|events|exec|forward|logs|plan|run|scale|status
 const DOCKER = 'exec|node|service|start|swarm|system|unpause|volume';
 const PROGRAMS = `skep (?:${SKEP})|docker (?:${DOCKER})|aws [a-z]+ [a-z]+-[a-z-]+|git (?:checkout|pull|reset)|ssh-keygen`;
 /** Words that end a command and resume the sentence. */
-const WORDS = 'a|and|as|begins|in|lets|on|or|removes|there|to|when|with';
+const STOP_WORDS = 'a|and|as|begins|in|lets|on|or|removes|there|to|when|with';
 const COMMAND = new RegExp(
-  `(?<![\\w/-])(skep (?:${WITH_NAME}) [\\w.-]*\\w(?: (?:${OPTION}))*|(?:${PROGRAMS})(?![\\w-])(?: (?!\\(|(?:${WORDS})(?: |$))\\S*[^\\s;:,.)])*)`,
+  `(?<![\\w/-])(skep (?:${WITH_NAME}) [\\w.-]*\\w(?: (?:${OPTION}))*|(?:${PROGRAMS})(?![\\w-])(?: (?!\\(|(?:${STOP_WORDS})(?: |$))\\S*[^\\s;:,.)])*)`,
 );
 
 /** The commands in a sentence, as a user would copy them. */
@@ -35,7 +35,7 @@ export const Sentence = ({ text }: { readonly text: string }) => (
 );
 
 /** Renders alternative remediations, one per line. */
-export const Ways = ({ text }: { readonly text: string }) => {
+export const RemediationList = ({ text }: { readonly text: string }) => {
   const ways = text.split(/; (?![^(]*\))/);
   if (ways.length === 1) return <Sentence text={text} />;
   return (

@@ -6,7 +6,7 @@ import { Sentence } from './sentence.tsx';
 import { Time } from './time.tsx';
 
 /** Services beyond this number are only counted. A filter still finds them. */
-const LISTED = 100;
+const MAX_LISTED_SERVICES = 100;
 
 /** Whether all stacks are healthy, so that listing their names is enough. */
 export const areAllHealthy = ({ stacks = [], services = [], staleSince }: ClusterStatus): boolean =>
@@ -35,7 +35,7 @@ export const Services = ({ file: { metadata, status } }: { readonly file: Status
         </p>
       )}
       <ul class="services">
-        {services.slice(0, LISTED).map(({ name, image, running, declared }) => (
+        {services.slice(0, MAX_LISTED_SERVICES).map(({ name, image, running, declared }) => (
           <li id={`service-${name}`}>
             <a href={`clusters/${metadata.name}?q=${encodeURIComponent(`service:${name}`)}`}>{name}</a>
             <span class={declared !== null && running < declared ? 'warn' : 'quiet'}>
@@ -56,13 +56,13 @@ export const Services = ({ file: { metadata, status } }: { readonly file: Status
           </li>
         ))}
       </ul>
-      {services.length > LISTED && <p class="quiet">and {services.length - LISTED} more</p>}
+      {services.length > MAX_LISTED_SERVICES && <p class="quiet">and {services.length - MAX_LISTED_SERVICES} more</p>}
     </section>
   );
 };
 
 /** The number of nodes listed per service. */
-const NODES = 20;
+const MAX_LISTED_NODES = 20;
 
 /** The log and shell commands for each node that runs a service's tasks. */
 const Tasks = (props: {
@@ -74,13 +74,13 @@ const Tasks = (props: {
   const own = nodes.filter(({ services }) => services?.[service]);
   return (
     <ul>
-      {own.slice(0, NODES).map(({ name }) => (
+      {own.slice(0, MAX_LISTED_NODES).map(({ name }) => (
         <li>
           {name}: <Sentence text={SKEP.logs(cluster, service, name)} />{' '}
           <Sentence text={SKEP.exec(cluster, service, 'sh', name)} />
         </li>
       ))}
-      {own.length > NODES && <li>and {plural(own.length - NODES, 'more node')}</li>}
+      {own.length > MAX_LISTED_NODES && <li>and {plural(own.length - MAX_LISTED_NODES, 'more node')}</li>}
     </ul>
   );
 };

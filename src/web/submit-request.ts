@@ -1,12 +1,12 @@
 import { sha256 } from '../model/hash.ts';
 import type { ClusterName } from '../model/ids.ts';
 import type { StatusFile } from '../model/status/status.ts';
-import { type ActKind, releasedBy } from './acts.ts';
-import type { WebNeeds } from './needs.ts';
+import { type ActionKind, releasedBy } from './actions.ts';
+import type { WebDependencies } from './dependencies.ts';
 
 /** An operator's request. */
 export interface OperatorRequest {
-  readonly kind: ActKind;
+  readonly kind: ActionKind;
   /** Requests with the same ID are deduplicated. */
   readonly id: string;
   readonly by: string;
@@ -22,7 +22,7 @@ export const REQUEST_ID = /^[A-Za-z0-9_-]{1,64}$/;
 export async function submitRequest(
   { metadata, status }: StatusFile,
   request: OperatorRequest,
-  needs: WebNeeds,
+  needs: WebDependencies,
 ): Promise<void> {
   const { change, ...rest } = request;
   const isOfRollout = request.kind === 'abort' || request.kind === 'rollout';
@@ -39,7 +39,7 @@ export async function submitRequest(
  * A digest of the state that the form showed. It changes with the spec or the holds, which forces the operator to
  * review again. For a pause, only other pauses count, because a cluster whose spec is gone must be paused quickly.
  */
-export function seenIn({ status }: StatusFile, kind: ActKind, change?: string): string {
+export function formStateDigest({ status }: StatusFile, kind: ActionKind, change?: string): string {
   const said = releasedBy(kind === 'pause' ? 'resume' : kind, status, change);
   const holds = said.map(({ reason, what, why }) => [reason, what, why]);
   return sha256(JSON.stringify(kind === 'pause' ? holds : [status.specHash, holds])).slice(0, 16);

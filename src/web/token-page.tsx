@@ -1,4 +1,4 @@
-import type { Asker } from './access.ts';
+import type { WebUser } from './access.ts';
 import { Frame } from './parts.tsx';
 
 interface TokenProps {
@@ -7,7 +7,7 @@ interface TokenProps {
   /** The page to open next, relative to the home page. */
   readonly next: string;
   /** Omitted if the user is not authenticated. */
-  readonly asker?: Asker;
+  readonly asker?: WebUser;
   /** True if the browser has a token cookie, so logout is offered. */
   readonly isKept?: boolean;
 }

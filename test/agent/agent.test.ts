@@ -6,14 +6,14 @@ import { type Failpoint, noFailpoint } from '../../src/base/failpoint.ts';
 import { seededRandom } from '../../src/base/random.ts';
 import { fail, ok } from '../../src/base/result.ts';
 import type { ClusterName, MachineId, NodeId, SwarmId } from '../../src/model/ids.ts';
-import type { LocalThing } from '../../src/model/swarm/local-thing.ts';
-import { DOCKERS_OPTIONS, type SwarmView } from '../../src/model/swarm/swarm-view.ts';
-import { appoint, type Founding, publish, readFounding } from '../../src/providers/aws/table/founding.ts';
-import { readJoining, writeJoining } from '../../src/providers/aws/table/join.ts';
-import { beginLook } from '../../src/providers/aws/table/look.ts';
-import { claim, type Order, place, readOrder } from '../../src/providers/aws/table/order.ts';
+import type { LocalDataItem } from '../../src/model/swarm/local-data-item.ts';
+import { DEFAULT_SWARM_OPTIONS, type SwarmView } from '../../src/model/swarm/swarm-view.ts';
+import { appointFounder, type Founding, publish, readFounding } from '../../src/providers/aws/table/founding.ts';
+import { readJoinInfo, writeJoinInfo } from '../../src/providers/aws/table/join.ts';
+import { claimOrder, type Order, placeOrder, readOrder } from '../../src/providers/aws/table/order.ts';
+import { startAgentPoll } from '../../src/providers/aws/table/poll.ts';
 import { readReports } from '../../src/providers/aws/table/report.ts';
-import { ask } from '../../src/providers/aws/table/request.ts';
+import { writeNodeRequest } from '../../src/providers/aws/table/request.ts';
 import { readHead, readView } from '../../src/providers/aws/table/view.ts';
 import { must, signal } from '../conformance/subject.ts';
 import { type Collected, collectEvents } from '../controller/loop/support/collect-events.ts';
@@ -26,7 +26,7 @@ const ME = 'i-me' as MachineId;
 const NODE = 'n-me' as NodeId;
 const SWARM = 's-one' as SwarmId;
 const OTHER = 's-other' as SwarmId;
-const OPTIONS = { ...DOCKERS_OPTIONS, addressPools: [], subnetSize: 24, dataPathPort: 4789 };
+const OPTIONS = { ...DEFAULT_SWARM_OPTIONS, addressPools: [], subnetSize: 24, dataPathPort: 4789 };
 const VERSION = 12;
 
 /** One agent on a node that does what it is told and counts it. */
@@ -43,7 +43,7 @@ describe('an agent', () => {
   let through: (string | undefined)[];
   let token: string;
   let leavingMs: number;
-  let things: readonly LocalThing[];
+  let things: readonly LocalDataItem[];
   let stop: AbortController;
   let ended: Promise<void>;
   let sink: Collected;
@@ -129,20 +129,22 @@ describe('an agent', () => {
   const alone = (id: SwarmId, over: Partial<SwarmView> = {}): SwarmView =>
     managed({ id, members: [aMember(NODE, { hostname: ME, ...LEADS })], services: [], ...over });
   const appointed = async (founder: MachineId, swarm: SwarmId | null, term = 4): Promise<Founding> => {
-    must(await appoint(table, CLUSTER, { founder, nonce: `by-${founder}`, term, options: OPTIONS }, null, signal));
+    must(
+      await appointFounder(table, CLUSTER, { founder, nonce: `by-${founder}`, term, options: OPTIONS }, null, signal),
+    );
     const founding = must(await readFounding(table, CLUSTER, signal)) as Founding;
     if (swarm) must(await publish(table, CLUSTER, founding, swarm, signal));
     return founding;
   };
   const order = async (act: object, term = 4): Promise<void> =>
-    void must(await place(table, CLUSTER, null, { id: 'o1', term, act: act as never, limitMs: 10_000 }, signal));
+    void must(await placeOrder(table, CLUSTER, null, { id: 'o1', term, act: act as never, limitMs: 10_000 }, signal));
   const ordered = async (): Promise<Order> => must(await readOrder(table, CLUSTER, signal)) as Order;
   const report = async () => {
     const [read] = must(await readReports(table, CLUSTER, ['arn/me'], signal));
     return read?.ok ? read.value : null;
   };
   const asked = async (verb: 'join' | 'leave' | 'force-new', id = 'r1', term = 4): Promise<void> =>
-    void must(await ask(table, CLUSTER, ME, { id, term, verb, limitMs: 10_000 }, signal));
+    void must(await writeNodeRequest(table, CLUSTER, ME, { id, term, verb, limitMs: 10_000 }, signal));
   const PROMOTE = { verb: 'promote', node: 'n-2', version: VERSION };
 
   describe('reports', () => {
@@ -157,7 +159,7 @@ describe('an agent', () => {
       await clock.step(3_000);
       expect(await report()).toMatchObject({ look: 0, address: '10.0.0.1', hash: 'v1:one', engine: { nodeId: NODE } });
       expect(reports).toBe(1);
-      must(await beginLook(table, CLUSTER, 4, signal));
+      must(await startAgentPoll(table, CLUSTER, 4, signal));
       await clock.step(2_000);
       expect(await report()).toMatchObject({ look: 1 });
       expect(table.rows.get(BELL)).toBeUndefined();
@@ -169,12 +171,12 @@ describe('an agent', () => {
     });
 
     it('what lies on its disk with each look, and of a silent engine what it said last', async () => {
-      const pg: LocalThing = { kind: 'volume', name: 'pg' };
+      const pg: LocalDataItem = { kind: 'volume', name: 'pg' };
       start();
       await clock.step(3_000);
       expect(await report()).toMatchObject({ things: [] });
       things = [pg];
-      must(await beginLook(table, CLUSTER, 4, signal));
+      must(await startAgentPoll(table, CLUSTER, 4, signal));
       await clock.step(2_000);
       expect(await report()).toMatchObject({ look: 1, things: [pg] });
       engineAnswers = false;
@@ -184,7 +186,7 @@ describe('an agent', () => {
 
     it('nothing more once its cluster was cleared out of the table, until it is looked for again', async () => {
       start();
-      must(await beginLook(table, CLUSTER, 4, signal));
+      must(await startAgentPoll(table, CLUSTER, 4, signal));
       await clock.step(3_000);
       expect(await report()).toMatchObject({ look: 1 });
       await table.remove({ pk: 'node/demo/arn/me', sk: 'report' }, null, signal);
@@ -194,7 +196,7 @@ describe('an agent', () => {
       await table.remove({ pk: 'ask/demo', sk: 'look' }, null, signal);
       await clock.step(5_000);
       expect(await report()).toBeNull();
-      for (const _ of [1, 2]) must(await beginLook(table, CLUSTER, 4, signal));
+      for (const _ of [1, 2]) must(await startAgentPoll(table, CLUSTER, 4, signal));
       await clock.step(3_000);
       expect(await report()).toMatchObject({ look: 2, engine: { swarm: 'inactive' } });
     });
@@ -212,7 +214,7 @@ describe('an agent', () => {
       await clock.step(5_000);
       expect(did).toEqual(['found']);
       expect(must(await readFounding(table, CLUSTER, signal))).toMatchObject({ swarm: SWARM });
-      expect(must(await readJoining(table, CLUSTER, SWARM, signal))).toMatchObject({ workerToken: token });
+      expect(must(await readJoinInfo(table, CLUSTER, SWARM, signal))).toMatchObject({ workerToken: token });
       expect(await report()).toMatchObject({ request: { id: `by-${ME}`, problem: null } });
     });
 
@@ -233,7 +235,7 @@ describe('an agent', () => {
 
     it('does nothing when another one is named, or the term is over', async () => {
       await appointed('i-other' as MachineId, null);
-      must(await beginLook(table, CLUSTER, 5, signal));
+      must(await startAgentPoll(table, CLUSTER, 5, signal));
       start();
       await clock.step(3_000);
       await appointed(ME, null, 4);
@@ -310,14 +312,20 @@ describe('an agent', () => {
     });
 
     it('refuses an order of an older term, and a verb that it does not know', async () => {
-      must(await beginLook(table, CLUSTER, 5, signal));
+      must(await startAgentPoll(table, CLUSTER, 5, signal));
       await order(PROMOTE, 4);
       start();
       await clock.step(4_000);
       expect(await ordered()).toMatchObject({ state: 'done', answer: { problem: { kind: 'refused' } } });
       const last = await ordered();
       must(
-        await place(table, CLUSTER, last, { id: 'o2', term: 5, act: { verb: 'fly' } as never, limitMs: 9_000 }, signal),
+        await placeOrder(
+          table,
+          CLUSTER,
+          last,
+          { id: 'o2', term: 5, act: { verb: 'fly' } as never, limitMs: 9_000 },
+          signal,
+        ),
       );
       await clock.step(4_000);
       expect(await ordered()).toMatchObject({ id: 'o2', state: 'done', answer: { problem: { kind: 'refused' } } });
@@ -326,7 +334,7 @@ describe('an agent', () => {
 
     it('does not touch what another manager claimed, or its own earlier life', async () => {
       await order(PROMOTE);
-      must(await claim(table, CLUSTER, await ordered(), 'earlier', signal));
+      must(await claimOrder(table, CLUSTER, await ordered(), 'earlier', signal));
       start();
       await clock.step(20_000);
       expect(did).toEqual([]);
@@ -361,7 +369,7 @@ describe('an agent', () => {
         return head && { look: head.look, view: must(await readView(table, CLUSTER, head, signal)) };
       };
       await expect.poll(seen).toEqual({ look: 0, view });
-      must(await beginLook(table, CLUSTER, 4, signal));
+      must(await startAgentPoll(table, CLUSTER, 4, signal));
       await clock.step(2_500);
       await expect.poll(seen).toMatchObject({ look: 1 });
       view = managed({ version: view.version + 1 });
@@ -369,7 +377,7 @@ describe('an agent', () => {
       await clock.step(AGENT_TIMES.watchMs + 2_000);
       await expect.poll(seen).toEqual({ look: 1, view });
       await expect
-        .poll(async () => must(await readJoining(table, CLUSTER, SWARM, signal)))
+        .poll(async () => must(await readJoinInfo(table, CLUSTER, SWARM, signal)))
         .toMatchObject({ workerToken: token, revision: 2 });
     });
   });
@@ -382,7 +390,7 @@ describe('an agent', () => {
     });
 
     it('steps in for a look and an order only after a while', async () => {
-      must(await beginLook(table, CLUSTER, 4, signal));
+      must(await startAgentPoll(table, CLUSTER, 4, signal));
       await order(PROMOTE);
       start();
       await clock.step(AGENT_TIMES.graceMs - 500);
@@ -395,7 +403,9 @@ describe('an agent', () => {
     });
 
     it('does not begin an order whose time is over', async () => {
-      must(await place(table, CLUSTER, null, { id: 'o1', term: 4, act: PROMOTE as never, limitMs: 2_000 }, signal));
+      must(
+        await placeOrder(table, CLUSTER, null, { id: 'o1', term: 4, act: PROMOTE as never, limitMs: 2_000 }, signal),
+      );
       start();
       await clock.step(30_000);
       expect(await ordered()).toMatchObject({ state: 'open' });
@@ -415,7 +425,9 @@ describe('an agent', () => {
       expect(await report()).toMatchObject({
         request: { id: 'r2', problem: { detail: expect.stringMatching(/does not say/) } },
       });
-      must(await writeJoining(table, CLUSTER, SWARM, null, { addresses: ['10.0.0.9:2377'], workerToken: 'x' }, signal));
+      must(
+        await writeJoinInfo(table, CLUSTER, SWARM, null, { addresses: ['10.0.0.9:2377'], workerToken: 'x' }, signal),
+      );
       await asked('join', 'r3');
       await clock.step(3_000);
       expect(did).toEqual([`join ${SWARM}`]);
@@ -430,7 +442,7 @@ describe('an agent', () => {
       isStale = true;
       await appointed('i-other' as MachineId, SWARM);
       const joining = { addresses: ['10.0.0.8:2377', '10.0.0.9:2377'], workerToken: 'x' };
-      must(await writeJoining(table, CLUSTER, SWARM, null, joining, signal));
+      must(await writeJoinInfo(table, CLUSTER, SWARM, null, joining, signal));
       await asked('join');
       start();
       await clock.step(3_000);
@@ -467,7 +479,9 @@ describe('an agent', () => {
     it.each(['obey:before', 'obey:after'])('joins once, also when it is killed at %s', async (place) => {
       isIn = false;
       await appointed('i-other' as MachineId, SWARM);
-      must(await writeJoining(table, CLUSTER, SWARM, null, { addresses: ['10.0.0.9:2377'], workerToken: 'x' }, signal));
+      must(
+        await writeJoinInfo(table, CLUSTER, SWARM, null, { addresses: ['10.0.0.9:2377'], workerToken: 'x' }, signal),
+      );
       await asked('join');
       await dieAt(place);
       expect(did).toEqual([`join ${SWARM}`]);
@@ -487,7 +501,7 @@ describe('an agent', () => {
     });
 
     it('refuses what an older term asks', async () => {
-      must(await beginLook(table, CLUSTER, 5, signal));
+      must(await startAgentPoll(table, CLUSTER, 5, signal));
       start();
       await clock.step(2_000);
       await asked('leave', 'r1', 4);

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { together } from '../../src/base/concurrency.ts';
+import { runTaskGroup } from '../../src/base/concurrency.ts';
 
 describe('parts that run together', () => {
   const until = (signal: AbortSignal, ended: string[], name: string) =>
@@ -12,7 +12,7 @@ describe('parts that run together', () => {
   it('end when they are stopped', async () => {
     const stop = new AbortController();
     const ended: string[] = [];
-    const run = together(stop.signal, (inner) => [until(inner, ended, 'a'), until(inner, ended, 'b')]);
+    const run = runTaskGroup(stop.signal, (inner) => [until(inner, ended, 'a'), until(inner, ended, 'b')]);
     stop.abort();
     await run;
     expect(ended).toEqual(['a', 'b']);
@@ -21,7 +21,10 @@ describe('parts that run together', () => {
   it('are stopped by the fault of one of them, which is told when all have ended', async () => {
     const ended: string[] = [];
     const fault = new Error('a fault');
-    const run = together(new AbortController().signal, (inner) => [Promise.reject(fault), until(inner, ended, 'b')]);
+    const run = runTaskGroup(new AbortController().signal, (inner) => [
+      Promise.reject(fault),
+      until(inner, ended, 'b'),
+    ]);
     await expect(run).rejects.toBe(fault);
     expect(ended).toEqual(['b']);
   });

@@ -8,7 +8,7 @@ import { type Browser, type BrowserContext, chromium, type Page } from 'playwrig
 import { afterAll, afterEach, beforeAll, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
 import { systemClock } from '../../src/base/clock.ts';
 import type { ClusterName, MachineId } from '../../src/model/ids.ts';
-import { createActs } from '../../src/providers/simulated/acts.ts';
+import { createActs } from '../../src/providers/simulated/actions.ts';
 import { createWorldStore } from '../../src/providers/simulated/world-store.ts';
 import {
   type ControllerProcess,

@@ -3,7 +3,7 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { fail, ok } from '../../src/base/result.ts';
-import { type World, writeDemo } from '../../src/cli/demo.ts';
+import { type DemoEnvironment, writeDemo } from '../../src/cli/demo.ts';
 import { parseFile } from '../../src/model/cluster-spec/parse.ts';
 import type { ClusterName } from '../../src/model/ids.ts';
 import type { Provider } from '../../src/providers/provider.ts';
@@ -13,7 +13,7 @@ import { createBench } from './support/cli-context.ts';
 import { anExam } from './support/host-exam.ts';
 import { aStatus, put } from './support/status-builder.ts';
 
-const local: World = {
+const local: DemoEnvironment = {
   provider: 'local',
   engine: 'unix:///run/user/1/docker.sock (docker context rootless)',
   image: 'docker:28-dind',
@@ -28,7 +28,7 @@ const none = async () => ({ clusters: [], silent: null });
 const keeping = (list: Awaited<ReturnType<Records['list']>>) => async (kind: string) =>
   ({ records: { list: async () => (kind === 'local' ? list : ok([])) }, close: async () => {} }) as unknown as Provider;
 
-async function demoIn(world: World) {
+async function demoIn(world: DemoEnvironment) {
   const { dir } = await createBench();
   const lines = await writeDemo({
     specsDir: join(dir, 'clusters'),

@@ -1,5 +1,5 @@
 import type { ClusterName, MachineId } from '../../src/model/ids.ts';
-import { createActs } from '../../src/providers/simulated/acts.ts';
+import { createActs } from '../../src/providers/simulated/actions.ts';
 import type { WorldStore } from '../../src/providers/simulated/world-store.ts';
 import { must, type OutsideActs } from './subject.ts';
 

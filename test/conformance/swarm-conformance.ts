@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { MachineId, NodeId } from '../../src/model/ids.ts';
 import type { Machine } from '../../src/model/observed.ts';
-import { DOCKERS_SECURITY } from '../../src/model/swarm/swarm-security.ts';
+import { DEFAULT_SWARM_SECURITY } from '../../src/model/swarm/swarm-security.ts';
 import type { Member, ServiceView, SwarmView, TaskView } from '../../src/model/swarm/swarm-view.ts';
 import type { ClusterRef, Swarm } from '../../src/providers/provider.ts';
 import {
@@ -413,8 +413,8 @@ export function swarmConformance(
       it('has no leader or does not answer when the majority is gone, never null, and goes on with one manager, otherwise unchanged', async () => {
         const last = (await look()).members.find(({ manager }) => manager?.leader)?.hostname as MachineId;
         const other = last === ids[0] ? ids[1] : ids[0];
-        expect(kindOf(await swarm.forceNew(ref, ids[3], DOCKERS_SECURITY, signal))).toBe('refused'); // a worker
-        expect(kindOf(await swarm.forceNew(ref, ids[2], DOCKERS_SECURITY, signal))).toBe('refused'); // in no swarm
+        expect(kindOf(await swarm.forceNew(ref, ids[3], DEFAULT_SWARM_SECURITY, signal))).toBe('refused'); // a worker
+        expect(kindOf(await swarm.forceNew(ref, ids[2], DEFAULT_SWARM_SECURITY, signal))).toBe('refused'); // in no swarm
         expect((await engineOf(ids[2]))?.swarm).toBe('inactive');
         await write(other, (node) => swarm.promote(ref, last, node, signal));
         await becomes(other, { manager: { leader: false, reachability: 'reachable' } });
@@ -427,7 +427,7 @@ export function swarmConformance(
         const node = { id: (await nodeIdOf(ids[3])) as NodeId, version: 1 };
         const wrote = await swarm.setNode(ref, last, node, { availability: 'active', labels: {} }, signal);
         expect(['no-leader', 'unreachable']).toContain(kindOf(wrote));
-        expect(kindOf(await swarm.forceNew(ref, last, DOCKERS_SECURITY, signal))).toBe('ok');
+        expect(kindOf(await swarm.forceNew(ref, last, DEFAULT_SWARM_SECURITY, signal))).toBe('ok');
         await becomes(last, { state: 'ready', manager: { leader: true, reachability: 'reachable' } });
         const after = await look();
         const { id, init, options } = before;

@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import { ok } from '../../src/base/result.ts';
-import { CURES, ON_SERVER, withName } from '../../src/model/commands.ts';
+import { ON_SERVER, REMEDIATION_COMMANDS, withName } from '../../src/model/commands.ts';
 import { expand } from '../../src/model/desired.ts';
 import type { MachineId } from '../../src/model/ids.ts';
 import type { Provider } from '../../src/providers/provider.ts';
-import type { NewService } from '../../src/providers/simulated/acts.ts';
+import type { NewService } from '../../src/providers/simulated/actions.ts';
 import { createSimulatedHosts } from '../../src/providers/simulated/hosts/provider.ts';
 import { createHostActs } from '../simulation/search/people/host-acts.ts';
 import { typeDocker, typeOnNode } from '../support/engine/simulated-docker.ts';
@@ -86,7 +86,7 @@ describe('a node that is to go', () => {
     await keeper.acts.labelByHand(keeper.cluster, node, { 'skep.hold': 'mine' });
     keeper.declare({ workers: { web: 0 } });
     await keepFor(keeper, MINUTE);
-    await obeyed(keeper, CURES.takeHoldOff(node));
+    await obeyed(keeper, REMEDIATION_COMMANDS.takeHoldOff(node));
     expect(await workersOf(keeper)).toBe(0);
   });
 
@@ -103,21 +103,21 @@ describe('a node that is to go', () => {
       await keepFor(keeper, MINUTE);
       keeper.declare({ workers: { web: 0 }, managers: 1 });
       await keepFor(keeper, MINUTE);
-      if (ofAll) await obeyed(keeper, CURES.letNodesDataGo(node));
-      else await obeyed(keeper, CURES.letServicesDataGo('db'));
+      if (ofAll) await obeyed(keeper, REMEDIATION_COMMANDS.letNodesDataGo(node));
+      else await obeyed(keeper, REMEDIATION_COMMANDS.letServicesDataGo('db'));
     }
   });
 
   it('goes when a service that would run nowhere may be stopped', async () => {
     const keeper = await shrinking({ name: 'db', replicas: 3, maxReplicasPerNode: 1 });
-    await obeyed(keeper, CURES.stopInDrain('db'));
+    await obeyed(keeper, REMEDIATION_COMMANDS.stopInDrain('db'));
     expect(await workersOf(keeper)).toBe(2);
   });
 
   it('goes when the failed update of its service is rolled back', async () => {
     const web: NewService = { name: 'web', replicas: 6, updateOrder: 'start-first', constraints: ON_WEB };
     const keeper = await shrinking(web, (kept) => kept.acts.deployService(kept.cluster, { ...web, broken: true }));
-    await obeyed(keeper, CURES.rollBack('web'));
+    await obeyed(keeper, REMEDIATION_COMMANDS.rollBack('web'));
     expect(await workersOf(keeper)).toBe(2);
   });
 
@@ -134,13 +134,13 @@ describe('a node that is to go', () => {
       keeper.declare({ workers: { web } });
       await keepFor(keeper, MINUTE);
     }
-    await obeyed(keeper, CURES.startAnew('db'));
+    await obeyed(keeper, REMEDIATION_COMMANDS.startAnew('db'));
     expect(await workersOf(keeper)).toBe(1);
   });
 
   it('goes when nobody waits for a long job any more', async () => {
     const keeper = await shrinking({ name: 'sums', replicas: 6, job: true, jobMs: 600_000 });
-    await obeyed(keeper, CURES.skipInDrain('sums'));
+    await obeyed(keeper, REMEDIATION_COMMANDS.skipInDrain('sums'));
     expect(await workersOf(keeper)).toBe(2);
   });
 });
@@ -166,8 +166,8 @@ it('a server is upgraded when a service is bound to its data there, and may be s
   declare('28.5.2');
   await keepFor(keeper, 5 * MINUTE);
   const [home = ''] = /(?<=node\.hostname==)\w+/.exec(told(keeper)) ?? [];
-  await obeyed(keeper, CURES.bindToNode('db', home));
-  await obeyed(keeper, CURES.stopInDrain('db'));
+  await obeyed(keeper, REMEDIATION_COMMANDS.bindToNode('db', home));
+  await obeyed(keeper, REMEDIATION_COMMANDS.stopInDrain('db'));
   await keepFor(keeper, 5 * MINUTE);
   expect(keeper.worlds.read(keeper.cluster)?.machines.map(({ engineVersion }) => engineVersion)).toEqual(
     hosts.map(() => '28.5.2'),
@@ -197,18 +197,18 @@ describe('the managers', () => {
     await keeper.acts.cutOff(keeper.cluster, second?.hostname as MachineId);
     // The others notice it after a second, and until then Docker lets another one go.
     await keeper.clock.step(950);
-    await typeDocker(keeper, withName(CURES.demote(first?.hostname ?? ''), keeper.cluster));
+    await typeDocker(keeper, withName(REMEDIATION_COMMANDS.demote(first?.hostname ?? ''), keeper.cluster));
     await keepFor(keeper, MINUTE);
-    await obeyed(keeper, CURES.promote(first?.hostname ?? ''));
+    await obeyed(keeper, REMEDIATION_COMMANDS.promote(first?.hostname ?? ''));
   });
 
   it('can change again when a computer that is not skep’s is none any more', async () => {
     const keeper = await aCluster({ managers: 3 });
     await keeper.acts.joinByHand(keeper.cluster, 'laptop');
     await keeper.clock.step(5_000);
-    await typeDocker(keeper, withName(CURES.promote('laptop'), keeper.cluster));
+    await typeDocker(keeper, withName(REMEDIATION_COMMANDS.promote('laptop'), keeper.cluster));
     await keepFor(keeper, MINUTE);
-    await obeyed(keeper, CURES.demote('laptop'));
+    await obeyed(keeper, REMEDIATION_COMMANDS.demote('laptop'));
   });
 
   it('can change again when a rotation no longer waits for a node that never returns', async () => {
@@ -218,14 +218,14 @@ describe('the managers', () => {
     await keeper.clock.step(MINUTE);
     await keeper.acts.rotateRoot(keeper.cluster);
     await keepFor(keeper, MINUTE);
-    await obeyed(keeper, CURES.removeMember(gone));
+    await obeyed(keeper, REMEDIATION_COMMANDS.removeMember(gone));
   });
 
   it('are told of a root certificate that ends, and it is renewed', async () => {
     const keeper = createKeeper(1, { over: withOldRoot });
     keeper.declare({ managers: 3 });
     await keepFor(keeper, MINUTE);
-    await obeyed(keeper, CURES.rotateRoot());
+    await obeyed(keeper, REMEDIATION_COMMANDS.rotateRoot());
     expect(keeper.status().status.phase).toBe('Ready');
   });
 
@@ -234,13 +234,13 @@ describe('the managers', () => {
     const lost = (await keeper.world()).swarm?.members.find(({ manager }) => !manager?.leader)?.hostname as MachineId;
     await keeper.acts.freeze(keeper.cluster, lost);
     await keeper.clock.step(MINUTE);
-    for (const cure of [CURES.demote(lost), CURES.removeMember(lost)]) {
+    for (const cure of [REMEDIATION_COMMANDS.demote(lost), REMEDIATION_COMMANDS.removeMember(lost)]) {
       await typeDocker(keeper, withName(cure, keeper.cluster));
       await keeper.clock.step(5_000);
     }
     await keeper.acts.thaw(keeper.cluster, lost);
     await keepFor(keeper, MINUTE);
-    await obeyed(keeper, CURES.leave(lost, 'simulated'));
+    await obeyed(keeper, REMEDIATION_COMMANDS.leave(lost, 'simulated'));
     expect(keeper.status().status.phase).toBe('Ready');
   });
 
@@ -249,9 +249,11 @@ describe('the managers', () => {
     await keeper.acts.autolock(keeper.cluster, true);
     await keepFor(keeper, 5_000);
     expect(
-      await obey(told(keeper), withName(CURES.showUnlockKey(), keeper.cluster), (line) => typeDocker(keeper, line)),
+      await obey(told(keeper), withName(REMEDIATION_COMMANDS.showUnlockKey(), keeper.cluster), (line) =>
+        typeDocker(keeper, line),
+      ),
     ).toContain('SWMKEY');
-    await obeyed(keeper, CURES.endAutolock());
+    await obeyed(keeper, REMEDIATION_COMMANDS.endAutolock());
   });
 
   it('are whole again when a locked one is unlocked', async () => {
@@ -260,6 +262,6 @@ describe('the managers', () => {
     await keeper.acts.autolock(keeper.cluster, true);
     await keeper.acts.lock(keeper.cluster, locked);
     await keepFor(keeper, MINUTE);
-    await obeyed(keeper, CURES.unlock(locked, 'simulated'));
+    await obeyed(keeper, REMEDIATION_COMMANDS.unlock(locked, 'simulated'));
   });
 });

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { NewService } from '../../src/providers/simulated/acts.ts';
+import type { NewService } from '../../src/providers/simulated/actions.ts';
 import { createKeeper } from '../support/planner/keeper.ts';
 
 type Keeper = ReturnType<typeof createKeeper>;

@@ -8,7 +8,7 @@ import type { MachineId } from '../../src/model/ids.ts';
 import type { InfrastructureView, Machine, Observed } from '../../src/model/observed.ts';
 import type { Plan } from '../../src/model/plan.ts';
 import type { ClusterRecord } from '../../src/model/record.ts';
-import { type KeptInfrastructure, readInfrastructure } from '../../src/model/status/kept-infrastructure.ts';
+import { fromStoredInfrastructure, type StoredInfrastructure } from '../../src/model/status/stored-infrastructure.ts';
 import type { Member, SwarmView } from '../../src/model/swarm/swarm-view.ts';
 import { IN_NONE, worldOf } from '../support/hosts/hosts-told.ts';
 import { aService, aSpec, aTask, SOURCE, type SpecWish } from '../support/planner/builders.ts';
@@ -278,7 +278,7 @@ describe('a hold', () => {
     living = {
       now: keeper.clock.now(),
       record: record.value,
-      infrastructure: readInfrastructure(infrastructure.value as unknown as KeptInfrastructure),
+      infrastructure: fromStoredInfrastructure(infrastructure.value as unknown as StoredInfrastructure),
       swarm: swarm.value,
     };
   });

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { createDeletionLedger, deletionTold } from '../../src/controller/deletion-ledger.ts';
+import { createDeletionLedger, deletionInStatus } from '../../src/controller/deletion-ledger.ts';
 import type { ClusterName } from '../../src/model/ids.ts';
 import { createKeeper } from '../support/planner/keeper.ts';
 
@@ -90,7 +90,7 @@ describe('a cluster in a simulated world', () => {
     expect(metadata).toMatchObject({ lastDeletionTimestamp: wentAt });
     expect(metadata.deletionTimestamp).toBeUndefined();
     const counted = () =>
-      createDeletionLedger(new Map(deletionTold(keeper.status())), []).countOthers(
+      createDeletionLedger(new Map(deletionInStatus(keeper.status())), []).countOthers(
         'other' as ClusterName,
         keeper.clock.now(),
       );

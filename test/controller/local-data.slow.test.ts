@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { CURES } from '../../src/model/commands.ts';
+import { REMEDIATION_COMMANDS } from '../../src/model/commands.ts';
 import type { MachineId } from '../../src/model/ids.ts';
 import { noFaults } from '../../src/providers/simulated/faults.ts';
 import { obey } from '../support/obey.ts';
@@ -217,7 +217,7 @@ describe('a machine that somebody removed by hand, with its disk left', () => {
         cure: 'copy what you need from it, then docker volume rm v1',
       },
     ]);
-    await obey(notices?.[0]?.cure ?? '', CURES.removeDisk('v1'), async () => disks.clear());
+    await obey(notices?.[0]?.cure ?? '', REMEDIATION_COMMANDS.removeDisk('v1'), async () => disks.clear());
     await keepFor(keeper, MINUTE);
     expect(keeper.status().status.notices).toBeUndefined();
   });

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { NewService } from '../../src/providers/simulated/acts.ts';
+import type { NewService } from '../../src/providers/simulated/actions.ts';
 import { aCluster, type Keeper, namesOf } from '../support/planner/healing.ts';
 
 const GIB = 2 ** 30;

@@ -7,7 +7,7 @@ import { planCluster } from '../../src/controller/plan/plan-cluster.ts';
 import { reconcile } from '../../src/controller/reconcile.ts';
 import type { Declared } from '../../src/model/declared.ts';
 import { type MachineId, perKind } from '../../src/model/ids.ts';
-import { fromIsoTime, isoTime, timeInWords } from '../../src/model/iso-time.ts';
+import { formatUtcTime, fromIsoTime, isoTime } from '../../src/model/iso-time.ts';
 import type { Problem } from '../../src/model/problem.ts';
 import type { StatusFile } from '../../src/model/status/status.ts';
 import type { Call } from '../../src/providers/simulated/faults.ts';
@@ -120,7 +120,7 @@ describe('a status while a pass lasts', () => {
       ...simulated,
       infrastructure: { ...simulated.infrastructure, observe },
     }));
-    const since = timeInWords(keeper.clock.now());
+    const since = formatUtcTime(keeper.clock.now());
     const { because, passing } = await readAfter(keeper, 15_000);
     expect(because).toBe(`everything is as declared; the look that began at ${since} has no answer yet.`);
     await keeper.clock.step(60_000);
@@ -229,7 +229,7 @@ describe('what a status says when a look failed', () => {
     blind(keeper, 'infrastructure', SILENCE);
     expect(await keeper.pass()).toMatchObject({ failed: true, nextMs: null });
     const { because, nextLookAt } = keeper.status().status;
-    expect(because).toContain(`looks again at ${timeInWords(fromIsoTime(nextLookAt ?? ''))}.`);
+    expect(because).toContain(`looks again at ${formatUtcTime(fromIsoTime(nextLookAt ?? ''))}.`);
     expect(fromIsoTime(nextLookAt ?? '') - keeper.clock.now()).toBe(keeper.ports.retryMs);
   });
 });

@@ -12,7 +12,7 @@ import {
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { systemClock } from '../../src/base/clock.ts';
 import { systemRandom } from '../../src/base/random.ts';
-import { functionMakers } from '../../src/local-aws/services/cloudformation/custom/ask-function.ts';
+import { functionProviders } from '../../src/local-aws/services/cloudformation/custom/invoke-function.ts';
 import { createFunctions } from '../../src/local-aws/services/lambda/functions.ts';
 import type { StackResource } from '../../src/local-aws/template/stack.ts';
 import { functionEngine } from '../support/aws/function-engine.ts';
@@ -151,7 +151,7 @@ describe('a function that is asked for a custom resource', () => {
     } as unknown as StackResource;
     const zones = { key: 'k1', definition: { properties: { ServiceToken: 'arn:finder' } } } as unknown as StackResource;
     const context = { stack: 'shop', stackId: 'arn:shop', region: 'eu-west-3', account: '000000000001' };
-    const find = functionMakers({ functions, resourcesIn: () => [finder], findIn: () => () => undefined, logs });
+    const find = functionProviders({ functions, resourcesIn: () => [finder], findIn: () => () => undefined, logs });
     const maker = await find(zones, context, signal);
     return maker?.ok ? maker.value.ask(request, until) : maker;
   }

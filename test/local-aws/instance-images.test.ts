@@ -8,7 +8,7 @@ import type { Engine } from '../../src/docker/engine.ts';
 import { openRegion } from '../../src/local-aws/region.ts';
 import { openStore } from '../../src/local-aws/store.ts';
 import { imageTag } from '../../src/local-aws/template/image-tags.ts';
-import { askBy } from '../../src/main/ask-region.ts';
+import { cloudFormationCaller } from '../../src/main/ask-region.ts';
 import { engineOfNames } from '../support/aws/region.ts';
 
 const TEMPLATE = `
@@ -39,7 +39,7 @@ it('instances have the container images that were chosen for their stack, also i
     ...{ store, engine, clock: systemClock, random: systemRandom, logs: directory, hostConfig: {} },
     ...{ imageOf: (image) => image, say: () => {}, report: (error) => expect(error).toBeNull() },
   });
-  const ask = askBy(async (request) => region.app.request('/', request), 'us-east-1');
+  const ask = cloudFormationCaller(async (request) => region.app.request('/', request), 'us-east-1');
   const make = { StackName: 'shop', ChangeSetName: 'first', ChangeSetType: 'CREATE', TemplateBody: TEMPLATE } as const;
   const Tags = ['amazon-linux', 'ami-1=ubuntu:26.04'].map(imageTag);
   const { Id } = await ask('CreateChangeSet', { ...make, Tags, Parameters: [], Capabilities: [], TemplateURL: '' });

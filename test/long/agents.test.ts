@@ -123,9 +123,9 @@ describe('a real cluster kept through agents and a table', { timeout: BUSY * LIM
     const simulated = createSimulatedProvider({ owner: OWNER, clock: systemClock, worlds: 'memory' });
     // As it was built: its parser runs in a thread, which sources cannot be.
     const built = new URL('../../dist/main/keep-clusters.js', import.meta.url).href;
-    const { keepClusters } = (await import(built)) as typeof import('../../src/main/keep-clusters.ts');
+    const { manageClusters } = (await import(built)) as typeof import('../../src/main/keep-clusters.ts');
     const more = { version: '0.5.0', pid: process.pid, lease: LEASE, failpoint: noFailpoint };
-    ended = keepClusters(
+    ended = manageClusters(
       options,
       { ...needs, ...more, providers: { ...perKind(() => provider), simulated }, kept, log: sink, metrics: null },
       stop.signal,

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { noticesOf } from '../../src/controller/status/notices.ts';
-import { CURES, HERE, withName } from '../../src/model/commands.ts';
+import { ON_CONTROLLER_HOST, REMEDIATION_COMMANDS, withName } from '../../src/model/commands.ts';
 import { eventually, runningTasks } from '../support/engine/docker-oracle.ts';
 import { SERVICE_IMAGE } from '../support/engine/real-engine.ts';
 import { type KeptCluster, keptCluster } from '../support/kept-cluster/kept-cluster.ts';
@@ -37,7 +37,7 @@ describe('what people do to a swarm by hand', () => {
     await c.swarm('node', 'update', '--availability', 'drain', worker);
     const { status } = await c.until('told', (file) => file.status.drift.length > 0, 30_000);
     expect(status.because).toContain(`node ${worker}: availability is drain by hand`);
-    await obey(status.drift[0]?.answer ?? '', withName(CURES.activate(worker), c.name), paste);
+    await obey(status.drift[0]?.answer ?? '', withName(REMEDIATION_COMMANDS.activate(worker), c.name), paste);
     await c.until('well', (file) => file.status.drift.length === 0, 30_000);
   });
 
@@ -48,7 +48,7 @@ describe('what people do to a swarm by hand', () => {
     const text = await paste.said('skep doctor hand');
     expect(text).toContain(`packets between ${worker} and the other servers get lost`);
     const [, open = ''] = /(iptables -I INPUT -s .*)/.exec(text) ?? [];
-    await obey(text, HERE.inContainer(worker, open), paste);
+    await obey(text, ON_CONTROLLER_HOST.inContainer(worker, open), paste);
     expect(await paste('skep doctor hand')).toContain('packets pass on 10 ways');
     await rule('-D');
   });
@@ -64,7 +64,7 @@ describe('what people do to a swarm by hand', () => {
       return text.includes('the network tiny is full') ? text : null;
     };
     const text = await eventually('it is full', 60_000, full);
-    await obey(text, withName(CURES.leaveNetwork('SERVICE', 'tiny'), c.name), (line) =>
+    await obey(text, withName(REMEDIATION_COMMANDS.leaveNetwork('SERVICE', 'tiny'), c.name), (line) =>
       paste(line.replace('LARGER', 'larger --detach').replace('SERVICE', 'many')),
     );
     await eventually('all run', 120_000, async () => (await runningTasks(c.engine, manager, 'many')).length === 6);
@@ -76,7 +76,7 @@ describe('what people do to a swarm by hand', () => {
   it('a paused node is told with what ends it', async () => {
     await c.engine.docker('pause', worker);
     const { status } = await c.until('told', (file) => file.status.because.includes(`${worker} is paused`), 30_000);
-    await obey(status.because, CURES.unpause(worker), paste);
+    await obey(status.because, REMEDIATION_COMMANDS.unpause(worker), paste);
     await c.until('well', (file) => file.status.phase === 'Ready', 60_000);
   });
 
@@ -85,7 +85,7 @@ describe('what people do to a swarm by hand', () => {
     const member = aMember(worker);
     const swarm = { ok: true, value: aSwarm({ members: [member], withoutNetworks: [member.id] }) } as const;
     const [notice] = noticesOf(anObserved({ swarm }), aDesired({ spec: { provider: 'local' } }), null);
-    await obey(notice?.cure ?? '', CURES.restartNode(worker), paste);
+    await obey(notice?.cure ?? '', REMEDIATION_COMMANDS.restartNode(worker), paste);
     await c.until('well', (file) => file.status.phase === 'Ready', 60_000);
   });
 
@@ -112,7 +112,7 @@ describe('what people do to a swarm by hand', () => {
     const aService = { subject: async () => 'api' };
     const theSwarm = { subject: async () => '' };
     let key = '';
-    const CASES: Readonly<Record<keyof typeof CURES, Case>> = {
+    const CASES: Readonly<Record<keyof typeof REMEDIATION_COMMANDS, Case>> = {
       activate: aWorker,
       takeHoldOff: { ...aWorker, before: () => c.swarm('node', 'update', '--label-add', 'skep.hold=me', worker) },
       promote: aWorker,
@@ -162,10 +162,13 @@ describe('what people do to a swarm by hand', () => {
       await c.swarm('service', 'create', '--detach', '--name', 'api', SERVICE_IMAGE, 'sleep', '1000');
     });
 
-    it.each(Object.keys(CASES) as (keyof typeof CURES)[])('%s', async (name) => {
+    it.each(Object.keys(CASES) as (keyof typeof REMEDIATION_COMMANDS)[])('%s', async (name) => {
       const { subject, before, typed, beside } = CASES[name];
       await before?.();
-      const cure = withName(CURES[name](await subject(), ((await beside?.()) ?? 'local') as 'local'), c.name);
+      const cure = withName(
+        REMEDIATION_COMMANDS[name](await subject(), ((await beside?.()) ?? 'local') as 'local'),
+        c.name,
+      );
       await paste(cure, await typed?.());
     });
   });

@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { HERE } from '../../src/model/commands.ts';
+import { ON_CONTROLLER_HOST } from '../../src/model/commands.ts';
 import { MACHINE_IMAGES, type Rented, rentFrom } from '../support/cloud/rented.ts';
 import { expectNoDebris } from '../support/engine/debris.ts';
 import { containersOf, eventually, runningTasks } from '../support/engine/docker-oracle.ts';
@@ -84,7 +84,7 @@ describe('a swarm on machines that a program makes', { timeout: 900_000 }, () =>
     const [, login = '', open = ''] = /(ssh \S.*) sudo (iptables -I INPUT -s .*)/.exec(text) ?? [];
     // The known hosts of this machine are not those of a test.
     const options = 'ssh -o StrictHostKeyChecking=accept-new -o UserKnownHostsFile=/dev/null';
-    await obey(text, HERE.asRootBySsh(login, open), (line) => shell(line.replace('ssh', options)));
+    await obey(text, ON_CONTROLLER_HOST.asRootBySsh(login, open), (line) => shell(line.replace('ssh', options)));
     expect(await shell(`skep doctor ${CLUSTER}`)).toContain('packets pass on 10 ways');
     await rule('-D');
   });

@@ -1,7 +1,7 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { HERE, SKEP } from '../../src/model/commands.ts';
+import { ON_CONTROLLER_HOST, SKEP } from '../../src/model/commands.ts';
 import { openAwsTerminal } from '../support/aws/aws-terminal.ts';
 import { made } from '../support/engine/made.ts';
 import { type RealEngine, startEngine } from '../support/engine/real-engine.ts';
@@ -54,8 +54,10 @@ it('shows what an instance does, has its stacks served, and removes what failed'
   await writeFile(template, TEMPLATE);
   const up = await type(`skep cloudformation up ${template}`);
   const [, id = ''] = /docker exec (i-\w+) cat/.exec(up) ?? [];
-  expect(await obey(up, HERE.showBoot(id), type)).toContain('sleep 35');
-  expect(await obey(up, HERE.showEndOfBoot(), (line) => type(line.replace('ID', id)))).toContain('cfn-signal');
+  expect(await obey(up, ON_CONTROLLER_HOST.showBoot(id), type)).toContain('sleep 35');
+  expect(await obey(up, ON_CONTROLLER_HOST.showEndOfBoot(), (line) => type(line.replace('ID', id)))).toContain(
+    'cfn-signal',
+  );
 
   const serving = await obey(up, SKEP.serveStacks(), type.keep);
   await expect.poll(serving.said, { timeout: 30_000 }).toContain('Type these lines');
@@ -64,7 +66,7 @@ it('shows what an instance does, has its stacks served, and removes what failed'
   const exports = serving.said().match(/^export .*/gm) ?? [];
   const ending = [...exports, `aws ec2 terminate-instances --instance-ids ${id}`];
   const refusal = await aws(ending.join('\n')).catch(String);
-  await obey(refusal, HERE.stop(id), type);
+  await obey(refusal, ON_CONTROLLER_HOST.stop(id), type);
   expect(await engine.docker('inspect', '-f', '{{.State.Running}}', id)).toBe('false');
   await serving.end();
 

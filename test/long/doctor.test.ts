@@ -2,12 +2,12 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { systemClock } from '../../src/base/clock.ts';
 import { systemRandom } from '../../src/base/random.ts';
-import { demoWanted } from '../../src/cli/doctor/examine.ts';
-import { judgeHost } from '../../src/cli/doctor/judge-host.ts';
-import { judgeNode } from '../../src/cli/doctor/judge-node.ts';
-import { HERE, ON_SERVER, SKEP } from '../../src/model/commands.ts';
+import { checkHost } from '../../src/cli/doctor/check-host.ts';
+import { checkTestNode } from '../../src/cli/doctor/check-node.ts';
+import { demoLocalCluster } from '../../src/cli/doctor/examine.ts';
+import { ON_CONTROLLER_HOST, ON_SERVER, SKEP } from '../../src/model/commands.ts';
 import type { HostFacts } from '../../src/model/hosts/host-facts.ts';
-import type { HostExam } from '../../src/providers/host-exam.ts';
+import type { HostPreflight } from '../../src/providers/host-preflight.ts';
 import { createHostExam } from '../../src/providers/local/doctor/exam.ts';
 import { eventually } from '../support/engine/docker-oracle.ts';
 import { NODE_FLAGS, NODE_IMAGES, type RealEngine, SERVICE_IMAGE, startEngine } from '../support/engine/real-engine.ts';
@@ -20,7 +20,7 @@ const never = new AbortController().signal;
 
 describe('the exam of a host', () => {
   let engine: RealEngine;
-  let exam: HostExam;
+  let exam: HostPreflight;
   const told: string[] = [];
   beforeAll(async () => {
     engine = await startEngine('exam');
@@ -36,7 +36,7 @@ describe('the exam of a host', () => {
     exam?.close();
     await engine?.down();
   });
-  const local = async (wish: object) => ({ ...(await demoWanted()).local, image: NODE_IMAGES.newest, ...wish });
+  const local = async (wish: object) => ({ ...(await demoLocalCluster()).local, image: NODE_IMAGES.newest, ...wish });
   const probes = () => engine.docker('ps', '-aq', '--filter', 'name=skep-probe-');
 
   it('says of the engine what docker says', async () => {
@@ -96,16 +96,16 @@ describe('the exam of a host', () => {
     const place = await createPlace();
     onTestFinished(() => place.remove());
     const type = await openTerminal(place, engine.dockerHost);
-    const wanted = await demoWanted();
+    const wanted = await demoLocalCluster();
     // This engine cannot reach Docker's registry.
     await engine.docker('tag', SERVICE_IMAGE, 'alpine');
     const answer = await exam.engine(never);
     if (!answer.answers) throw new Error('the engine does not answer');
     const judged = (host: HostFacts | null): string =>
-      judgeHost({ ...answer.facts, host }, [wanted])
+      checkHost({ ...answer.facts, host }, [wanted])
         .map(({ cure }) => cure)
         .join('\n');
-    expect(await obey(judged(null), HERE.showLimitsOfEngine(), type)).toContain('max_user_instances');
+    expect(await obey(judged(null), ON_CONTROLLER_HOST.showLimitsOfEngine(), type)).toContain('max_user_instances');
     const full = answer.facts.host && { ...answer.facts.host, disk: { free: 1, total: 2 } };
     expect(await obey(judged(full), ON_SERVER.showDiskUse(), type)).toContain('RECLAIMABLE');
 
@@ -114,10 +114,10 @@ describe('the exam of a host', () => {
     await engine.docker('save', '-o', file, image);
     await engine.docker('rmi', image);
     const lacks = await exam.tryNode(await local({ ...NODE_FLAGS, image }), true, never);
-    const { cure } = judgeNode(lacks, wanted);
-    await obey(cure ?? '', HERE.load(), (line) => type(line.replace('FILE', file)));
+    const { cure } = checkTestNode(lacks, wanted);
+    await obey(cure ?? '', ON_CONTROLLER_HOST.load(), (line) => type(line.replace('FILE', file)));
     expect(await exam.tryNode(await local({ ...NODE_FLAGS, image }), false, never)).toMatchObject({ kind: 'runs' });
-    const untried = judgeNode({ kind: 'no-image', why: null }, wanted);
+    const untried = checkTestNode({ kind: 'no-image', why: null }, wanted);
     expect(await obey(untried.cure ?? '', SKEP.doctor(), type.said)).toContain('Docker');
   });
 
@@ -134,10 +134,10 @@ describe('the exam of a host', () => {
     await engine.docker('tag', NODE_IMAGES.newest, image);
     await eventually('the registry takes it', 30_000, () => type(`docker push -q ${image}`));
     await engine.docker('rmi', image);
-    const wanted = await demoWanted();
+    const wanted = await demoLocalCluster();
     const wish = await local({ ...NODE_FLAGS, image });
-    const { cure } = judgeNode(await exam.tryNode(wish, false, never), { ...wanted, local: wish });
-    await obey(cure ?? '', HERE.pull(image), type);
+    const { cure } = checkTestNode(await exam.tryNode(wish, false, never), { ...wanted, local: wish });
+    await obey(cure ?? '', ON_CONTROLLER_HOST.pull(image), type);
     expect(await exam.tryNode(wish, false, never)).toMatchObject({ kind: 'runs' });
   });
 

@@ -1,6 +1,6 @@
 import { createServer } from 'node:net';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { HERE } from '../../src/model/commands.ts';
+import { ON_CONTROLLER_HOST } from '../../src/model/commands.ts';
 import { eventually } from '../support/engine/docker-oracle.ts';
 import { SERVICE_IMAGE } from '../support/engine/real-engine.ts';
 import { type KeptCluster, keptCluster } from '../support/kept-cluster/kept-cluster.ts';
@@ -75,11 +75,11 @@ describe('ports that follow services', () => {
     await c.engine.docker('run', '--name', 'harmed', '--network', 'none', '--entrypoint', 'sh', image, '-c', harm);
     await c.engine.docker('commit', 'harmed', image);
     await c.engine.docker('rm', '-f', 'harmed', name);
-    const isTold = ({ what }: { readonly what: string }) => what.includes(HERE.showLog(name));
+    const isTold = ({ what }: { readonly what: string }) => what.includes(ON_CONTROLLER_HOST.showLog(name));
     const { status } = await c.until('it says so', (f) => f.status.notices?.some(isTold) === true, 120_000);
     const paste = await openTerminal(c.place, c.engine.dockerHost);
     await eventually('its log says why', 30_000, async () =>
-      expect(await obey(status.notices?.find(isTold)?.what ?? '', HERE.showLog(name), paste)).toContain(
+      expect(await obey(status.notices?.find(isTold)?.what ?? '', ON_CONTROLLER_HOST.showLog(name), paste)).toContain(
         'cannot forward',
       ),
     );

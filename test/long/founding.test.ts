@@ -3,8 +3,8 @@ import { systemClock } from '../../src/base/clock.ts';
 import { noFailpoint } from '../../src/base/failpoint.ts';
 import { systemRandom } from '../../src/base/random.ts';
 import type { MachineId } from '../../src/model/ids.ts';
-import { DOCKERS_OPTIONS } from '../../src/model/swarm/swarm-view.ts';
-import { createLooks } from '../../src/providers/aws/swarm/looks.ts';
+import { DEFAULT_SWARM_OPTIONS } from '../../src/model/swarm/swarm-view.ts';
+import { createAgentPoller } from '../../src/providers/aws/swarm/agent-poller.ts';
 import { createTableSwarm } from '../../src/providers/aws/swarm/table-swarm.ts';
 import { readFounding } from '../../src/providers/aws/table/founding.ts';
 import { createLocalProvider } from '../../src/providers/local/provider.ts';
@@ -30,7 +30,7 @@ const PLACES = [
 ];
 /** Shorter than the shipped ones: others are named while a founder is still at work. All in ms. */
 const WAITS = { pollMs: 100, lookMs: 10_000, beginMs: 3_000, doMs: 1_000 };
-const OPTIONS = { ...DOCKERS_OPTIONS, addressPools: ['10.199.0.0/16'], subnetSize: 24, dataPathPort: 4789 };
+const OPTIONS = { ...DEFAULT_SWARM_OPTIONS, addressPools: ['10.199.0.0/16'], subnetSize: 24, dataPathPort: 4789 };
 /** The first controller's founder has begun by then, and has not ended. */
 const AT_WORK_MS = 700;
 /** Of a round, from its nodes' agents to one swarm of all; and for what is left of it to go. */
@@ -85,7 +85,7 @@ describe(`${NODES} real nodes and two controllers of different terms that name d
   function controllerOf(ref: ClusterRef, term: number, over: AbortSignal) {
     const table = made.open();
     const options = { table, arnOf, clock: systemClock, random: systemRandom, times: WAITS };
-    const swarm = createTableSwarm(options, createLooks(options));
+    const swarm = createTableSwarm(options, createAgentPoller(options));
     const at = { ...ref, term };
     return {
       /** Names one founder after the other, each controller from another end of the list, until there is a swarm. */

@@ -2,7 +2,14 @@ import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { parse, stringify } from 'yaml';
-import { CURES, END_LIVE_RESTORE, HERE, ON_SERVER, SKEP, withName } from '../../src/model/commands.ts';
+import {
+  DISABLE_LIVE_RESTORE,
+  ON_CONTROLLER_HOST,
+  ON_SERVER,
+  REMEDIATION_COMMANDS,
+  SKEP,
+  withName,
+} from '../../src/model/commands.ts';
 import type { StatusFile } from '../../src/model/status/status.ts';
 import { eventually } from '../support/engine/docker-oracle.ts';
 import { type RealEngine, SERVICE_IMAGE } from '../support/engine/real-engine.ts';
@@ -119,7 +126,7 @@ it('the doctor tells what is wrong with an engine, and is content when that is d
   await settings('{"live-restore": true}');
   await on('echo')('systemctl restart docker');
   const said = await examine();
-  expect(said.replace(/\s+/g, ' ')).toContain(END_LIVE_RESTORE);
+  expect(said.replace(/\s+/g, ' ')).toContain(DISABLE_LIVE_RESTORE);
   await settings('{"live-restore": false}');
   await obey(said, ON_SERVER.reloadEngine(), on('echo'));
   expect(await examine()).not.toContain('live-restore');
@@ -157,7 +164,7 @@ it('a server that cannot serve yet comes to serve', async () => {
   await obeyStatus(ON_SERVER.removeVolume('skep-host'), on('delta'));
   await hosts.docker('delta', 'run', '-d', '--network=none', '--name=mine', SERVICE_IMAGE, 'sleep', '99999');
   const joining = await obeyStatus(
-    withName(CURES.showJoinCommand(), 'prod'),
+    withName(REMEDIATION_COMMANDS.showJoinCommand(), 'prod'),
     await openTerminal(place, engine.dockerHost),
   );
   await obey(joining, /docker swarm join --token .*/.exec(joining)?.[0] ?? '', on('delta'));
@@ -171,9 +178,9 @@ it('a server that ssh does not reach is asked for, and one with another host key
   await on('echo')('systemctl stop ssh');
   const said = (await skep('doctor', join(place.specs, 'prod.yaml'))).said;
   const ssh = `ssh -F ${hosts.sshConfig} ${hosts.addressOf('echo')}`;
-  await expect(obey(said, HERE.askEngine(ssh), terminal)).rejects.toThrow();
+  await expect(obey(said, ON_CONTROLLER_HOST.askEngine(ssh), terminal)).rejects.toThrow();
   await on('echo')('systemctl start ssh');
-  expect(await obey(said, HERE.askEngine(ssh), terminal)).toContain('Server');
+  expect(await obey(said, ON_CONTROLLER_HOST.askEngine(ssh), terminal)).toContain('Server');
 
   const key = join(place.state, 'new-key');
   makeKey(key);

@@ -12,7 +12,7 @@ import { openRegion, type Region } from '../../src/local-aws/region.ts';
 import { INSTANCE_IMAGE } from '../../src/local-aws/services/ec2/images.ts';
 import type { InstanceSpec } from '../../src/local-aws/services/ec2/instance-spec.ts';
 import { createInstances, type Instances } from '../../src/local-aws/services/ec2/instances.ts';
-import { addressOf } from '../../src/local-aws/services/ec2/signals.ts';
+import { signalAddressOf } from '../../src/local-aws/services/ec2/signals.ts';
 import { openStore } from '../../src/local-aws/store.ts';
 import { createHostEngine } from '../../src/providers/local/host.ts';
 import { engineNeeds } from '../../src/providers/local/machine-options.ts';
@@ -107,7 +107,7 @@ it('an instance runs its user data, asks AWS, and is found again by the next pro
     cfn-init --region eu-west-1 --stack shop --resource Manager
     docker swarm init
     cfn-signal -e $? --region eu-west-1 --stack shop --resource Manager`;
-  const waiting = { to: [addressOf(context, 'shop/Manager')], from: () => ['i-1'], count: 1, limitMs: 60_000 };
+  const waiting = { to: [signalAddressOf(context, 'shop/Manager')], from: () => ['i-1'], count: 1, limitMs: 60_000 };
   await withInstances(async (instances, signal) => {
     await instances.start('i-1', { group: 'g', launch: 'l' }, wish(userData), signal);
     expect(await instances.signals.wait(waiting, signal)).toMatchObject({ ok: true });
@@ -137,7 +137,7 @@ it('an instance runs its user data, asks AWS, and is found again by the next pro
 it('user data that fails says which command did, and its log is kept', async () => {
   const userData =
     '#!/bin/bash -e\necho begins\ncurl -fsS http://get.docker.com/ | cat\ncurl -fsS http://get.docker.com/\n';
-  const waiting = { to: [addressOf(context, 'shop/Workers')], from: () => ['i-2'], count: 1, limitMs: 60_000 };
+  const waiting = { to: [signalAddressOf(context, 'shop/Workers')], from: () => ['i-2'], count: 1, limitMs: 60_000 };
   const result = await withInstances(async (instances, signal) => {
     await instances.start('i-2', null, wish(userData), signal);
     return instances.signals.wait(waiting, signal);

@@ -1,7 +1,7 @@
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { questionFor } from '../../src/model/network/questions.ts';
+import { probeRequestFor } from '../../src/model/network/probe-requests.ts';
 import { networkScript } from '../../src/providers/swarm/network/network-script.ts';
 import { parseFindings } from '../../src/providers/swarm/network/parse-findings.ts';
 import { viewNetworks } from '../../src/providers/swarm/networks-view.ts';
@@ -101,7 +101,7 @@ it(`harms no engine by ${LOOKS} looks while a service is updated again and again
   const looking = swarm.servers.map(async ({ id, name }) => {
     while (looks < LOOKS) {
       looks += 1;
-      const question = questionFor(id, swarm, asked);
+      const question = probeRequestFor(id, swarm, asked);
       const found = parseFindings(await hosts.on(name, 'sh', '-c', networkScript(question)), question);
       expect([question.names.length, question.entries.length]).not.toContain(0);
       expect(found.isEarly ?? found.unknown).toBeUndefined();

@@ -3,8 +3,8 @@ import { systemClock } from '../../src/base/clock.ts';
 import { noFailpoint } from '../../src/base/failpoint.ts';
 import { systemRandom } from '../../src/base/random.ts';
 import type { MachineId } from '../../src/model/ids.ts';
-import { DOCKERS_OPTIONS, type Member } from '../../src/model/swarm/swarm-view.ts';
-import { createLooks } from '../../src/providers/aws/swarm/looks.ts';
+import { DEFAULT_SWARM_OPTIONS, type Member } from '../../src/model/swarm/swarm-view.ts';
+import { createAgentPoller } from '../../src/providers/aws/swarm/agent-poller.ts';
 import { TABLE_SWARM_TIMES } from '../../src/providers/aws/swarm/swarm-options.ts';
 import { createTableSwarm } from '../../src/providers/aws/swarm/table-swarm.ts';
 import { readOrder } from '../../src/providers/aws/table/order.ts';
@@ -28,7 +28,7 @@ const IDS = [0, 1, 2, 3].map((i) => `${NAME}-managers-m00${i}` as MachineId);
 const [GOING, ...OTHERS] = IDS as [MachineId, MachineId, MachineId, MachineId];
 const [HERE, , NEXT] = OTHERS as [MachineId, MachineId, MachineId];
 const GROUP = 'te-managers';
-const OPTIONS = { ...DOCKERS_OPTIONS, addressPools: ['10.198.0.0/16'], subnetSize: 24, dataPathPort: 4789 };
+const OPTIONS = { ...DEFAULT_SWARM_OPTIONS, addressPools: ['10.198.0.0/16'], subnetSize: 24, dataPathPort: 4789 };
 const LIMIT_MS = 240_000;
 
 /**
@@ -43,7 +43,7 @@ describe('a manager that Auto Scaling terminates', { timeout: BUSY * LIMIT_MS },
   let local: Provider;
   let instances: Instances;
   let swarm: Swarm;
-  let looks: ReturnType<typeof createLooks>;
+  let looks: ReturnType<typeof createAgentPoller>;
   const how = { image: NODE_IMAGES.newest, ...NODE_FLAGS };
   let ref = { ...aRef({ name: NAME, managers: 3 }), term: 1 };
 
@@ -80,7 +80,7 @@ describe('a manager that Auto Scaling terminates', { timeout: BUSY * LIMIT_MS },
     const group = { name: GROUP, url: scaling.url };
     instances = await followInstances(engine, NAME, { table: made.name, dynamodb: store.url, group });
     const options = { table: made.table, arnOf, ...needs, times: TABLE_SWARM_TIMES };
-    looks = createLooks(options);
+    looks = createAgentPoller(options);
     swarm = createTableSwarm(options, looks);
     await eventually('the founder reports', 60_000, async () => {
       const [report] = must(await readReports(made.table, ref.cluster, [arnOf('', GOING)], signal));

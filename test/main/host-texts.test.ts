@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
 import { textsInTable } from '../../src/main/host-texts.ts';
 import type { HostsBlock } from '../../src/model/cluster-spec/hosts-schema.ts';
-import { createPlaces } from '../../src/model/hosts/host-places.ts';
-import { IN_DOCUMENT } from '../../src/model/hosts/inventory.ts';
+import { SPEC_INVENTORY_MESSAGES } from '../../src/model/hosts/inventory.ts';
+import { createSshMachines } from '../../src/model/hosts/ssh-machines.ts';
 import type { ClusterName } from '../../src/model/ids.ts';
 import { createTableFiles } from '../../src/providers/aws/table/files.ts';
 import { createHostStore } from '../../src/providers/remote/host-store.ts';
@@ -14,7 +14,7 @@ const DEMO = 'demo' as ClusterName;
 it('a controller on another host knows from the table how hosts are reached, though no document says it', async () => {
   const table = createMemoryTable();
   const open = () => {
-    const places = createPlaces(IN_DOCUMENT);
+    const places = createSshMachines(SPEC_INVENTORY_MESSAGES);
     return {
       places,
       store: createHostStore(

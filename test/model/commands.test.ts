@@ -1,12 +1,12 @@
 import { execFileSync } from 'node:child_process';
 import { describe, expect, it } from 'vitest';
-import { programOf } from '../../src/cli/run-cli.ts';
-import { CURES, SKEP, withName } from '../../src/model/commands.ts';
+import { buildProgram } from '../../src/cli/run-cli.ts';
+import { REMEDIATION_COMMANDS, SKEP, withName } from '../../src/model/commands.ts';
 import { createBench } from '../cli/support/cli-context.ts';
 import { sourceStrings } from '../support/docs/source-strings.ts';
 
 it('a cure names its cluster', () => {
-  const cure = withName(`${CURES.activate('demo-web-k5ta')}, or wait`, 'demo');
+  const cure = withName(`${REMEDIATION_COMMANDS.activate('demo-web-k5ta')}, or wait`, 'demo');
   expect(cure).toBe('skep docker demo -- node update --availability active demo-web-k5ta, or wait');
 });
 
@@ -26,9 +26,10 @@ const PRINTED: { readonly [Name in keyof typeof SKEP]: readonly string[] } = {
   confirm: [SKEP.confirm('shop'), SKEP.confirm('shop', 'a1b2')],
   connect: [SKEP.connect('shop')],
   create: [SKEP.create('shop', 'my clusters/old.yaml')],
-  docker: [SKEP.docker('shop', 'node ls'), ...Object.values(CURES).map((cure) => cure('m1', 'aws'))].filter((line) =>
-    line.startsWith('skep '),
-  ),
+  docker: [
+    SKEP.docker('shop', 'node ls'),
+    ...Object.values(REMEDIATION_COMMANDS).map((cure) => cure('m1', 'aws')),
+  ].filter((line) => line.startsWith('skep ')),
   doctor: [SKEP.doctor(), SKEP.doctor('FILE')],
   events: [SKEP.events('shop')],
   exec: [SKEP.exec('shop', 'shop_db', 'sh'), SKEP.exec('shop', 'shop_db.1', 'ls -l', 'w1')],
@@ -76,7 +77,7 @@ describe('a command that skep prints is one that skep has', () => {
   it.each(Object.values(PRINTED).flat())('%s', async (line) => {
     const { context, stderr } = await createBench();
     let wasUnderstood = false;
-    const program = programOf(context, () => async () => {
+    const program = buildProgram(context, () => async () => {
       wasUnderstood = true;
     });
     await program.parseAsync(argvOf(line), { from: 'user' }).catch(() => {});
@@ -121,7 +122,7 @@ const NOT_ADVICE =
 
 it('no source but the list of commands has a command for people', async () => {
   const { context } = await createBench();
-  const ours = programOf(context, () => async () => {}).commands.map((command) => command.name());
+  const ours = buildProgram(context, () => async () => {}).commands.map((command) => command.name());
   const commands = [
     `\\bskep (${ours.join('|')})\\b`,
     String.raw`\bdocker (exec|info|load|logs|node|pull|rm|run|service|start|stop|swarm|system|unpause|volume) `,

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import type { HostsBlock } from '../../src/model/cluster-spec/hosts-schema.ts';
-import { createPlaces, parsePlaces } from '../../src/model/hosts/host-places.ts';
-import { IN_DOCUMENT } from '../../src/model/hosts/inventory.ts';
+import { SPEC_INVENTORY_MESSAGES } from '../../src/model/hosts/inventory.ts';
+import { createSshMachines, parseSshMachines } from '../../src/model/hosts/ssh-machines.ts';
 import type { ClusterName, MachineId } from '../../src/model/ids.ts';
 import { aHostsSpec } from '../support/hosts/hosts-world.ts';
 
@@ -11,7 +11,7 @@ const blockOf = (lines: readonly string[]): HostsBlock =>
   aHostsSpec({ web: lines.length, lines: [...lines] }).spec.hosts as HostsBlock;
 
 it('a host whose line is gone is known until it has been taken leave of', () => {
-  const places = createPlaces(IN_DOCUMENT);
+  const places = createSshMachines(SPEC_INVENTORY_MESSAGES);
   places.declare(demo, blockOf(['w1', 'w2']));
   places.declare(demo, blockOf(['w2']));
   expect(places.find(demo, w1)).toMatchObject({ line: { ssh: 'w1.example.com' }, isDeclared: false });
@@ -19,16 +19,16 @@ it('a host whose line is gone is known until it has been taken leave of', () => 
 });
 
 it('another skep learns of it where the record is', () => {
-  const [here, there] = [createPlaces(IN_DOCUMENT), createPlaces(IN_DOCUMENT)];
+  const [here, there] = [createSshMachines(SPEC_INVENTORY_MESSAGES), createSshMachines(SPEC_INVENTORY_MESSAGES)];
   here.declare(demo, blockOf(['w1', 'w2']));
   here.declare(demo, blockOf(['w2']));
   there.declare(demo, blockOf(['w2']));
-  there.recall(demo, parsePlaces(JSON.stringify(here.of(demo))) ?? []);
+  there.recall(demo, parseSshMachines(JSON.stringify(here.of(demo))) ?? []);
   expect(there.of(demo)).toEqual(here.of(demo));
 });
 
 it('an excluded host is free again after an operator says so, or another line', () => {
-  const places = createPlaces(IN_DOCUMENT);
+  const places = createSshMachines(SPEC_INVENTORY_MESSAGES);
   places.declare(demo, blockOf(['w1']));
   places.exclude(demo, w1, 1_000);
   places.declare(demo, blockOf(['w1']));
@@ -44,6 +44,6 @@ it('an excluded host is free again after an operator says so, or another line', 
 });
 
 it('what a newer skep wrote there is nothing that we read', () => {
-  expect(parsePlaces('[{"line": 7}]')).toBeNull();
-  expect(parsePlaces('')).toBeNull();
+  expect(parseSshMachines('[{"line": 7}]')).toBeNull();
+  expect(parseSshMachines('')).toBeNull();
 });

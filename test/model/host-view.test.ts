@@ -1,14 +1,14 @@
 import { describe, expect, it } from 'vitest';
-import type { Keeper } from '../../src/model/another-owner.ts';
-import { IN_DOCUMENT } from '../../src/model/hosts/inventory.ts';
-import type { HostsSeen } from '../../src/model/hosts/seen-host.ts';
-import { tellSilent } from '../../src/model/hosts/silence.ts';
-import { judge, whoseHosts, withKeepers } from '../../src/model/hosts/whose-host.ts';
+import type { ClusterOwnership } from '../../src/model/another-owner.ts';
+import { classifyHosts, ownershipOf, withRecordOwners } from '../../src/model/hosts/host-ownership.ts';
+import { SPEC_INVENTORY_MESSAGES } from '../../src/model/hosts/inventory.ts';
+import type { ObservedHosts } from '../../src/model/hosts/observed-host.ts';
+import { describeUnreachableServers } from '../../src/model/hosts/unreachable-cause.ts';
 import type { ClusterName, SwarmId } from '../../src/model/ids.ts';
 import type { EngineView } from '../../src/model/observed.ts';
 import { aHostsSpec } from '../support/hosts/hosts-world.ts';
 
-type Case = Parameters<typeof judge>[0];
+type Case = Parameters<typeof ownershipOf>[0];
 
 const OURS = 'swarm-ours' as SwarmId;
 const IN_NONE: EngineView = { version: '28.5.2', swarm: 'inactive', nodeId: null, isManager: false, error: null };
@@ -19,7 +19,12 @@ const CLAIM = { owner: 'me', cluster: 'demo', pool: 'web', zone: 'default', hash
 
 /** Host `w1` of a cluster whose swarm lists m1 and w1. */
 function whose(
-  over: { engine: EngineView | null; swarm?: string; managers?: string[]; keeper?: Keeper | null | undefined },
+  over: {
+    engine: EngineView | null;
+    swarm?: string;
+    managers?: string[];
+    keeper?: ClusterOwnership | null | undefined;
+  },
   more: Partial<Case> = {},
   at: object = {},
 ): string {
@@ -36,7 +41,7 @@ function whose(
     keeper,
   } as unknown as Case['host'];
   const members = [member('id-m1', 'm1'), member('id-w1', 'w1')] as unknown as Case['members'];
-  return judge({ host, swarm: OURS, members, claim: null, owner: 'me', cluster: 'demo' as ClusterName, ...more });
+  return ownershipOf({ host, swarm: OURS, members, claim: null, owner: 'me', cluster: 'demo' as ClusterName, ...more });
 }
 
 const UNSURE = 'skep cannot tell in which swarm it is while no manager answers';
@@ -51,7 +56,7 @@ describe('whose a host is', () => {
     expect(whose({ engine: inSwarm('id-w1') }, { swarm: null })).toContain('it is in a swarm that skep does not keep');
   });
   it('in a swarm that lives: nobody is told to leave it, whoever keeps it', () => {
-    const told = (keeper: Keeper | null | undefined, swarm: string | null) => {
+    const told = (keeper: ClusterOwnership | null | undefined, swarm: string | null) => {
       const host = { engine: inSwarm('id-x', { isManager: true }), swarm: 'swarm-x', keeper };
       return whose(host, { swarm: swarm as SwarmId | null });
     };
@@ -69,7 +74,7 @@ describe('whose a host is', () => {
       ({ id, engine: inSwarm(id), managers }) as unknown as Case['host'];
     const keeper = { owner: '4b0f', cluster: 'demo' };
     const hosts = [host('m', ['m']), host('w', ['m']), host('x', ['y'])];
-    expect(withKeepers(hosts, new Map([['m', keeper]])).map((each) => each.keeper)).toEqual([
+    expect(withRecordOwners(hosts, new Map([['m', keeper]])).map((each) => each.keeper)).toEqual([
       keeper,
       keeper,
       undefined,
@@ -112,9 +117,13 @@ describe('a silent host with another host key', () => {
     const place = { line: { name: 'w1', ssh: 'ops@w1', pool: 'web' }, isDeclared };
     const host = { place, id: 'w1', engine: null, silence: { kind: 'host-key-changed' }, hostname: null, managers: [] };
     const seen = { hosts: [host], members: null, claims: new Map(), swarm: OURS, owner: 'me', cluster: 'demo' };
-    const { ours } = whoseHosts({ ...seen, spec: aHostsSpec(), words: IN_DOCUMENT } as unknown as HostsSeen);
+    const { ours } = classifyHosts({
+      ...seen,
+      spec: aHostsSpec(),
+      words: SPEC_INVENTORY_MESSAGES,
+    } as unknown as ObservedHosts);
     const silent = ours.map(({ machine }) => machine);
-    return tellSilent(silent, 'demo').cure;
+    return describeUnreachableServers(silent, 'demo').cure;
   };
 
   it('is trusted by a command only while the document has its line', () => {

@@ -2,12 +2,12 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect, it } from 'vitest';
-import { timeInWords } from '../../src/model/iso-time.ts';
+import { formatUtcTime } from '../../src/model/iso-time.ts';
 
 const source = fileURLToPath(new URL('../../src', import.meta.url));
 
 it('a time in a sentence goes to the second and names its zone', () => {
-  expect(timeInWords(Date.UTC(2026, 10, 21, 14, 2, 11, 543))).toBe('2026-11-21 14:02:11 UTC');
+  expect(formatUtcTime(Date.UTC(2026, 10, 21, 14, 2, 11, 543))).toBe('2026-11-21 14:02:11 UTC');
 });
 
 it('no sentence has a time in the form for programs', () => {

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { lostIn } from '../../src/model/hosts/lost.ts';
+import { lostManagersIn } from '../../src/model/hosts/lost.ts';
 import type { MachineId, SwarmId } from '../../src/model/ids.ts';
 import type { ClusterRecord } from '../../src/model/record.ts';
 import type { Recovery } from '../../src/model/recovery.ts';
@@ -12,7 +12,7 @@ const ABOUT = { swarmId: SWARM, removes: [M2] };
 const M2_LOST = [{ machine: M2, swarm: SWARM }];
 
 const lost = (over: Partial<ClusterRecord>, ...words: readonly Recovery[]) =>
-  lostIn(
+  lostManagersIn(
     aRecord({
       spec: aHostsSpec(),
       intents: words.map((recovery, i) => ({

@@ -2,7 +2,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect, it } from 'vitest';
-import { AWS_CLI, CURES, HERE, ON_SERVER, SKEP } from '../../src/model/commands.ts';
+import { AWS_CLI, ON_CONTROLLER_HOST, ON_SERVER, REMEDIATION_COMMANDS, SKEP } from '../../src/model/commands.ts';
 
 /**
  * Each command that skep prints is taken out of what skep printed, and typed where skep says it, by a call of `obey`. This
@@ -19,7 +19,7 @@ const EXCEPTIONS: Readonly<Record<string, string>> = {
 };
 
 const tests = fileURLToPath(new URL('..', import.meta.url));
-const GROUPS = { SKEP, CURES, ON_SERVER, HERE, AWS_CLI };
+const GROUPS = { SKEP, CURES: REMEDIATION_COMMANDS, ON_SERVER, HERE: ON_CONTROLLER_HOST, AWS_CLI };
 const CALL = /\bobey\w*\([^;]*?\b((?:SKEP|CURES|ON_SERVER|HERE|AWS_CLI)\.\w+)\(/g;
 
 const calls = readdirSync(tests, { recursive: true, encoding: 'utf8' })

@@ -11,7 +11,7 @@ import { createVirtualClock } from '../../src/base/virtual-clock.ts';
 import type { StatusStore } from '../../src/controller/store/status-files.ts';
 import type { FleetName } from '../../src/model/fleet-name.ts';
 import type { ClusterName } from '../../src/model/ids.ts';
-import type { IndexFile, ToldFile } from '../../src/model/status/fleet-status.ts';
+import type { IndexFile, SentAlertsFile } from '../../src/model/status/fleet-status.ts';
 import { troublesOf } from '../../src/model/status/troubles.ts';
 import { notify } from '../../src/notify/notify.ts';
 import { RECEIVER_KINDS } from '../../src/notify/receivers.ts';
@@ -88,7 +88,7 @@ function createFleet() {
   const random = seededRandom(1);
   const file = join(directory, 'notify');
   const fleet = {
-    ...{ clock, sink, file, rows: [FINE] as readonly Row[] | null, told: null as ToldFile | null },
+    ...{ clock, sink, file, rows: [FINE] as readonly Row[] | null, told: null as SentAlertsFile | null },
     fleet: {} as FleetName,
     /** Hears of each new status. */
     heard: (() => {}) as Heard,
@@ -106,7 +106,7 @@ function createFleet() {
       fleet.heard = heard;
       return () => {};
     },
-    writeTold: async (written: ToldFile) => Boolean(Object.assign(fleet, { told: structuredClone(written) })),
+    writeTold: async (written: SentAlertsFile) => Boolean(Object.assign(fleet, { told: structuredClone(written) })),
   };
   return Object.assign(fleet, {
     tell: (...lines: string[]) => writeFileSync(file, lines.join('\n')),

@@ -4,7 +4,7 @@ import type { AddressInfo, Socket } from 'node:net';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { proxyFor } from '../../src/base/http/proxy.ts';
 import { parseReceivers } from '../../src/notify/receivers.ts';
-import { type Answer, send } from '../../src/notify/send.ts';
+import { type DeliveryResult, send } from '../../src/notify/send.ts';
 
 describe('the proxy of a receiver', () => {
   const SLACK = 'https://hooks.slack.com/services/T0';
@@ -34,7 +34,10 @@ it('a proxy that is no URL is told', () => {
 
 describe('a message', () => {
   /** Sends one by a proxy of the test, which answers as `onward` does. */
-  async function sendTo(url: string, onward: (request: IncomingMessage, socket: Socket) => void): Promise<Answer> {
+  async function sendTo(
+    url: string,
+    onward: (request: IncomingMessage, socket: Socket) => void,
+  ): Promise<DeliveryResult> {
     const proxy = createServer((request) => onward(request, request.socket)).listen(0, '127.0.0.1');
     proxy.on('connect', onward);
     onTestFinished(() => void proxy.close().closeAllConnections());

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { IndexFile } from '../../src/model/status/fleet-status.ts';
 import { troublesOf } from '../../src/model/status/troubles.ts';
-import { newsOf, type Trouble, updateTroubles } from '../../src/notify/troubles.ts';
+import { alertChangesOf, type Trouble, updateTroubles } from '../../src/notify/troubles.ts';
 import { aCluster, type Keeper, one } from '../support/planner/healing.ts';
 
 const NEWER = { engine: { config: { debug: true } } };
@@ -18,7 +18,7 @@ async function toldOf(keeper: Keeper, ms: number): Promise<readonly string[]> {
     const [now, monotonic] = [keeper.clock.now(), keeper.clock.monotonic()];
     const row = { name: 'demo', phase: status.phase, troubles: troublesOf(status) } as IndexFile['clusters'][number];
     troubles = updateTroubles(troubles, [row], monotonic);
-    for (const { reason } of newsOf(troubles, { now, monotonic })?.begun ?? []) told.add(reason);
+    for (const { reason } of alertChangesOf(troubles, { now, monotonic })?.begun ?? []) told.add(reason);
     if (status.phase === 'Ready') break;
     await keeper.clock.step(LOOK_MS / 2);
   }

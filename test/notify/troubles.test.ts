@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { IndexFile } from '../../src/model/status/fleet-status.ts';
-import { afterTelling, newsOf, type Trouble, updateTroubles } from '../../src/notify/troubles.ts';
+import { afterDelivery, alertChangesOf, type Trouble, updateTroubles } from '../../src/notify/troubles.ts';
 
 const LOOK_MS = 10_000;
 
@@ -16,11 +16,11 @@ function told(...times: readonly (readonly [minutes: number, troubles: Readonly<
     }));
     for (const end = monotonic + minutes * 60_000; monotonic < end; monotonic += LOOK_MS) {
       troubles = updateTroubles(troubles, rows as unknown as IndexFile['clusters'], monotonic);
-      const found = newsOf(troubles, { now: monotonic, monotonic });
+      const found = alertChangesOf(troubles, { now: monotonic, monotonic });
       if (!found) continue;
       const begun = found.begun.map(({ cluster, reason }) => `${cluster} ${reason}`);
       news.push([...begun, ...found.over.map((name) => `${name} over`)].join(', '));
-      troubles = afterTelling(troubles, found, monotonic);
+      troubles = afterDelivery(troubles, found, monotonic);
     }
   }
   return news;
@@ -83,6 +83,6 @@ describe('what a receiver is told', () => {
       [{ name: 'a', troubles: [{ reason: 'Degraded' }] }] as unknown as IndexFile['clusters'],
       0,
     );
-    expect(newsOf(trouble ? [trouble] : [], { now: 9e12, monotonic: LOOK_MS })).toBeNull();
+    expect(alertChangesOf(trouble ? [trouble] : [], { now: 9e12, monotonic: LOOK_MS })).toBeNull();
   });
 });

@@ -4,11 +4,11 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { runProgram } from '../../src/base/run-program.ts';
 import { findStacks } from '../../src/cli/adopt/stacks/find-stacks.ts';
-import type { LivingFile, LivingNetwork, LivingService, LivingSwarm } from '../../src/cli/adopt/stacks/living.ts';
-import { lookAtStacks } from '../../src/cli/plan/look.ts';
+import type { LiveNetwork, LiveSecretOrConfig, LiveService, LiveSwarm } from '../../src/cli/adopt/stacks/live-swarm.ts';
+import { readDeclaredStacks } from '../../src/cli/plan/observe-cluster.ts';
 import { withTakeovers } from '../../src/cli/plan/takeovers.ts';
 import { serviceDifferences } from '../../src/controller/plan/stacks/differences.ts';
-import { dialImagined } from '../../src/docker/imagined-swarm.ts';
+import { dialFakeManager } from '../../src/docker/fake-manager.ts';
 import { openManagerSocket } from '../../src/docker/manager-socket.ts';
 import type { SwarmView } from '../../src/model/swarm/swarm-view.ts';
 import type { Provider } from '../../src/providers/provider.ts';
@@ -93,13 +93,13 @@ secrets:
 const RUNS_AGAIN = 'when skep takes it over, the job shop_job runs once more: Docker does that at each deployment';
 
 /** `docker stack deploy` tells it to a swarm that is not there. Engines add little to that: see `specDifferences`. */
-async function deployed(folder: string, name: string): Promise<LivingSwarm> {
-  const services: LivingService[] = [];
-  const networks = new Map<string, LivingNetwork>();
-  const files = { secrets: new Map<string, LivingFile>(), configs: new Map<string, LivingFile>() };
-  const dial = dialImagined(({ method, kind, name: one, filter, body }) => {
+async function deployed(folder: string, name: string): Promise<LiveSwarm> {
+  const services: LiveService[] = [];
+  const networks = new Map<string, LiveNetwork>();
+  const files = { secrets: new Map<string, LiveSecretOrConfig>(), configs: new Map<string, LiveSecretOrConfig>() };
+  const dial = dialFakeManager(({ method, kind, name: one, filter, body }) => {
     if (method === 'POST') {
-      const made = body as LivingNetwork & LivingService['Spec'];
+      const made = body as LiveNetwork & LiveService['Spec'];
       if (kind === 'services') services.push({ ID: `id-${made.Name}`, Version: { Index: 1 }, Spec: made });
       else networks.set(made.Name, { ...made, Id: `id-${made.Name}`, Scope: 'swarm' });
       return [201, { ID: `id-${made.Name}`, Id: `id-${made.Name}` }];
@@ -129,9 +129,9 @@ async function deployed(folder: string, name: string): Promise<LivingSwarm> {
 
 describe('the compose file of a stack that runs', () => {
   let folder = '';
-  let living: LivingSwarm;
-  const find = (swarm: LivingSwarm) => findStacks(swarm, aRef(), runProgram, AbortSignal.timeout(60_000));
-  const changed = (change: (spec: LivingService['Spec']) => LivingService['Spec'], name = 'shop_web'): LivingSwarm => ({
+  let living: LiveSwarm;
+  const find = (swarm: LiveSwarm) => findStacks(swarm, aRef(), runProgram, AbortSignal.timeout(60_000));
+  const changed = (change: (spec: LiveService['Spec']) => LiveService['Spec'], name = 'shop_web'): LiveSwarm => ({
     ...living,
     services: living.services.map((one) => (one.Spec.Name === name ? { ...one, Spec: change(one.Spec) } : one)),
   });
@@ -152,13 +152,13 @@ describe('the compose file of a stack that runs', () => {
   });
 
   /** `shop`, and a stack `db` whose service has this password. */
-  function withPassword(password: string, inShop: object): LivingSwarm {
-    const withContainer = ({ TaskTemplate, ...spec }: LivingService['Spec'], fields: object) => ({
+  function withPassword(password: string, inShop: object): LiveSwarm {
+    const withContainer = ({ TaskTemplate, ...spec }: LiveService['Spec'], fields: object) => ({
       ...spec,
       TaskTemplate: { ...TaskTemplate, ContainerSpec: { ...TaskTemplate.ContainerSpec, ...fields } },
     });
     const swarm = changed((spec) => withContainer(spec, inShop), 'shop_agent');
-    const agent = living.services.find(({ Spec }) => Spec.Name === 'shop_agent') as LivingService;
+    const agent = living.services.find(({ Spec }) => Spec.Name === 'shop_agent') as LiveService;
     const Spec = { ...agent.Spec, Name: 'db_main', Labels: { 'com.docker.stack.namespace': 'db' } };
     const db = { ...agent, ID: 'db', Spec: withContainer(Spec, { Env: [`WEBPASSWORD=${password}`] }) };
     return { ...swarm, services: [...swarm.services, db] };
@@ -224,7 +224,7 @@ describe('the compose file of a stack that runs', () => {
 
   it('is not written for a name that skep does not take, nor without a docker client', async () => {
     const [web] = living.services;
-    const long = { ...web, Spec: { ...web?.Spec, Name: 'a'.repeat(41), Labels: {} } } as LivingService;
+    const long = { ...web, Spec: { ...web?.Spec, Name: 'a'.repeat(41), Labels: {} } } as LiveService;
     const { left } = await find({ ...living, services: [long] });
     expect(left).toEqual([
       `${'a'.repeat(41)}: as a name skep takes 1–40 letters, digits, - and _, beginning and ending with a letter or digit`,
@@ -296,7 +296,7 @@ describe('skep adopt --stacks', () => {
     const alone = { ID: 'alone', Version: { Index: 1 }, Spec: { ...web?.Spec, Name: 'alone', Labels: {} } };
     const all = { ...swarm, services: [...swarm.services, alone] };
     const provider = {
-      dial: dialImagined(({ kind }) => [200, all[kind as keyof LivingSwarm] ?? {}]),
+      dial: dialFakeManager(({ kind }) => [200, all[kind as keyof LiveSwarm] ?? {}]),
       close: async () => {},
     } as unknown as Provider;
     const bench = await createBench({ provider: async () => provider, env: process.env });
@@ -372,8 +372,15 @@ it('the plan for a takeover says which services restart and why, and no value', 
     ...aRef({ spec: { stacks: [{ name: 'shop', compose: ['shop.yaml'] }] } }),
     path: join(dir, 'demo.yaml'),
   };
-  const dial = dialImagined(({ kind }) => [200, swarm[kind as keyof LivingSwarm] ?? {}]);
-  const stacks = await withTakeovers(await lookAtStacks(ref, {}, dir, context), ['shop'], ref, { dial }, dir, context);
+  const dial = dialFakeManager(({ kind }) => [200, swarm[kind as keyof LiveSwarm] ?? {}]);
+  const stacks = await withTakeovers(
+    await readDeclaredStacks(ref, {}, dir, context),
+    ['shop'],
+    ref,
+    { dial },
+    dir,
+    context,
+  );
   const services = swarm.services.map((service) => parseService(service as ApiService));
   expect(serviceDifferences(stacks, { services } as unknown as SwarmView)).toMatchObject([
     { subject: 'service shop_other', change: 'taken over and restarted: changes in command, environment' },

@@ -7,7 +7,7 @@ import { systemClock } from '../../src/base/clock.ts';
 import { SKEP } from '../../src/model/commands.ts';
 import type { ClusterName, MachineId } from '../../src/model/ids.ts';
 import type { StatusFile } from '../../src/model/status/status.ts';
-import { createActs } from '../../src/providers/simulated/acts.ts';
+import { createActs } from '../../src/providers/simulated/actions.ts';
 import { createWorldStore } from '../../src/providers/simulated/world-store.ts';
 import { createPlace, type Place } from '../support/kept-cluster/controller-process.ts';
 import { openTerminal, type RunningCommand, type Terminal } from '../support/kept-cluster/terminal.ts';

@@ -7,8 +7,8 @@ import { seededRandom } from '../../src/base/random.ts';
 import { runController } from '../../src/controller/loop/controller.ts';
 import { LEASE_TIMES } from '../../src/controller/loop/lease-times.ts';
 import { watchFiles } from '../../src/controller/loop/watch-files.ts';
-import type { PassContext } from '../../src/controller/pass.ts';
-import { createInbox, leaveIntent } from '../../src/controller/store/inbox.ts';
+import type { ReconcileContext } from '../../src/controller/reconcile-context.ts';
+import { createInbox, enqueueIntent } from '../../src/controller/store/inbox.ts';
 import { createSqliteLease } from '../../src/controller/store/sqlite-lease.ts';
 import { createStatusFiles } from '../../src/controller/store/status-files.ts';
 import type { ClusterName } from '../../src/model/ids.ts';
@@ -26,7 +26,7 @@ const LIMIT_MS = 10_000;
 async function controllerOn(base: string, id: string) {
   const stop = new AbortController();
   const sink = collectEvents();
-  const passes: { key: string; at: number; context: PassContext }[] = [];
+  const passes: { key: string; at: number; context: ReconcileContext }[] = [];
   const statuses = createStatusFiles(join(base, 'status'));
   const lease = createSqliteLease(join(base, 'status/_lease.sqlite'), 'o');
   await mkdir(join(base, 'clusters'), { recursive: true });
@@ -107,7 +107,7 @@ describe('the loop on real files', () => {
     }
     expect(quickest).toBeLessThan(150);
     const intent = { id: 'i', kind: 'pause', by: 'ops', at: 1, reason: null, until: null } as const;
-    await leaveIntent(join(base, 'state'), { cluster: 'a' as ClusterName, intent });
+    await enqueueIntent(join(base, 'state'), { cluster: 'a' as ClusterName, intent });
     await until(() => run.passes.length === 2 + changes);
     await delay(300);
     const index = JSON.parse(await readFile(join(base, 'status/index.json'), 'utf8'));

@@ -11,7 +11,7 @@ import { systemClock } from '../../src/base/clock.ts';
 import { runProgram } from '../../src/base/run-program.ts';
 import { createVirtualClock } from '../../src/base/virtual-clock.ts';
 import { createFollowedImages } from '../../src/controller/stacks/registry/followed-images.ts';
-import { askTag } from '../../src/controller/stacks/registry/registry-api.ts';
+import { resolveTag } from '../../src/controller/stacks/registry/registry-api.ts';
 import { createLogins } from '../../src/controller/stacks/registry/registry-logins.ts';
 import { type Registry, startRegistry } from '../support/engine/registry.ts';
 import { removeFolder } from '../support/remove-folder.ts';
@@ -59,7 +59,7 @@ describe('images in a private registry', () => {
     const answers = () => fetch(`http://${registry.address}/v2/`).catch(() => null);
     await expect.poll(answers).not.toBeNull();
     const logins = createLogins(runProgram, { DOCKER_CONFIG: registry.login });
-    const followed = createFollowedImages(askTag, logins, { clock, random: () => 0.5 });
+    const followed = createFollowedImages(resolveTag, logins, { clock, random: () => 0.5 });
     const image = `${registry.address}/shop/web:main`;
     const signal = new AbortController().signal;
     const follow = () => followed.follow('demo shop', [image], { noted: {}, isInsecure: () => true, signal });
@@ -112,7 +112,7 @@ describe('a registry that speaks TLS', () => {
   const withTls = (answer: http.RequestListener) =>
     portOf(https.createServer({ key: readFileSync(key), cert: readFileSync(cert) }, answer));
   const ask = (port: number, isInsecure: boolean) =>
-    askTag(
+    resolveTag(
       { image: `127.0.0.1:${port}/web`, login: { auth: 'c2tlcDpzZWNyZXQ=' }, isInsecure, now: 0 },
       new AbortController().signal,
     );
@@ -136,7 +136,7 @@ describe('a registry that speaks TLS', () => {
     const certificates = join(folder, 'certs.d');
     const put = (file: string, name: string) => cpSync(file, join(certificates, `127.0.0.1:${port}`, name));
     const ask = () =>
-      askTag(
+      resolveTag(
         { image: `127.0.0.1:${port}/web`, login: null, isInsecure: false, certificates, now: 0 },
         new AbortController().signal,
       );

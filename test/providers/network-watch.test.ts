@@ -1,7 +1,12 @@
 import { describe, expect, it } from 'vitest';
 import { createVirtualClock } from '../../src/base/virtual-clock.ts';
 import type { ClusterName, MachineId } from '../../src/model/ids.ts';
-import { type NetworkFindings, type NetworkQuestion, noFindings, type SwarmNetworks } from '../../src/model/network.ts';
+import {
+  type NetworkFindings,
+  type NetworkProbeRequest,
+  noFindings,
+  type SwarmNetworks,
+} from '../../src/model/network.ts';
 import type { Machine } from '../../src/model/observed.ts';
 import { createNetworkWatch } from '../../src/providers/network-watch.ts';
 import { INGRESS, idOf, someNetworks } from '../support/network/networks.ts';
@@ -15,7 +20,7 @@ function machineOf(name: string): Machine {
   return { ...machine, engine: engine && { ...engine, swarm: 'active', nodeId: idOf(name) } };
 }
 
-type Say = (machine: string, question: NetworkQuestion) => Partial<NetworkFindings> | null;
+type Say = (machine: string, question: NetworkProbeRequest) => Partial<NetworkFindings> | null;
 
 /** A watch over three servers, which answer what `say` says; null: nothing. `tell` changes what the managers say. */
 function aWatch(say: Say = () => ({}), tell = (all: SwarmNetworks): SwarmNetworks | null => all) {

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { FUNCTION_IMAGE } from '../../src/local-aws/services/ec2/images.ts';
-import { HERE } from '../../src/model/commands.ts';
+import { ON_CONTROLLER_HOST } from '../../src/model/commands.ts';
 import { made } from '../support/engine/made.ts';
 import { type RealEngine, startEngine } from '../support/engine/real-engine.ts';
 import {
@@ -73,7 +73,7 @@ describe('skep cloudformation', () => {
     expect(await next.ended, next.log()).toBe(0);
     const [, manager = ''] = /The swarm answers: docker exec (\S+) docker node ls/.exec(next.log()) ?? [];
     const type = await openTerminal(place, engine.dockerHost);
-    expect(await obey(next.log(), HERE.listNodesOf(manager), type)).toMatch(/Ready.*Ready/s);
+    expect(await obey(next.log(), ON_CONTROLLER_HOST.listNodesOf(manager), type)).toMatch(/Ready.*Ready/s);
 
     const changed = join(place.state, 'changed.yaml');
     await writeFile(changed, (await readFile(template, 'utf8')).replace('\nOutputs:', BROKEN));

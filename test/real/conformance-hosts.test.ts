@@ -10,7 +10,7 @@ import { clusterSpecSchema } from '../../src/model/cluster-spec/schema.ts';
 import type { ClusterName } from '../../src/model/ids.ts';
 import { createHostsProvider } from '../../src/providers/hosts/provider.ts';
 import type { ClusterRef, Provider } from '../../src/providers/provider.ts';
-import { textsIn } from '../../src/providers/remote/host-store.ts';
+import { createDirectoryStore } from '../../src/providers/remote/host-store.ts';
 import { recordsConformance } from '../conformance/records-conformance.ts';
 import { eventuallyBy, type Subject } from '../conformance/subject.ts';
 import { IMAGES, NODE_IMAGES, type RealEngine, startEngine } from '../support/engine/real-engine.ts';
@@ -38,7 +38,7 @@ function aSubject(): Subject {
     const provider = createHostsProvider({
       specs: '/',
       owner: owner === 'same' ? 'me' : 'you',
-      notes: textsIn(join(directory, owner)),
+      notes: createDirectoryStore(join(directory, owner)),
       ...{ clock: systemClock, random: systemRandom, failpoint: noFailpoint },
     });
     provider.learn?.(aRef('record'));

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { HERE, SKEP } from '../../src/model/commands.ts';
+import { ON_CONTROLLER_HOST, SKEP } from '../../src/model/commands.ts';
 import { eventually, runningTasks } from '../support/engine/docker-oracle.ts';
 import { SERVICE_IMAGE } from '../support/engine/real-engine.ts';
 import { startSkep } from '../support/kept-cluster/controller-process.ts';
@@ -71,7 +71,7 @@ describe('a file and its real swarm', () => {
     });
     const env = { ...process.env, DOCKER_CONFIG: dockerConfig, DOCKER_HOST: undefined, DOCKER_CONTEXT: undefined };
     await expect.poll(connect.log).toContain('Open until');
-    const typed = await obey(connect.log(), HERE.listNodes(`skep-${c.name}`), (line) =>
+    const typed = await obey(connect.log(), ON_CONTROLLER_HOST.listNodes(`skep-${c.name}`), (line) =>
       exec('sh', ['-c', line], { env }),
     );
     expect(typed.stdout).toContain('Leader');

@@ -7,7 +7,7 @@ import { systemClock } from '../../src/base/clock.ts';
 import { systemRandom } from '../../src/base/random.ts';
 import { openRegion, type Region } from '../../src/local-aws/region.ts';
 import { openStore, type Store } from '../../src/local-aws/store.ts';
-import { askBy } from '../../src/main/ask-region.ts';
+import { cloudFormationCaller } from '../../src/main/ask-region.ts';
 import { engineOfNames } from '../support/aws/region.ts';
 
 /**
@@ -21,7 +21,7 @@ describe('stacks that skep 0.4 made', () => {
   let directory: string;
   let store: Store;
   let region: Region;
-  let ask: ReturnType<typeof askBy>;
+  let ask: ReturnType<typeof cloudFormationCaller>;
 
   beforeEach(() => {
     directory = mkdtempSync(join(tmpdir(), 'skep-region-'));
@@ -48,7 +48,7 @@ describe('stacks that skep 0.4 made', () => {
         throw error;
       },
     });
-    ask = askBy(async (request) => region.app.request('/', request), 'us-east-1');
+    ask = cloudFormationCaller(async (request) => region.app.request('/', request), 'us-east-1');
   });
   afterEach(async () => {
     await region.close();

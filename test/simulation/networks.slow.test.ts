@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { looksOf } from '../../src/simulation/trace.ts';
+import { reconcileEntriesOf } from '../../src/simulation/trace.ts';
 import { runStory } from './search/run-schedule.ts';
 
 const HOSTS = ['m1', 'w1', 'w2'];
@@ -44,7 +44,7 @@ it(`${HOURS} hours of drains, updates and changes of scale go by without an alar
     quietAt: HOURS * HOUR,
   });
   expect(broken).toEqual([]);
-  const looks = looksOf(trace);
+  const looks = reconcileEntriesOf(trace);
   expect(looks.at(-1)?.at).toBeGreaterThan((HOURS - 1) * HOUR);
   expect(looks.filter(({ plan }) => plan.unreached !== undefined)).toEqual([]);
   expect(

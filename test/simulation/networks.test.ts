@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { StatusFile } from '../../src/model/status/status.ts';
-import type { EventKind } from '../../src/simulation/story.ts';
+import type { EventKind } from '../../src/simulation/scenario.ts';
 import type { Trace } from '../../src/simulation/trace.ts';
 import { runStory } from './search/run-schedule.ts';
 

@@ -2,13 +2,13 @@ import { createHash } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
 import { planCluster } from '../../src/controller/plan/plan-cluster.ts';
 import { formatTrace } from '../../src/simulation/format-trace.ts';
-import type { Ran } from '../../src/simulation/run-schedule.ts';
-import type { Decide } from '../../src/simulation/simulation.ts';
+import type { ScenarioResult } from '../../src/simulation/run-schedule.ts';
+import type { PlannerFunction } from '../../src/simulation/simulation.ts';
 import { drawStory } from './search/draw-story.ts';
 import { runSchedule, runStory } from './search/run-schedule.ts';
 import { shrink } from './search/shrink.ts';
 
-const digest = ({ trace }: Ran): string =>
+const digest = ({ trace }: ScenarioResult): string =>
   createHash('sha256').update(JSON.stringify(trace.entries)).update(JSON.stringify(trace.end?.worlds)).digest('hex');
 
 describe('a schedule', () => {
@@ -34,7 +34,7 @@ describe('a schedule', () => {
 
 describe('a planner with a mistake', () => {
   /** Takes the whole pool away at once, tasks or not. */
-  const hasty: Decide = (declared, observed, facts) => {
+  const hasty: PlannerFunction = (declared, observed, facts) => {
     const plan = planCluster(declared, observed, facts);
     const drains = plan.batch.filter((step) => step.kind === 'set-node' && step.availability === 'drain');
     const machines = observed.infrastructure.ok ? observed.infrastructure.value.machines : [];

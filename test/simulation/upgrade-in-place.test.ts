@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import type { EventKind } from '../../src/simulation/story.ts';
+import type { EventKind } from '../../src/simulation/scenario.ts';
 import { runStory } from './search/run-schedule.ts';
 
 const HOSTS = ['m1', 'm2', 'm3', 'w1', 'w2'];

@@ -1,7 +1,7 @@
 import { seededRandom } from '../../src/base/random.ts';
 import type { clusterSpecSchema } from '../../src/model/cluster-spec/schema.ts';
 import type { ClusterName, MachineId } from '../../src/model/ids.ts';
-import { createActs } from '../../src/providers/simulated/acts.ts';
+import { createActs } from '../../src/providers/simulated/actions.ts';
 import type { WorldStore } from '../../src/providers/simulated/world-store.ts';
 
 /** Something that is put right later by whoever did it: ms of virtual time until then. */

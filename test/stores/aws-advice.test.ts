@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, expect, inject, it } from 'vitest';
 import { AWS_CLI } from '../../src/model/commands.ts';
 import type { ClusterName } from '../../src/model/ids.ts';
-import { releaseOf } from '../../src/providers/aws/cloudformation/stack-status.ts';
+import { stackRemediation } from '../../src/providers/aws/cloudformation/stack-status.ts';
 import { type Aws, providerOn, refOf, see, settle, startAws } from '../support/aws/aws-provider.ts';
 import { openAwsTerminal } from '../support/aws/aws-terminal.ts';
 import { releaseWithoutBoundary } from '../support/aws/earlier-stacks.ts';
@@ -81,7 +81,7 @@ it('a pool whose machines keep its stack from being deleted goes', async () => {
   );
   await here(`aws cloudformation delete-stack --stack-name ${stack}`);
   await expect.poll(statusOf).toBe('DELETE_FAILED');
-  const release = releaseOf('DELETE_FAILED', stack);
+  const release = stackRemediation('DELETE_FAILED', stack);
   await obey(release, AWS_CLI.deleteGroup(stack), here);
   await here(`aws ec2 delete-subnet --subnet-id ${subnet}`);
   await obey(release, AWS_CLI.deleteStack(stack), here);

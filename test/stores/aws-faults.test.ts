@@ -7,7 +7,7 @@ import {
 } from '@aws-sdk/client-cloudformation';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import type { ClusterName, MachineId } from '../../src/model/ids.ts';
-import { answerTo, type StackAnswer } from '../../src/providers/aws/cloudformation/stack-status.ts';
+import { actionForStatus, type StackAction } from '../../src/providers/aws/cloudformation/stack-status.ts';
 import type { ClusterRef } from '../../src/providers/provider.ts';
 import { type Aws, providerOn, refOf, type Subject, see, settle, startAws } from '../support/aws/aws-provider.ts';
 import { type AwsProxy, inPages, startAwsProxy, unchanged } from '../support/aws/aws-proxy.ts';
@@ -208,7 +208,7 @@ describe('pages', () => {
 
 describe('a pool’s stack', () => {
   /** What skep asks of CloudFormation about it, besides looking. */
-  const WRITES: Readonly<Record<StackAnswer, readonly string[]>> = {
+  const WRITES: Readonly<Record<StackAction, readonly string[]>> = {
     make: ['CreateChangeSet'],
     change: ['CreateChangeSet'],
     wait: [],
@@ -227,7 +227,7 @@ describe('a pool’s stack', () => {
   it.each(cases)('that is %s (%o) gets what the table says, and nothing else is touched', async (status, more) => {
     ref = refOf('rows' as ClusterName, { aws: more });
     const name = `skep-${ref.cluster}-Pool-web`;
-    const answer = answerTo(status as StackStatus, more === KEEP);
+    const answer = actionForStatus(status as StackStatus, more === KEEP);
     // What changes something is refused: the stack is in no such state.
     proxy.through = async (call, forward) => {
       if (!call.action.startsWith('Describe'))

@@ -6,7 +6,7 @@ import {
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import type { ClusterName, MachineId, NodeId } from '../../src/model/ids.ts';
 import type { Machine } from '../../src/model/observed.ts';
-import { readLook } from '../../src/providers/aws/table/look.ts';
+import { readAgentPoll } from '../../src/providers/aws/table/poll.ts';
 import { type Report, writeReport } from '../../src/providers/aws/table/report.ts';
 import { type Aws, providerOn, refOf, type Subject, see, settle, startAws } from '../support/aws/aws-provider.ts';
 
@@ -71,7 +71,7 @@ describe('an instance that AWS takes away', () => {
   });
 
   it('is let go by the controller where its agent left too many looks unanswered', async () => {
-    const look = await readLook(subject.table, cluster, signal);
+    const look = await readAgentPoll(subject.table, cluster, signal);
     if (!look.ok || !look.value) throw new Error('nobody has looked');
     await says('active', { look: look.value.look });
     await terminateByHand();

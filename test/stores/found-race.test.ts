@@ -9,14 +9,14 @@ import type { Failpoint } from '../../src/base/failpoint.ts';
 import { systemRandom } from '../../src/base/random.ts';
 import type { MachineId } from '../../src/model/ids.ts';
 import type { Machine } from '../../src/model/observed.ts';
-import { DOCKERS_OPTIONS } from '../../src/model/swarm/swarm-view.ts';
-import { createLooks } from '../../src/providers/aws/swarm/looks.ts';
+import { DEFAULT_SWARM_OPTIONS } from '../../src/model/swarm/swarm-view.ts';
+import { createAgentPoller } from '../../src/providers/aws/swarm/agent-poller.ts';
 import { createTableSwarm } from '../../src/providers/aws/swarm/table-swarm.ts';
 import { readFounding } from '../../src/providers/aws/table/founding.ts';
 import { foundingKey } from '../../src/providers/aws/table/keys.ts';
 import type { Table } from '../../src/providers/aws/table/table.ts';
 import type { ClusterRef, Provider } from '../../src/providers/provider.ts';
-import { createActs } from '../../src/providers/simulated/acts.ts';
+import { createActs } from '../../src/providers/simulated/actions.ts';
 import { createSimulatedProvider } from '../../src/providers/simulated/provider.ts';
 import { createWorldStore, type WorldStore } from '../../src/providers/simulated/world-store.ts';
 import { must, signal } from '../conformance/subject.ts';
@@ -43,7 +43,7 @@ const ROUNDS = Number(process.env.SKEP_TEST_FOUNDING_ROUNDS ?? PLACES.length);
 const HAS_LOSER = ['leave-lost:before', 'none'];
 const TURN: AgentTimes = { turnMs: 150, restMs: 150, awakeMs: 0, patienceMs: 1_000, graceMs: 500, watchMs: 1_000 };
 const WAITS = { pollMs: 50, lookMs: 5_000, beginMs: 1_500, doMs: 1_000 };
-const OPTIONS = { ...DOCKERS_OPTIONS, addressPools: ['10.201.0.0/16'], subnetSize: 24, dataPathPort: 4789 };
+const OPTIONS = { ...DEFAULT_SWARM_OPTIONS, addressPools: ['10.201.0.0/16'], subnetSize: 24, dataPathPort: 4789 };
 
 class Killed extends Error {}
 
@@ -159,7 +159,7 @@ async function startRace(made: TestTable, name: string, place: string, isGone: b
     async controller(term: number): Promise<void> {
       const table = made.open();
       const options = { table, arnOf, clock: systemClock, random: systemRandom, times: WAITS };
-      const swarm: Provider['swarm'] = createTableSwarm(options, createLooks(options));
+      const swarm: Provider['swarm'] = createTableSwarm(options, createAgentPoller(options));
       const at = { ...ref, term };
       const founded = async (): Promise<boolean> => must(await readFounding(table, ref.cluster, signal))?.swarm != null;
       const end = Date.now() + FOUND_MS;
@@ -176,7 +176,7 @@ async function startRace(made: TestTable, name: string, place: string, isGone: b
     async allIn(): Promise<void> {
       const at = { ...ref, term: 2 };
       const options = { table: made.table, arnOf, clock: systemClock, random: systemRandom, times: WAITS };
-      const swarm = createTableSwarm(options, createLooks(options));
+      const swarm = createTableSwarm(options, createAgentPoller(options));
       for (const end = Date.now() + FOUND_MS; ; ) {
         const there = await machines();
         const inside = worlds

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { ClusterName, MachineId, SwarmId } from '../../src/model/ids.ts';
-import { appoint, type Founding, publish, readFounding } from '../../src/providers/aws/table/founding.ts';
-import { readJoining, writeJoining } from '../../src/providers/aws/table/join.ts';
+import { appointFounder, type Founding, publish, readFounding } from '../../src/providers/aws/table/founding.ts';
+import { readJoinInfo, writeJoinInfo } from '../../src/providers/aws/table/join.ts';
 import { kindOf, must, signal } from '../conformance/subject.ts';
 import { aFounding } from '../providers/aws/items.ts';
 import { makeTable, STORES, type TestTable } from './tables.ts';
@@ -31,7 +31,7 @@ describe.each(STORES)('founding on %s', (store) => {
         const mine: Founding = { ...(appointments[i % 2] as Omit<Founding, 'swarm'>), swarm: null };
         return kindOf(await publish(i < 10 ? made.table : other, name, mine, swarmOf(i), signal));
       });
-      const appointed = appointments.map((one) => appoint(other, name, one, null, signal));
+      const appointed = appointments.map((one) => appointFounder(other, name, one, null, signal));
       await Promise.all(appointed);
       const kinds = await Promise.all(founders);
       const last = await stored(name);
@@ -43,17 +43,17 @@ describe.each(STORES)('founding on %s', (store) => {
         expect(kinds.filter((kind) => kind === 'ok')).toHaveLength(1);
       }
       const { swarm } = await stored(name);
-      expect(kindOf(await appoint(other, name, anAppointment('c', 9), null, signal))).toBe('conflict');
+      expect(kindOf(await appointFounder(other, name, anAppointment('c', 9), null, signal))).toBe('conflict');
       expect(await stored(name)).toMatchObject({ swarm });
     }
   });
 
   it('takes no publication by one who was replaced, and none of an older term', async () => {
     const name = cluster('replaced');
-    must(await appoint(made.table, name, anAppointment('a', 4), null, signal));
+    must(await appointFounder(made.table, name, anAppointment('a', 4), null, signal));
     const first = await stored(name);
-    expect(kindOf(await appoint(made.table, name, anAppointment('old', 3), null, signal))).toBe('conflict');
-    must(await appoint(made.table, name, anAppointment('b', 4), null, signal));
+    expect(kindOf(await appointFounder(made.table, name, anAppointment('old', 3), null, signal))).toBe('conflict');
+    must(await appointFounder(made.table, name, anAppointment('b', 4), null, signal));
     expect(kindOf(await publish(made.table, name, first, swarmOf(1), signal))).toBe('conflict');
     must(await publish(made.table, name, await stored(name), swarmOf(2), signal));
     expect(await stored(name)).toMatchObject({ nonce: 'b', swarm: swarmOf(2) });
@@ -61,25 +61,25 @@ describe.each(STORES)('founding on %s', (store) => {
 
   it('founds a second swarm only over the very one that a person gave up', async () => {
     const name = cluster('lost');
-    must(await appoint(made.table, name, anAppointment('a', 4), null, signal));
+    must(await appointFounder(made.table, name, anAppointment('a', 4), null, signal));
     must(await publish(made.table, name, await stored(name), swarmOf(1), signal));
-    expect(kindOf(await appoint(made.table, name, anAppointment('b', 5), swarmOf(7), signal))).toBe('conflict');
-    expect(kindOf(await appoint(made.table, name, anAppointment('b', 3), swarmOf(1), signal))).toBe('conflict');
-    must(await appoint(made.table, name, anAppointment('b', 5), swarmOf(1), signal));
+    expect(kindOf(await appointFounder(made.table, name, anAppointment('b', 5), swarmOf(7), signal))).toBe('conflict');
+    expect(kindOf(await appointFounder(made.table, name, anAppointment('b', 3), swarmOf(1), signal))).toBe('conflict');
+    must(await appointFounder(made.table, name, anAppointment('b', 5), swarmOf(1), signal));
     expect(await stored(name)).toMatchObject({ nonce: 'b', swarm: null });
   });
 
   it('keeps how to join each swarm apart, and renews it only over what was seen', async () => {
     const name = cluster('join');
     const first = { addresses: ['10.0.0.1:2377'], workerToken: 'one' };
-    must(await writeJoining(made.table, name, swarmOf(1), null, first, signal));
-    must(await writeJoining(made.table, name, swarmOf(2), null, { ...first, workerToken: 'two' }, signal));
-    const seen = must(await readJoining(made.table, name, swarmOf(1), signal));
+    must(await writeJoinInfo(made.table, name, swarmOf(1), null, first, signal));
+    must(await writeJoinInfo(made.table, name, swarmOf(2), null, { ...first, workerToken: 'two' }, signal));
+    const seen = must(await readJoinInfo(made.table, name, swarmOf(1), signal));
     const renewed = { addresses: ['10.0.0.2:2377'], workerToken: 'rotated' };
-    must(await writeJoining(made.table, name, swarmOf(1), seen, renewed, signal));
-    expect(kindOf(await writeJoining(made.table, name, swarmOf(1), seen, first, signal))).toBe('conflict');
-    expect(kindOf(await writeJoining(made.table, name, swarmOf(1), null, first, signal))).toBe('conflict');
-    expect(must(await readJoining(made.table, name, swarmOf(1), signal))).toEqual({ ...renewed, revision: 2 });
-    expect(must(await readJoining(made.table, name, swarmOf(2), signal))).toMatchObject({ workerToken: 'two' });
+    must(await writeJoinInfo(made.table, name, swarmOf(1), seen, renewed, signal));
+    expect(kindOf(await writeJoinInfo(made.table, name, swarmOf(1), seen, first, signal))).toBe('conflict');
+    expect(kindOf(await writeJoinInfo(made.table, name, swarmOf(1), null, first, signal))).toBe('conflict');
+    expect(must(await readJoinInfo(made.table, name, swarmOf(1), signal))).toEqual({ ...renewed, revision: 2 });
+    expect(must(await readJoinInfo(made.table, name, swarmOf(2), signal))).toMatchObject({ workerToken: 'two' });
   });
 });

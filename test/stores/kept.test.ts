@@ -3,13 +3,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { EventSink } from '../../src/base/events.ts';
-import { createInbox, isWaiting, leaveIntent } from '../../src/controller/store/inbox.ts';
+import { createInbox, enqueueIntent, isWaiting } from '../../src/controller/store/inbox.ts';
 import { createSharedStatuses } from '../../src/main/shared-statuses.ts';
 import { createTableDisk } from '../../src/main/table-disk.ts';
 import type { ClusterName } from '../../src/model/ids.ts';
 import type { Intent } from '../../src/model/record.ts';
 import { createTableFiles, type TableFiles } from '../../src/providers/aws/table/files.ts';
-import { latestTold, tell } from '../../src/providers/aws/table/history.ts';
+import { readLatestEvents, writeHistoryEvent } from '../../src/providers/aws/table/history.ts';
 import { aStatus } from '../controller/store/a-status.ts';
 import { createFakeClock } from '../support/fake-clock.ts';
 import { removeFolder } from '../support/remove-folder.ts';
@@ -123,8 +123,8 @@ describe.each(STORES)('what a controller keeps on %s', (store) => {
       until: null,
     });
     expect(await inbox.list()).toEqual([]);
-    await leaveIntent('/', { cluster: DEMO, intent: intent('second', 2) }, disk);
-    await leaveIntent('/', { cluster: DEMO, intent: intent('first', 1) }, disk);
+    await enqueueIntent('/', { cluster: DEMO, intent: intent('second', 2) }, disk);
+    await enqueueIntent('/', { cluster: DEMO, intent: intent('first', 1) }, disk);
     await disk.write('/intents/bad.json', '{"id": "ba');
     expect((await inbox.list()).map((pending) => pending.intent.id)).toEqual(['first', 'second']);
     expect(await disk.readdir('/intents/unreadable')).toEqual(['bad.json']);
@@ -143,16 +143,21 @@ describe.each(STORES)('what a controller keeps on %s', (store) => {
       text: `at ${at}`,
     });
     for (let i = 0; i < 6; i++) {
-      await tell(made.table, 'me', event(NOW + i, i % 2 ? 'demo' : null, i < 4 ? 'info' : 'warn'), `u${i}`);
+      await writeHistoryEvent(
+        made.table,
+        'me',
+        event(NOW + i, i % 2 ? 'demo' : null, i < 4 ? 'info' : 'warn'),
+        `u${i}`,
+      );
     }
-    await tell(made.table, 'other', event(NOW, 'demo', 'info'), 'u');
+    await writeHistoryEvent(made.table, 'other', event(NOW, 'demo', 'info'), 'u');
     const told = async (cluster: string | null, levels: readonly string[], limit: number) =>
-      (await latestTold(made.table, 'me', { cluster, levels, limit })).map(({ at }) => at - NOW);
+      (await readLatestEvents(made.table, 'me', { cluster, levels, limit })).map(({ at }) => at - NOW);
     expect(await told(null, ['info', 'warn'], 100)).toEqual([0, 1, 2, 3, 4, 5]);
     expect(await told(null, ['info', 'warn'], 2)).toEqual([4, 5]);
     expect(await told('demo', ['info', 'warn'], 2)).toEqual([3, 5]);
     expect(await told(null, ['warn'], 100)).toEqual([4, 5]);
-    expect((await latestTold(made.table, 'me', { cluster: null, levels: ['info'], limit: 1 }))[0]).toEqual(
+    expect((await readLatestEvents(made.table, 'me', { cluster: null, levels: ['info'], limit: 1 }))[0]).toEqual(
       event(NOW + 3, 'demo', 'info'),
     );
     const [item] = await made.table.list('history/me', '', new AbortController().signal);

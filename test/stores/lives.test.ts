@@ -1,11 +1,11 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { ClusterName, MachineId, SwarmId } from '../../src/model/ids.ts';
-import { appoint, readFounding } from '../../src/providers/aws/table/founding.ts';
-import { writeJoining } from '../../src/providers/aws/table/join.ts';
+import { appointFounder, readFounding } from '../../src/providers/aws/table/founding.ts';
+import { writeJoinInfo } from '../../src/providers/aws/table/join.ts';
 import { RECORDS } from '../../src/providers/aws/table/keys.ts';
-import { clearRemains, readRemains } from '../../src/providers/aws/table/remains.ts';
+import { deleteLeftoverItems, listLeftoverItems } from '../../src/providers/aws/table/leftovers.ts';
 import type { Table } from '../../src/providers/aws/table/table.ts';
-import { ring } from '../../src/providers/aws/table/wakeup.ts';
+import { wakeController } from '../../src/providers/aws/table/wakeup.ts';
 import { kindOf, must, signal } from '../conformance/subject.ts';
 import { aFounding } from '../providers/aws/items.ts';
 import { expectWhole, keepFor, namesOf, recordOf } from '../support/planner/healing.ts';
@@ -103,10 +103,10 @@ describe.each(STORES_OF_LIVES)('a cluster kept through agents and a table on %s'
       keeper.declare({ managers: 1, workers: { web: 1 } });
       await keeper.keep();
       const joining = { addresses: [], workerToken: 'of the loser of a founding' };
-      must(await writeJoining(own.table, DEMO, 'another' as SwarmId, null, joining, signal));
-      must(await ring(own.table, DEMO, 'ding', signal));
+      must(await writeJoinInfo(own.table, DEMO, 'another' as SwarmId, null, joining, signal));
+      must(await wakeController(own.table, DEMO, 'ding', signal));
       await own.table.write({ pk: 'history/me', sk: 'then' }, { columns: {}, body: '' }, null, signal);
-      must(await ring(own.table, 'demo-b' as ClusterName, 'ding', signal));
+      must(await wakeController(own.table, 'demo-b' as ClusterName, 'ding', signal));
       const kinds = new Set((await own.keys()).map((key) => key.split(/[/ ]/)[0]));
       expect([...kinds].sort()).toEqual(['ask', 'bell', 'founding', 'history', 'join', 'node', 'order', 'view']);
 
@@ -132,11 +132,11 @@ describe.each(STORES_OF_LIVES)('a cluster kept through agents and a table on %s'
 
   it('is not cleared by an earlier controller once it was made anew', async () => {
     const again = 'again' as ClusterName;
-    must(await appoint(made.table, again, { ...aFounding, term: 5 }, null, signal));
+    must(await appointFounder(made.table, again, { ...aFounding, term: 5 }, null, signal));
     const options = { table: made.table, arnOf: (_: string, machine: MachineId) => `arn/${machine}` };
-    expect(kindOf(await clearRemains(options, { cluster: again, term: 4 }, signal))).toBe('conflict');
-    expect(must(await readRemains(options, again, signal))).toHaveLength(1);
-    must(await clearRemains(options, { cluster: again, term: 5 }, signal));
-    expect(must(await readRemains(options, again, signal))).toEqual([]);
+    expect(kindOf(await deleteLeftoverItems(options, { cluster: again, term: 4 }, signal))).toBe('conflict');
+    expect(must(await listLeftoverItems(options, again, signal))).toHaveLength(1);
+    must(await deleteLeftoverItems(options, { cluster: again, term: 5 }, signal));
+    expect(must(await listLeftoverItems(options, again, signal))).toEqual([]);
   });
 });

@@ -1,18 +1,18 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { readNodeInbox } from '../../src/agent/inbox.ts';
 import type { ClusterName } from '../../src/model/ids.ts';
-import type { Act } from '../../src/providers/aws/table/act.ts';
-import { beginLook, readLook } from '../../src/providers/aws/table/look.ts';
+import type { SwarmOperation } from '../../src/providers/aws/table/act.ts';
 import {
-  type Answer,
-  claim,
-  giveUp,
+  abandonOrder,
+  claimOrder,
+  completeOrder,
   type Order,
-  place,
+  type OrderResult,
+  placeOrder,
   readOrder,
-  settle,
 } from '../../src/providers/aws/table/order.ts';
-import { ask } from '../../src/providers/aws/table/request.ts';
+import { readAgentPoll, startAgentPoll } from '../../src/providers/aws/table/poll.ts';
+import { writeNodeRequest } from '../../src/providers/aws/table/request.ts';
 import { kindOf, must, signal } from '../conformance/subject.ts';
 import { anOrder, aRequest, MACHINE } from '../providers/aws/items.ts';
 import { makeTable, STORES, type TestTable } from './tables.ts';
@@ -24,14 +24,14 @@ describe.each(STORES)('orders on %s', (store) => {
   });
   afterAll(() => made.close());
 
-  const act = anOrder.act as Act;
+  const act = anOrder.act as SwarmOperation;
   const order = (id: string, term = 4) => ({ id, term, act, limitMs: 30_000 });
   const stored = async (name: ClusterName) => must(await readOrder(made.table, name, signal)) as Order;
-  const done: Answer = anOrder.answer as Answer;
+  const done: OrderResult = anOrder.answer as OrderResult;
 
   async function placed(name: string): Promise<{ cluster: ClusterName; order: Order }> {
     const cluster = name as ClusterName;
-    must(await place(made.table, cluster, null, order('o1'), signal));
+    must(await placeOrder(made.table, cluster, null, order('o1'), signal));
     return { cluster, order: await stored(cluster) };
   }
 
@@ -41,62 +41,66 @@ describe.each(STORES)('orders on %s', (store) => {
       const other = made.open();
       const claims = Array.from({ length: 20 }, (_, i) => `agent-${i}`);
       const kinds = await Promise.all(
-        claims.map(async (by, i) => kindOf(await claim(i % 2 ? other : made.table, cluster, open, by, signal))),
+        claims.map(async (by, i) => kindOf(await claimOrder(i % 2 ? other : made.table, cluster, open, by, signal))),
       );
       expect(kinds.filter((kind) => kind === 'ok')).toHaveLength(1);
       const mine = await stored(cluster);
       expect(mine).toMatchObject({ state: 'claimed', claim: claims[kinds.indexOf('ok')] });
-      expect(kindOf(await settle(other, cluster, { ...mine, claim: 'agent-x' }, done, signal))).toBe('conflict');
-      must(await settle(other, cluster, mine, done, signal));
+      expect(kindOf(await completeOrder(other, cluster, { ...mine, claim: 'agent-x' }, done, signal))).toBe('conflict');
+      must(await completeOrder(other, cluster, mine, done, signal));
       expect(await stored(cluster)).toEqual({ ...mine, state: 'done', answer: done });
     }
   });
 
   it('are one at a time, and follow only what was seen', async () => {
     const { cluster, order: open } = await placed('one');
-    expect(kindOf(await place(made.table, cluster, null, order('o2'), signal))).toBe('conflict');
-    await expect(async () => place(made.table, cluster, open, order('o2'), signal)).rejects.toThrow('o1 is open');
-    must(await claim(made.table, cluster, open, 'c', signal));
-    must(await settle(made.table, cluster, await stored(cluster), done, signal));
+    expect(kindOf(await placeOrder(made.table, cluster, null, order('o2'), signal))).toBe('conflict');
+    await expect(async () => placeOrder(made.table, cluster, open, order('o2'), signal)).rejects.toThrow('o1 is open');
+    must(await claimOrder(made.table, cluster, open, 'c', signal));
+    must(await completeOrder(made.table, cluster, await stored(cluster), done, signal));
     const over = await stored(cluster);
-    expect(kindOf(await place(made.table, cluster, over, order('old', 3), signal))).toBe('conflict');
-    must(await place(made.table, cluster, over, order('o2', 5), signal));
-    expect(kindOf(await place(made.table, cluster, over, order('o3', 6), signal))).toBe('conflict');
+    expect(kindOf(await placeOrder(made.table, cluster, over, order('old', 3), signal))).toBe('conflict');
+    must(await placeOrder(made.table, cluster, over, order('o2', 5), signal));
+    expect(kindOf(await placeOrder(made.table, cluster, over, order('o3', 6), signal))).toBe('conflict');
     expect(await stored(cluster)).toMatchObject({ id: 'o2', term: 5, state: 'open', claim: null, answer: null });
   });
 
   it('that were given up are not begun, and not answered late', async () => {
     const open = await placed('given-up');
-    expect(kindOf(await giveUp(made.table, open.cluster, open.order, 3, signal))).toBe('conflict');
-    must(await giveUp(made.table, open.cluster, open.order, 5, signal));
-    expect(kindOf(await claim(made.table, open.cluster, open.order, 'late', signal))).toBe('conflict');
+    expect(kindOf(await abandonOrder(made.table, open.cluster, open.order, 3, signal))).toBe('conflict');
+    must(await abandonOrder(made.table, open.cluster, open.order, 5, signal));
+    expect(kindOf(await claimOrder(made.table, open.cluster, open.order, 'late', signal))).toBe('conflict');
 
     const taken = await placed('given-up-late');
-    must(await claim(made.table, taken.cluster, taken.order, 'c', signal));
-    expect(kindOf(await giveUp(made.table, taken.cluster, taken.order, 5, signal))).toBe('conflict');
+    must(await claimOrder(made.table, taken.cluster, taken.order, 'c', signal));
+    expect(kindOf(await abandonOrder(made.table, taken.cluster, taken.order, 5, signal))).toBe('conflict');
     const claimed = await stored(taken.cluster);
-    must(await giveUp(made.table, taken.cluster, claimed, 5, signal));
-    expect(kindOf(await settle(made.table, taken.cluster, claimed, done, signal))).toBe('conflict');
-    must(await place(made.table, taken.cluster, await stored(taken.cluster), order('o2', 5), signal));
-    expect(kindOf(await settle(made.table, taken.cluster, claimed, done, signal))).toBe('conflict');
+    must(await abandonOrder(made.table, taken.cluster, claimed, 5, signal));
+    expect(kindOf(await completeOrder(made.table, taken.cluster, claimed, done, signal))).toBe('conflict');
+    must(await placeOrder(made.table, taken.cluster, await stored(taken.cluster), order('o2', 5), signal));
+    expect(kindOf(await completeOrder(made.table, taken.cluster, claimed, done, signal))).toBe('conflict');
   });
 
   it('are refused from an older term; so are looks and requests to a node', async () => {
     const cluster = 'terms' as ClusterName;
-    expect(must(await beginLook(made.table, cluster, 4, signal))).toEqual({ look: 1, term: 4 });
-    expect(kindOf(await beginLook(made.table, cluster, 3, signal))).toBe('conflict');
-    expect(must(await beginLook(made.table, cluster, 6, signal))).toEqual({ look: 2, term: 6 });
-    expect(must(await readLook(made.table, cluster, signal))).toEqual({ look: 2, term: 6 });
+    expect(must(await startAgentPoll(made.table, cluster, 4, signal))).toEqual({ look: 1, term: 4 });
+    expect(kindOf(await startAgentPoll(made.table, cluster, 3, signal))).toBe('conflict');
+    expect(must(await startAgentPoll(made.table, cluster, 6, signal))).toEqual({ look: 2, term: 6 });
+    expect(must(await readAgentPoll(made.table, cluster, signal))).toEqual({ look: 2, term: 6 });
 
-    const begun = await Promise.all(Array.from({ length: 10 }, () => beginLook(made.table, cluster, 6, signal)));
+    const begun = await Promise.all(Array.from({ length: 10 }, () => startAgentPoll(made.table, cluster, 6, signal)));
     const looks = begun.flatMap((answered) => (answered.ok ? [answered.value.look] : []));
     expect(looks.length).toBeGreaterThan(0);
     expect(new Set(looks).size).toBe(looks.length);
 
     const request = { ...aRequest, verb: 'join' as const };
-    must(await ask(made.table, cluster, MACHINE, request, signal));
-    expect(kindOf(await ask(made.table, cluster, MACHINE, { ...request, id: 'r0', term: 3 }, signal))).toBe('conflict');
-    must(await ask(made.table, cluster, MACHINE, { ...request, id: 'r2', verb: 'leave', term: 4 }, signal));
+    must(await writeNodeRequest(made.table, cluster, MACHINE, request, signal));
+    expect(
+      kindOf(await writeNodeRequest(made.table, cluster, MACHINE, { ...request, id: 'r0', term: 3 }, signal)),
+    ).toBe('conflict');
+    must(
+      await writeNodeRequest(made.table, cluster, MACHINE, { ...request, id: 'r2', verb: 'leave', term: 4 }, signal),
+    );
     expect(must(await readNodeInbox(made.table, cluster, MACHINE, signal)).request).toMatchObject({
       id: 'r2',
       verb: 'leave',

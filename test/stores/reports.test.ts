@@ -6,7 +6,7 @@ import type { SwarmView } from '../../src/model/swarm/swarm-view.ts';
 import { reportKey } from '../../src/providers/aws/table/keys.ts';
 import { readReports, writeReport } from '../../src/providers/aws/table/report.ts';
 import { readHead, readView, type ViewHead, writeView } from '../../src/providers/aws/table/view.ts';
-import { ring } from '../../src/providers/aws/table/wakeup.ts';
+import { wakeController } from '../../src/providers/aws/table/wakeup.ts';
 import { kindOf, must, signal } from '../conformance/subject.ts';
 import { aReport, MACHINE } from '../providers/aws/items.ts';
 import { aMember, aSwarm } from '../support/planner/builders.ts';
@@ -45,7 +45,7 @@ describe.each(STORES)('reports on %s', (store) => {
 
   it('ring', async () => {
     const cluster = 'wakeup' as ClusterName;
-    for (const text of ['one', 'two']) must(await ring(made.table, cluster, text, signal));
+    for (const text of ['one', 'two']) must(await wakeController(made.table, cluster, text, signal));
     expect(must(await readSwarmInbox(made.table, cluster, signal)).wakeup).toEqual({ ring: 'two' });
   });
 

@@ -14,12 +14,12 @@ import {
   type DesiredStack,
   differencesFrom,
 } from '../../src/providers/aws/cloudformation/desired-stack.ts';
-import { describeFailed, lastFailure, stoppedBy } from '../../src/providers/aws/cloudformation/failure.ts';
+import { blockingFailure, describeFailed, lastFailure } from '../../src/providers/aws/cloudformation/failure.ts';
 import { findHeld } from '../../src/providers/aws/cloudformation/held.ts';
 import { protectStack, removeStack } from '../../src/providers/aws/cloudformation/remove.ts';
-import { answerTo, releaseOf } from '../../src/providers/aws/cloudformation/stack-status.ts';
+import { actionForStatus, stackRemediation } from '../../src/providers/aws/cloudformation/stack-status.ts';
 import { listStacks, type Stack } from '../../src/providers/aws/cloudformation/stacks.ts';
-import { viewGoing } from '../../src/providers/aws/stacks/view.ts';
+import { viewDeletingStacks } from '../../src/providers/aws/stacks/view.ts';
 import { openAwsTerminal } from '../support/aws/aws-terminal.ts';
 import { obey } from '../support/obey.ts';
 
@@ -102,7 +102,7 @@ const there = async (): Promise<Stack | null> => (await listStacks(client, signa
 async function settled(): Promise<Stack | null> {
   for (let i = 0; i < 200; i++) {
     const stack = await there();
-    if (!stack || answerTo(stack.status) !== 'wait') return stack;
+    if (!stack || actionForStatus(stack.status) !== 'wait') return stack;
     await systemClock.sleep(50);
   }
   throw new Error('it does not settle');
@@ -212,14 +212,14 @@ describe('a stack', () => {
   it('takes nothing else while CloudFormation works on it', async () => {
     expect(await change(3)).toEqual({ ok: true });
     const busy = (await there()) as Stack;
-    expect([busy.status, answerTo(busy.status)]).toEqual(['CREATE_IN_PROGRESS', 'wait']);
+    expect([busy.status, actionForStatus(busy.status)]).toEqual(['CREATE_IN_PROGRESS', 'wait']);
     await settled();
   });
 
   it('that could not be made says what failed first, is removed, and its name is free again', async () => {
     expect(await change(3)).toEqual({ ok: true });
     const failed = (await settled()) as Stack;
-    expect([failed.status, answerTo(failed.status)]).toEqual(['ROLLBACK_COMPLETE', 'recreate']);
+    expect([failed.status, actionForStatus(failed.status)]).toEqual(['ROLLBACK_COMPLETE', 'recreate']);
     const failure = await lastFailure(client, failed.id, signal);
     expect(failure?.cause).toMatch(/^Signal \(AWS::CloudFormation::WaitCondition\): /);
     expect(failure?.token).toContain(changeName(desired(3), null));
@@ -231,9 +231,11 @@ describe('a stack', () => {
   it('that could not be made stays to be looked at where that is wanted, and goes when it was', async () => {
     expect(await change(3, { keepsFailure: true })).toEqual({ ok: true });
     const failed = (await settled()) as Stack;
-    expect([failed.status, answerTo(failed.status, true)]).toEqual(['CREATE_FAILED', 'person']);
-    expect(describeFailed(failed, await stoppedBy(client, failed, signal))).toMatch(/^it is CREATE_FAILED: Signal \(/);
-    await obey(releaseOf(failed.status, name), AWS_CLI.deleteStack(name), type);
+    expect([failed.status, actionForStatus(failed.status, true)]).toEqual(['CREATE_FAILED', 'person']);
+    expect(describeFailed(failed, await blockingFailure(client, failed, signal))).toMatch(
+      /^it is CREATE_FAILED: Signal \(/,
+    );
+    await obey(stackRemediation(failed.status, name), AWS_CLI.deleteStack(name), type);
     expect(await settled()).toBeNull();
     expect((await make(1)).status).toBe('CREATE_COMPLETE');
   });
@@ -242,9 +244,11 @@ describe('a stack', () => {
     const made = await make(1);
     expect(await change(3, { keepsFailure: true })).toEqual({ ok: true });
     const failed = (await settled()) as Stack;
-    expect([failed.status, answerTo(failed.status, true)]).toEqual(['UPDATE_FAILED', 'person']);
-    expect(describeFailed(failed, await stoppedBy(client, failed, signal))).toMatch(/^it is UPDATE_FAILED: Signal \(/);
-    await obey(releaseOf(failed.status, name), AWS_CLI.rollBackStack(name), type);
+    expect([failed.status, actionForStatus(failed.status, true)]).toEqual(['UPDATE_FAILED', 'person']);
+    expect(describeFailed(failed, await blockingFailure(client, failed, signal))).toMatch(
+      /^it is UPDATE_FAILED: Signal \(/,
+    );
+    await obey(stackRemediation(failed.status, name), AWS_CLI.rollBackStack(name), type);
     const back = (await settled()) as Stack;
     expect(back).toMatchObject({ status: 'UPDATE_ROLLBACK_COMPLETE', parameters: made.parameters });
     // What is tried again is known as what failed.
@@ -257,7 +261,7 @@ describe('a stack', () => {
     const made = await make(1);
     expect(await change(3)).toEqual({ ok: true });
     const failed = (await settled()) as Stack;
-    expect([failed.status, answerTo(failed.status)]).toEqual(['UPDATE_ROLLBACK_COMPLETE', 'change']);
+    expect([failed.status, actionForStatus(failed.status)]).toEqual(['UPDATE_ROLLBACK_COMPLETE', 'change']);
     expect(failed.parameters).toEqual(made.parameters);
     const failure = await lastFailure(client, failed.id, signal);
     expect(failure?.cause).toMatch(/^Signal /);
@@ -276,10 +280,10 @@ describe('a stack', () => {
     const other = { TableName: made.outputs.Table, BillingMode: 'PAY_PER_REQUEST' };
     await ask('dynamodb', JSON.stringify(other), 'UpdateTable');
     const failed = (await settled()) as Stack;
-    expect([failed.status, answerTo(failed.status)]).toEqual(['UPDATE_ROLLBACK_FAILED', 'person']);
-    const failure = await stoppedBy(client, failed, signal);
+    expect([failed.status, actionForStatus(failed.status)]).toEqual(['UPDATE_ROLLBACK_FAILED', 'person']);
+    const failure = await blockingFailure(client, failed, signal);
     expect(describeFailed(failed, failure)).toMatch(/^it is UPDATE_ROLLBACK_FAILED: Table \(/);
-    const release = releaseOf(failed.status, name, failure?.resource);
+    const release = stackRemediation(failed.status, name, failure?.resource);
     await obey(release, AWS_CLI.continueRollback(name, 'Table'), type);
     const back = { status: 'UPDATE_ROLLBACK_COMPLETE', parameters: made.parameters };
     await vi.waitFor(async () => expect(await there()).toMatchObject(back), { timeout: 30_000 });
@@ -291,7 +295,7 @@ describe('a stack', () => {
     expect(await change(4)).toEqual({ ok: true });
     const SubnetId = await occupy(await lateVpc(), '10.1.0.0/24');
     const failed = (await settled()) as Stack;
-    expect([failed.status, answerTo(failed.status)]).toEqual(['ROLLBACK_FAILED', 'recreate']);
+    expect([failed.status, actionForStatus(failed.status)]).toEqual(['ROLLBACK_FAILED', 'recreate']);
     await ec2({ Action: 'DeleteSubnet', SubnetId });
     expect(await removeStack(client, failed, signal)).toEqual({ ok: true });
     expect(await settled()).toBeNull();
@@ -322,9 +326,9 @@ describe('a stack', () => {
     expect(SubnetId).not.toBe('');
     expect(await removeStack(client, made, signal)).toEqual({ ok: true });
     const failed = (await settled()) as Stack;
-    expect([failed.status, answerTo(failed.status)]).toEqual(['DELETE_FAILED', 'person']);
+    expect([failed.status, actionForStatus(failed.status)]).toEqual(['DELETE_FAILED', 'person']);
     expect((await lastFailure(client, failed.id, signal))?.cause).toContain('Vpc');
-    const { stuck } = await viewGoing(client, [{ stack: failed, desired: null }], signal);
+    const { stuck } = await viewDeletingStacks(client, [{ stack: failed, desired: null }], signal);
     await obey(stuck?.release ?? '', AWS_CLI.deleteStack(name, 'Vpc'), type);
     expect(await settled()).toBeNull();
     expect(await ec2({ Action: 'DeleteSubnet', SubnetId })).toContain('true');
@@ -336,7 +340,7 @@ describe('a stack', () => {
     const planned = { StackName: name, ChangeSetName, ChangeSetType: 'CREATE', TemplateBody: TEMPLATE } as const;
     await client.send(new CreateChangeSetCommand({ ...planned, Parameters }));
     const stack = (await settled()) as Stack;
-    expect([stack.status, answerTo(stack.status)]).toEqual(['REVIEW_IN_PROGRESS', 'make']);
+    expect([stack.status, actionForStatus(stack.status)]).toEqual(['REVIEW_IN_PROGRESS', 'make']);
     expect((await make(1)).parameters).toEqual({ Seconds: '1', Grace: 'yes' });
   });
 });

@@ -3,7 +3,7 @@ import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { systemClock } from '../../src/base/clock.ts';
 import { ok } from '../../src/base/result.ts';
 import type { ClusterName } from '../../src/model/ids.ts';
-import { followViews } from '../../src/providers/aws/swarm/hints.ts';
+import { watchViews } from '../../src/providers/aws/swarm/hints.ts';
 import { writeView } from '../../src/providers/aws/table/view.ts';
 import { must, signal } from '../conformance/subject.ts';
 import { MACHINE } from '../providers/aws/items.ts';
@@ -56,7 +56,7 @@ describe.each(STORES)('a sweep over clusters that are as they were, on %s', (sto
     };
     const onHint = vi.fn();
     const clock = { ...systemClock, sleep };
-    await followViews({ table, clock }, async () => names.slice(0, clusters), onHint, stop.signal);
+    await watchViews({ table, clock }, async () => names.slice(0, clusters), onHint, stop.signal);
     expect(onHint).not.toHaveBeenCalled();
     return requests;
   }

@@ -4,12 +4,12 @@ import type { ClusterName, MachineId, NodeId } from '../../model/ids.ts';
 import type { EngineView } from '../../model/observed.ts';
 import type { Problem } from '../../model/problem.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
-import { isChanging, mayDemote, raftOf } from '../../model/swarm/quorum.ts';
+import { isManagerChangeInProgress, mayDemote, raftOf } from '../../model/swarm/quorum.ts';
 import type { SwarmView } from '../../model/swarm/swarm-view.ts';
-import type { Act } from '../../providers/aws/table/act.ts';
+import type { SwarmOperation } from '../../providers/aws/table/act.ts';
 import { readFounding } from '../../providers/aws/table/founding.ts';
-import { readLook } from '../../providers/aws/table/look.ts';
-import { type Order, place, readOrder } from '../../providers/aws/table/order.ts';
+import { type Order, placeOrder, readOrder } from '../../providers/aws/table/order.ts';
+import { readAgentPoll } from '../../providers/aws/table/poll.ts';
 import type { Table } from '../../providers/aws/table/table.ts';
 
 /**
@@ -24,7 +24,7 @@ export function mayStepDown(
   node: NodeId,
   peers: readonly NodeId[] | undefined,
   managers: number | null,
-): Act | null {
+): SwarmOperation | null {
   const raft = raftOf(view.members);
   const me = view.members.find(({ id }) => id === node);
   if (managers === null || me?.role !== 'manager' || me.manager?.reachability !== 'reachable') return null;
@@ -32,11 +32,11 @@ export function mayStepDown(
   // Member states are unknown after a leader change. A peer that is missing from the list may be an uncounted vote.
   if (view.members.some(({ state }) => state === 'unknown')) return null;
   if (peers?.some((peer) => !view.members.some(({ id, manager }) => id === peer && manager))) return null;
-  if (isChanging(raft) || !mayDemote(raft, managers)) return null;
+  if (isManagerChangeInProgress(raft) || !mayDemote(raft, managers)) return null;
   return { verb: 'demote', node, version: me.version };
 }
 
-export interface SteppingDown {
+export interface StepDownOptions {
   readonly cluster: ClusterName;
   readonly machine: MachineId;
   readonly table: Table;
@@ -45,7 +45,7 @@ export interface SteppingDown {
 }
 
 /** An agent starts an order only within this time of first seeing it. An order takes about 2 s. */
-const ORDER_MS = 30_000;
+const ORDER_TIMEOUT_MS = 30_000;
 
 /**
  * Places an order to demote this manager, never another, and returns true if it was placed. The manager does not demote
@@ -54,11 +54,11 @@ const ORDER_MS = 30_000;
  * observation and this order.
  */
 export async function stepDown(
-  { cluster, machine, table, look, random }: SteppingDown,
+  { cluster, machine, table, look, random }: StepDownOptions,
   { nodeId, peers }: EngineView,
   signal: AbortSignal,
 ): Promise<Result<boolean, Problem>> {
-  const asked = await readLook(table, cluster, signal);
+  const asked = await readAgentPoll(table, cluster, signal);
   if (!asked.ok) return asked;
   const founding = await readFounding(table, cluster, signal);
   if (!founding.ok) return founding;
@@ -71,8 +71,8 @@ export async function stepDown(
   const act = mayStepDown(view.value, nodeId, peers, asked.value?.managers ?? null);
   if (!act) return ok(false);
   const term = Math.max(asked.value?.term ?? 0, founding.value.term, last.value?.term ?? 0);
-  const order = { id: random.id(12), term, limitMs: ORDER_MS, by: machine, act };
-  const placed = await place(table, cluster, last.value, order, signal);
+  const order = { id: random.id(12), term, limitMs: ORDER_TIMEOUT_MS, by: machine, act };
+  const placed = await placeOrder(table, cluster, last.value, order, signal);
   if (placed.ok) return ok(true);
   return placed.problem.kind === 'conflict' ? ok(false) : placed;
 }

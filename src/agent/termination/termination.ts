@@ -1,13 +1,13 @@
 import type { Clock } from '../../base/clock.ts';
 import type { EventSink } from '../../base/events.ts';
 import type { Result } from '../../base/result.ts';
-import { timeInWords } from '../../model/iso-time.ts';
+import { formatUtcTime } from '../../model/iso-time.ts';
 import type { EngineView } from '../../model/observed.ts';
 import { describeProblem, type Problem } from '../../model/problem.ts';
 import type { TerminationHook } from '../../providers/aws/termination-hook.ts';
 import type { Metadata } from '../metadata.ts';
 import { type Notice, readNotice } from '../notice.ts';
-import { type SteppingDown, stepDown } from './step-down.ts';
+import { type StepDownOptions, stepDown } from './step-down.ts';
 
 /** Watches for a termination notice, reports it, and delays termination until the node has left its swarm. */
 export interface Termination {
@@ -17,7 +17,7 @@ export interface Termination {
   run(signal: AbortSignal): Promise<void>;
 }
 
-export interface TerminationOptions extends SteppingDown {
+export interface TerminationOptions extends StepDownOptions {
   readonly metadata: Metadata;
   readonly engine: (signal: AbortSignal) => Promise<Result<EngineView, Problem>>;
   /**
@@ -33,7 +33,7 @@ export interface TerminationOptions extends SteppingDown {
  * The polling interval that EC2 recommends for spot interruptions (EC2 User Guide, "Spot Instance interruption
  * notices").
  */
-const WATCH_MS = 5_000;
+const NOTICE_POLL_MS = 5_000;
 /**
  * The hook's heartbeat timeout must be several times this interval. Auto Scaling ends the hook after 48 h or 100 times
  * that timeout.
@@ -42,20 +42,20 @@ const HEARTBEAT_MS = 60_000;
 /**
  * Retry delay after a failed heartbeat. Three retries fit into the shortest hook timeout that these heartbeats support.
  */
-const AGAIN_MS = 15_000;
+const HEARTBEAT_RETRY_MS = 15_000;
 
 /**
  * The action to send to the lifecycle hook. The controller drains the node, and the machine may terminate once it has
  * left the swarm. While the engine is unreachable only heartbeats are sent, and ending the hook is left to the
  * controller.
  */
-export function hookDuty(notice: Notice | null, engine: EngineView | null): 'heartbeat' | 'complete' | null {
+export function hookActionFor(notice: Notice | null, engine: EngineView | null): 'heartbeat' | 'complete' | null {
   if (notice?.cause !== 'terminating') return null;
   return engine?.swarm === 'inactive' ? 'complete' : 'heartbeat';
 }
 
 /** A rebalance recommendation is not a termination yet: the controller replaces the node first. */
-export const isGoing = (notice: Notice | null): boolean => notice !== null && notice.cause !== 'rebalance';
+export const isTerminating = (notice: Notice | null): boolean => notice !== null && notice.cause !== 'rebalance';
 
 export function createTermination(options: TerminationOptions): Termination {
   const { metadata, engine: readEngine, findHook, clock, sink } = options;
@@ -82,21 +82,21 @@ export function createTermination(options: TerminationOptions): Termination {
     const read = await readNotice(metadata, signal);
     tell('watching for termination', read);
     if (read.ok) {
-      if (read.value && read.value.cause !== notice?.cause) sink.emit('SKP607', { what: wordsOf(read.value) });
+      if (read.value && read.value.cause !== notice?.cause) sink.emit('SKP607', { what: describeNotice(read.value) });
       notice = read.value; // after a read error, the previous notice still applies
     }
-    if (!isGoing(notice)) return;
+    if (!isTerminating(notice)) return;
     const engine = await readEngine(signal);
     if (engine.ok && engine.value.isManager) tell('leaving raft', await stepDown(options, engine.value, signal));
     await tellHook(engine.ok ? engine.value : null, signal);
   }
 
   async function tellHook(engine: EngineView | null, signal: AbortSignal): Promise<void> {
-    const duty = hookDuty(notice, engine);
+    const duty = hookActionFor(notice, engine);
     if (!hook || !duty || (told.duty === duty && clock.monotonic() < told.until)) return;
     const done = tell(`${duty} of the termination hook`, await hook[duty](signal));
     if (done && duty === 'complete') sink.emit('SKP608', {});
-    const enough = !done ? AGAIN_MS : duty === 'complete' ? Number.POSITIVE_INFINITY : HEARTBEAT_MS;
+    const enough = !done ? HEARTBEAT_RETRY_MS : duty === 'complete' ? Number.POSITIVE_INFINITY : HEARTBEAT_MS;
     told = { duty, until: clock.monotonic() + enough };
   }
 
@@ -106,7 +106,7 @@ export function createTermination(options: TerminationOptions): Termination {
       try {
         for (;;) {
           await turn(signal);
-          await clock.sleep(WATCH_MS, signal);
+          await clock.sleep(NOTICE_POLL_MS, signal);
         }
       } catch (error) {
         if (!signal.aborted) throw error;
@@ -115,8 +115,8 @@ export function createTermination(options: TerminationOptions): Termination {
   };
 }
 
-function wordsOf({ cause, at }: Notice): string {
-  const when = at === null ? '' : `, ${timeInWords(at)}`;
+function describeNotice({ cause, at }: Notice): string {
+  const when = at === null ? '' : `, ${formatUtcTime(at)}`;
   switch (cause) {
     case 'spot':
       return `EC2 takes the spot instance back${when}`;

@@ -2,17 +2,17 @@ import type { ClientRequestArgs } from 'node:http';
 import { Agent } from 'node:https';
 import type { Duplex } from 'node:stream';
 import { proxyFor } from './proxy.ts';
-import { connectBy } from './request.ts';
-import { trusted } from './trust.ts';
+import { connectViaProxy } from './request.ts';
+import { trustedTlsContext } from './trust.ts';
 
 /** Timeout for a proxy to connect to the target. Clients have their own, shorter timeouts. */
-const REACHED_WITHIN_MS = 10_000;
+const PROXY_CONNECT_TIMEOUT_MS = 10_000;
 
 /**
  * An HTTPS agent with skep's proxy and CA settings, for clients that send their own requests, such as the AWS SDK,
  * which ignores proxy variables.
  */
-export class OutwardAgent extends Agent {
+export class OutboundHttpsAgent extends Agent {
   constructor() {
     super({ keepAlive: true });
   }
@@ -21,16 +21,18 @@ export class OutwardAgent extends Agent {
     options: ClientRequestArgs,
     callback: (error: Error | null, socket: Duplex) => void = () => {},
   ): Duplex | null | undefined {
-    const secured = { ...options, secureContext: trusted(process.env) };
+    const secured = { ...options, secureContext: trustedTlsContext(process.env) };
     const host = `${options.host}`;
     const url = new URL(`https://${host.includes(':') ? `[${host}]` : host}:${options.port ?? 443}`);
     const proxy = proxyFor(url, process.env);
     if (proxy === null) return super.createConnection(secured, callback);
     const fail = (error: Error): void => callback(error, undefined as never);
-    connectBy(proxy, url, { secureContext: secured.secureContext }, AbortSignal.timeout(REACHED_WITHIN_MS)).then(
-      (socket) => callback(null, socket),
-      fail,
-    );
+    connectViaProxy(
+      proxy,
+      url,
+      { secureContext: secured.secureContext },
+      AbortSignal.timeout(PROXY_CONNECT_TIMEOUT_MS),
+    ).then((socket) => callback(null, socket), fail);
     return undefined;
   }
 }

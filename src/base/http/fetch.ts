@@ -2,7 +2,7 @@ import { Readable } from 'node:stream';
 import { sendRequest } from './request.ts';
 
 /** Status codes for which the standard forbids a body in a `Response`. */
-const EMPTY = [204, 205, 304];
+const NULL_BODY_STATUSES = [204, 205, 304];
 
 /** A minimal `fetch` with skep's proxy and CA settings. Does not follow redirects. */
 export async function fetch(
@@ -16,6 +16,6 @@ export async function fetch(
 ): Promise<Response> {
   const answer = await sendRequest(new URL(url), { method, headers, signal, ...(body !== undefined && { body }) });
   const { statusCode: status = 0 } = answer;
-  if (EMPTY.includes(status)) return new Response(null, { status });
+  if (NULL_BODY_STATUSES.includes(status)) return new Response(null, { status });
   return new Response(Readable.toWeb(answer) as ReadableStream, { status });
 }

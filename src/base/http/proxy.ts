@@ -5,7 +5,7 @@ export function proxyFor(url: URL, env: NodeJS.ProcessEnv): URL | null {
   const read = (name: string): string => (env[name] || env[name.toUpperCase()] || '').trim();
   const proxy = read(`${url.protocol.slice(0, -1)}_proxy`) || read('all_proxy');
   // Never proxy loopback addresses: a remote proxy cannot reach them.
-  if (proxy === '' || /^(localhost|127\..*|\[::1\])$/.test(url.hostname) || isExcepted(url, read('no_proxy')))
+  if (proxy === '' || /^(localhost|127\..*|\[::1\])$/.test(url.hostname) || matchesNoProxy(url, read('no_proxy')))
     return null;
   const address = proxy.includes('://') ? proxy : `http://${proxy}`;
   if (URL.canParse(address)) return new URL(address);
@@ -13,7 +13,7 @@ export function proxyFor(url: URL, env: NodeJS.ProcessEnv): URL | null {
 }
 
 /** A NO_PROXY entry matches a host and its subdomains, optionally with a port. `*` matches every host. */
-function isExcepted({ hostname, port, protocol }: URL, exceptions: string): boolean {
+function matchesNoProxy({ hostname, port, protocol }: URL, exceptions: string): boolean {
   const at = port || (protocol === 'https:' ? '443' : '80');
   return exceptions
     .toLowerCase()

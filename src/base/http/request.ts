@@ -4,7 +4,7 @@ import * as https from 'node:https';
 import type { Socket } from 'node:net';
 import { type ConnectionOptions, connect, type TLSSocket } from 'node:tls';
 import { proxyFor } from './proxy.ts';
-import { trusted } from './trust.ts';
+import { trustedTlsContext } from './trust.ts';
 
 /**
  * skep's only outbound HTTP client. Like curl and Docker, it uses the proxy variables and the system's CA certificates.
@@ -18,7 +18,7 @@ export interface RequestOptions {
   readonly signal: AbortSignal;
   /** Skips verification of the server's certificate. */
   readonly isInsecure?: boolean;
-  /** A directory of additional certificates. See `trusted`. */
+  /** A directory of additional certificates. See `trustedTlsContext`. */
   readonly certificates?: string;
 }
 
@@ -31,17 +31,17 @@ export async function sendRequest(
   { method, body, headers, signal, isInsecure = false, certificates }: RequestOptions,
 ): Promise<http.IncomingMessage> {
   const proxy = proxyFor(url, process.env);
-  const trust = { secureContext: trusted(process.env) };
-  const secureContext = trusted(process.env, certificates);
+  const trust = { secureContext: trustedTlsContext(process.env) };
+  const secureContext = trustedTlsContext(process.env, certificates);
   const tls: ConnectionOptions = { secureContext, ...(isInsecure && { rejectUnauthorized: false }) };
   const options = { method, headers: { ...headers, host: url.host }, signal, agent: false } as const;
   let request: http.ClientRequest;
   if (proxy === null) request = clientOf(url).request(url, { ...options, ...tls });
   else if (url.protocol === 'http:') {
-    const all = { ...options.headers, ...loginOf(proxy) };
+    const all = { ...options.headers, ...proxyAuthHeader(proxy) };
     request = clientOf(proxy).request(proxy, { ...options, ...trust, headers: all, path: url.href });
   } else {
-    const socket = await connectBy(proxy, url, tls, signal);
+    const socket = await connectViaProxy(proxy, url, tls, signal);
     const createConnection = () => socket;
     request = https.request(url, { ...options, agent: undefined, createConnection });
   }
@@ -51,15 +51,15 @@ export async function sendRequest(
   return answer;
 }
 
-const MOST_REDIRECTS = 5;
+const MAX_REDIRECTS = 5;
 /** Headers that must not be forwarded to another origin. */
-const OWN_HEADERS = ['authorization', 'cookie'];
+const CREDENTIAL_HEADERS = ['authorization', 'cookie'];
 
 /** Like `sendRequest`, but follows redirects, except from HTTPS to HTTP. Credentials are not sent to another origin. */
 export async function followRequest(url: URL, options: RequestOptions): Promise<http.IncomingMessage> {
   let at = url;
   let { headers } = options;
-  for (let left = MOST_REDIRECTS; ; left -= 1) {
+  for (let left = MAX_REDIRECTS; ; left -= 1) {
     const answer = await sendRequest(at, { ...options, headers });
     const { location } = answer.headers;
     const isElsewhere = [301, 302, 303, 307, 308].includes(answer.statusCode ?? 0);
@@ -67,31 +67,36 @@ export async function followRequest(url: URL, options: RequestOptions): Promise<
     if (next === null || left === 0 || (at.protocol === 'https:' && next.protocol !== 'https:')) return answer;
     answer.resume();
     if (next.origin !== at.origin)
-      headers = Object.fromEntries(Object.entries(headers).filter(([name]) => !OWN_HEADERS.includes(name)));
+      headers = Object.fromEntries(Object.entries(headers).filter(([name]) => !CREDENTIAL_HEADERS.includes(name)));
     at = next;
   }
 }
 
 /** Caps Retry-After, so that a bad value cannot block requests indefinitely. */
-const LONGEST_WAIT_MS = 3_600_000;
+const MAX_RETRY_AFTER_MS = 3_600_000;
 
 /** The Retry-After delay in ms, or 0 if there is none. `now` is in ms since the epoch. */
 export function retryAfterMs({ 'retry-after': told }: http.IncomingHttpHeaders, now: number): number {
   if (told === undefined) return 0;
   const ms = /^\d+$/.test(told) ? Number(told) * 1000 : Date.parse(told) - now;
-  return Number.isNaN(ms) ? 0 : Math.min(Math.max(ms, 0), LONGEST_WAIT_MS);
+  return Number.isNaN(ms) ? 0 : Math.min(Math.max(ms, 0), MAX_RETRY_AFTER_MS);
 }
 
 const clientOf = ({ protocol }: URL) => (protocol === 'https:' ? https : http);
 
-function loginOf({ username, password }: URL): { readonly 'proxy-authorization'?: string } {
+function proxyAuthHeader({ username, password }: URL): { readonly 'proxy-authorization'?: string } {
   if (username === '') return {};
   const login = Buffer.from(`${decodeURIComponent(username)}:${decodeURIComponent(password)}`).toString('base64');
   return { 'proxy-authorization': `Basic ${login}` };
 }
 
 /** Opens an end-to-end TLS connection to the host of `url` through a proxy. */
-export async function connectBy(proxy: URL, url: URL, tls: ConnectionOptions, signal: AbortSignal): Promise<TLSSocket> {
+export async function connectViaProxy(
+  proxy: URL,
+  url: URL,
+  tls: ConnectionOptions,
+  signal: AbortSignal,
+): Promise<TLSSocket> {
   const socket = await tunnel(proxy, url, { secureContext: tls.secureContext }, signal);
   // SNI does not allow IP addresses.
   const servername = /^\[|^[\d.]+$/.test(url.hostname) ? '' : url.hostname;
@@ -104,7 +109,7 @@ async function tunnel(proxy: URL, url: URL, trust: ConnectionOptions, signal: Ab
   const options = {
     method: 'CONNECT',
     path: host,
-    headers: { host, ...loginOf(proxy) },
+    headers: { host, ...proxyAuthHeader(proxy) },
     signal,
     agent: false,
     ...trust,

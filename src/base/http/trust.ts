@@ -33,7 +33,7 @@ const known = new Map<string | null, { readonly stamps: string; readonly context
  * @param folder a directory of additional certificates in Docker's layout, or null: `*.crt` is a CA, and `*.cert` with
  *   its `*.key` is a client certificate
  */
-export function trusted(env: Env, folder: string | null = null): tls.SecureContext {
+export function trustedTlsContext(env: Env, folder: string | null = null): tls.SecureContext {
   const names = folder !== null && existsSync(folder) ? readdirSync(folder).sort() : [];
   const [authorities, certificates] = ['.crt', '.cert'].map((end) =>
     names.filter((name) => name.endsWith(end)).map((name) => join(`${folder}`, name)),
@@ -56,7 +56,7 @@ const stampOf = (path: string): number | null => statSync(path, { throwIfNoEntry
  * Adds proxy and CA settings to a child process's environment, because Node ignores proxy variables and system CAs by
  * default. The operator's own settings take precedence.
  */
-export const withWayOut = (env: Env): Env => {
+export const withOutboundSettings = (env: Env): Env => {
   const bundle = trustedBundle(env);
   return { NODE_USE_ENV_PROXY: '1', ...(bundle !== null && { NODE_EXTRA_CA_CERTS: bundle }), ...env };
 };

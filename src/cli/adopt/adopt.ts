@@ -1,41 +1,41 @@
 import { dirname, join, relative } from 'node:path';
 import type { PlanFacts } from '../../controller/plan/situation.ts';
 import type { ClusterSpec } from '../../model/cluster-spec/schema.ts';
-import { typedAfterSsh } from '../../model/cluster-spec/ssh-destination.ts';
+import { sshCommandArguments } from '../../model/cluster-spec/ssh-destination.ts';
 import { SKEP } from '../../model/commands.ts';
 import { expand } from '../../model/desired.ts';
 import { fingerprint } from '../../model/hosts/host-key.ts';
 import type { Survey, SurveyOptions } from '../../model/hosts/survey.ts';
 import type { ClusterName } from '../../model/ids.ts';
 import type { Paths } from '../../model/paths.ts';
-import { areTheirs } from '../../model/provider-traits.ts';
+import { usesExistingMachines } from '../../model/provider-traits.ts';
 import type { ClusterRecord } from '../../model/record.ts';
 import { describeStep } from '../../model/step.ts';
 import type { Provider } from '../../providers/provider.ts';
 import { printable } from '../../report/printable.ts';
-import { isNote } from '../../report/shown-forecast.ts';
+import { isBookkeepingStep } from '../../report/shown-forecast.ts';
 import { plural } from '../../report/words.ts';
-import { agree } from '../agree.ts';
 import { print, say } from '../command.ts';
+import { confirmSteps } from '../confirm-steps.ts';
 import type { CliContext } from '../context.ts';
 import { checkSpec, saveSpec } from '../edit/save-spec.ts';
 import { badInput, EXIT, Refusal } from '../exit.ts';
 import { ownerOf } from '../files/owner.ts';
-import { describePlace, placesOf, readSpecDirectory } from '../files/spec-files.ts';
+import { describeSpecLocation, readSpecDirectory, specsNamed } from '../files/spec-files.ts';
 import { openProvider } from '../swarm/open-cluster.ts';
-import { describeSwarm, objectionsTo } from './describe-swarm.ts';
-import { adoptKept } from './stacks/adopt-kept.ts';
+import { adoptionBlockersOf, describeSwarm } from './describe-swarm.ts';
+import { adoptStacksOfManagedCluster } from './stacks/adopt-managed.ts';
 import { writeStacks } from './stacks/place-stacks.ts';
 import {
   confirmTakeovers,
-  sayStacks,
-  sayWhatFollows,
+  printNextSteps,
+  printStackWarnings,
   showStacks,
   stackSteps,
   withStacks,
 } from './stacks/with-stacks.ts';
-import { type AdoptedSwarm, changeLabels, lookAt, must } from './swarm-labels.ts';
-import { COMPARE } from './trust.ts';
+import { type AdoptedSwarm, changeLabels, observeOrThrow, valueOrThrow } from './swarm-labels.ts';
+import { VERIFY_HOST_KEY_HINT } from './trust.ts';
 
 export interface AdoptOptions extends SurveyOptions {
   readonly name: string;
@@ -52,21 +52,21 @@ export interface AdoptOptions extends SurveyOptions {
  * confirms. Does not touch any container.
  */
 export async function adopt(options: AdoptOptions, paths: Paths, context: CliContext): Promise<number> {
-  const isCluster = options.hasStacks && placesOf(await readSpecDirectory(paths.specs), options.at).length > 0;
+  const isCluster = options.hasStacks && specsNamed(await readSpecDirectory(paths.specs), options.at).length > 0;
   if (isCluster) {
     const { provider } = await openProvider(options.at, paths, context);
-    return adoptKept(options.at, provider, options, paths, context).finally(() => provider.close());
+    return adoptStacksOfManagedCluster(options.at, provider, options, paths, context).finally(() => provider.close());
   }
   const owner = await ownerOf(null, paths, context);
   const provider = await context.provider('hosts', owner, paths);
   try {
-    return await adoptThrough(provider, owner, options, paths, context);
+    return await adoptWithProvider(provider, owner, options, paths, context);
   } finally {
     await provider.close();
   }
 }
 
-async function adoptThrough(
+async function adoptWithProvider(
   provider: Provider,
   owner: string,
   options: AdoptOptions,
@@ -74,18 +74,19 @@ async function adoptThrough(
   context: CliContext,
 ): Promise<number> {
   const { name } = options;
-  const places = options.isShown ? [] : placesOf(await readSpecDirectory(paths.specs), name);
+  const places = options.isShown ? [] : specsNamed(await readSpecDirectory(paths.specs), name);
   const [taken = null] = places;
   // The operator may have saved the output of `--show` in order to run `skep plan` on it.
   const only = places.length === 1 ? taken?.document.spec : null;
-  const declared = only && areTheirs(only.spec.provider) ? only : null;
+  const declared = only && usesExistingMachines(only.spec.provider) ? only : null;
   if (taken && !declared)
     throw badInput(
-      `${name} is declared already, in ${places.map(describePlace).join(', ')}. If that is to be this swarm, remove that document and run this again: skep writes it anew. If not, choose another name with --name`,
+      `${name} is declared already, in ${places.map(describeSpecLocation).join(', ')}. If that is to be this swarm, remove that document and run this again: skep writes it anew. If not, choose another name with --name`,
     );
   if (!provider.survey) throw new Error('this provider cannot adopt a swarm');
-  const survey = must(await provider.survey(options, context.signal));
-  if (survey.keptBy && options.hasStacks) return adoptKept(survey.keptBy.cluster, provider, options, paths, context);
+  const survey = valueOrThrow(await provider.survey(options, context.signal));
+  if (survey.keptBy && options.hasStacks)
+    return adoptStacksOfManagedCluster(survey.keptBy.cluster, provider, options, paths, context);
   const isAgain = survey.keptBy?.owner === owner && survey.keptBy.cluster === name;
   if (survey.keptBy && !isAgain) {
     const { owner: whose, cluster } = survey.keptBy;
@@ -94,7 +95,7 @@ async function adoptThrough(
       `The skep of owner ${whose} already keeps this swarm, as ${cluster}. If that is yours, in another folder or on another computer: end that skep, run this command with SKEP_OWNER=${whose} before it and --name ${cluster}, and then ${SKEP.runAs(whose)}. To free the swarm instead, run there: ${SKEP.release(cluster)}`,
     );
   }
-  const objections = objectionsTo(survey);
+  const objections = adoptionBlockersOf(survey);
   if (objections.length > 0)
     throw new Refusal(
       [`${options.at}: skep cannot keep this swarm as it is:`, ...objections.map((text) => `  ${text}`)].join('\n'),
@@ -103,7 +104,7 @@ async function adoptThrough(
   const shown = taken?.file.shown ?? `${name}.yaml`;
   const path = taken?.file.path ?? join(paths.specs, shown);
   const plain =
-    taken?.file.text ?? describeSwarm(name, { ...survey, ssh: besideDocument(survey.ssh, path, context.cwd) });
+    taken?.file.text ?? describeSwarm(name, { ...survey, ssh: relativizeSshPaths(survey.ssh, path, context.cwd) });
   const nodes = declared ?? checkSpec(shown, plain, name);
   const stacks = options.hasStacks
     ? await withStacks({ name, spec: nodes, path, text: plain }, provider, context)
@@ -112,12 +113,13 @@ async function adoptThrough(
   const spec = text === plain ? nodes : checkSpec(shown, text, name);
   const desired = expand(spec, { path: shown, line: 1, commit: null });
   const found: AdoptedSwarm = { ref: { cluster: name as ClusterName, spec, path, swarm: survey.swarm.id }, desired };
-  const facts = factsOf(owner, context);
-  const record = await expectNoStep(provider, found, taken && describePlace(taken), facts, context);
+  const facts = initialPlanFacts(owner, context);
+  const record = await verifyNoChanges(provider, found, taken && describeSpecLocation(taken), facts, context);
 
   print(context, text);
-  for (const line of [...troubles(survey), ...onlyWay(survey), ...newcomers(spec)]) say(context, printable(line));
-  sayStacks(stacks, context);
+  for (const line of [...unreachableHostWarnings(survey), ...singleJumpHostWarning(survey), ...newHostKeyNotice(spec)])
+    say(context, printable(line));
+  printStackWarnings(stacks, context);
   if (options.isShown) {
     showStacks(stacks, context);
     return EXIT.asWanted;
@@ -133,21 +135,21 @@ async function adoptThrough(
     context,
     'skep touches nothing of yours: no container, service, network or volume. skep release undoes all of this.',
   );
-  await agree({ name, steps, said: options.said }, context);
+  await confirmSteps({ name, steps, said: options.said }, context);
 
   const { labellingSteps } = await import('../../controller/plan/lifecycle/adoption.ts');
   await changeLabels(provider, found, (seen) => labellingSteps(desired, seen), context);
-  if (!isAgain) must(await provider.records.swap(found.ref.cluster, null, record, context.signal));
+  if (!isAgain) valueOrThrow(await provider.records.swap(found.ref.cluster, null, record, context.signal));
   await writeStacks(path, stacks.stacks);
   await saveSpec({ path, shown, before: taken?.file.text ?? null, after: text, name });
   await confirmTakeovers(name, stacks, paths, context);
   print(context, `${name} is adopted. A running controller keeps it: ${SKEP.status(name)}`);
-  sayWhatFollows(name, stacks, context);
+  printNextSteps(name, stacks, context);
   return EXIT.asWanted;
 }
 
 /** Planner facts for a cluster that no controller has managed yet. */
-function factsOf(owner: string, { clock, version }: CliContext): PlanFacts {
+function initialPlanFacts(owner: string, { clock, version }: CliContext): PlanFacts {
   const writer = version.split('.').slice(0, 2).join('.');
   const now = clock.now();
   return { owner, term: 0, writer, listedAt: now, deletionsLastHour: 0, maxDeletions: 1, silentSince: null };
@@ -158,7 +160,7 @@ function factsOf(owner: string, { clock, version }: CliContext): PlanFacts {
  * describe the swarm.
  * @param place the location of the operator's own spec, or null if skep generated it
  */
-async function expectNoStep(
+async function verifyNoChanges(
   provider: Provider,
   found: AdoptedSwarm,
   place: string | null,
@@ -171,7 +173,7 @@ async function expectNoStep(
     import('../../controller/plan/nodes.ts'),
   ]);
   const { desired } = found;
-  const seen = await lookAt(provider, found.ref, null, context);
+  const seen = await observeOrThrow(provider, found.ref, null, context);
   const labelled = asAdopted(desired, seen, facts);
   if (!labelled?.record.ok || labelled.record.value === null)
     throw new Refusal('The swarm was there a moment ago and is gone now. Try again.');
@@ -181,7 +183,7 @@ async function expectNoStep(
       `No line of the document leads to ${unknown.map(({ hostname }) => hostname).join(', ')}. Nothing was changed.`,
     );
   const forecast = makeForecast({ kind: 'document', desired }, labelled, facts);
-  const steps = forecast.batches.flat().filter((step) => !isNote(step));
+  const steps = forecast.batches.flat().filter((step) => !isBookkeepingStep(step));
   if (steps.length === 0) return labelled.record.value;
   const lines = steps.map((step) => `  ${describeStep(step)}: ${step.why}`);
   const why = place === null ? 'No document can describe this swarm as it is' : `${place} differs from this swarm`;
@@ -195,7 +197,7 @@ async function expectNoStep(
  * Makes the SSH file paths relative to the spec file if both are under the working directory, so that they can be moved
  * together. Other paths stay absolute. Neither depends on where skep is started.
  */
-function besideDocument(ssh: Survey['ssh'], document: string, cwd: string): Survey['ssh'] {
+function relativizeSshPaths(ssh: Survey['ssh'], document: string, cwd: string): Survey['ssh'] {
   const isInside = (path: string): boolean => !relative(cwd, path).startsWith('..');
   const named = (file: string | null): string | null =>
     file !== null && isInside(file) && isInside(document) ? relative(dirname(document), file) : file;
@@ -203,7 +205,7 @@ function besideDocument(ssh: Survey['ssh'], document: string, cwd: string): Surv
 }
 
 /** Warns about a single jump host, whose failure is indistinguishable from the loss of all servers. */
-const onlyWay = ({ ssh: { jump } }: Survey): readonly string[] =>
+const singleJumpHostWarning = ({ ssh: { jump } }: Survey): readonly string[] =>
   typeof jump !== 'string'
     ? []
     : [
@@ -214,25 +216,25 @@ const onlyWay = ({ ssh: { jump } }: Survey): readonly string[] =>
  * Lists the fingerprints of new host keys. Only the operator can verify them, because that requires access to both
  * ends.
  */
-function newcomers({ spec }: ClusterSpec): readonly string[] {
+function newHostKeyNotice({ spec }: ClusterSpec): readonly string[] {
   const met = (spec.hosts?.machines ?? []).flatMap(({ name, hostKey }) =>
     hostKey === null ? [] : [`  ${name}  ${fingerprint(hostKey)}`],
   );
   return met.length === 0
     ? []
-    : ['This computer has never seen these host keys. The document now has them:', ...met, COMPARE];
+    : ['This computer has never seen these host keys. The document now has them:', ...met, VERIFY_HOST_KEY_HINT];
 }
 
 /**
  * Warns about unreachable hosts, which skep can manage only partially. Labels and drains go through the managers, but
  * everything else needs a connection to the host.
  */
-const troubles = ({ hosts, swarm }: Survey): readonly string[] =>
+const unreachableHostWarnings = ({ hosts, swarm }: Survey): readonly string[] =>
   hosts.flatMap(({ node, ssh, trouble }) => {
     const name = swarm.members.find(({ id }) => id === node)?.hostname ?? node;
     return trouble === null
       ? []
       : [
-          `${name} cannot be reached (ssh ${typedAfterSsh(ssh)}): ${trouble}. Correct its line in the document. Until then skep keeps it only through the managers.`,
+          `${name} cannot be reached (ssh ${sshCommandArguments(ssh)}): ${trouble}. Correct its line in the document. Until then skep keeps it only through the managers.`,
         ];
   });

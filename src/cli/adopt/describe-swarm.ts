@@ -3,7 +3,7 @@ import { describeDuration } from '../../model/cluster-spec/duration.ts';
 import { ON_SERVER } from '../../model/commands.ts';
 import type { Survey } from '../../model/hosts/survey.ts';
 import { MANAGERS } from '../../model/ids.ts';
-import { DOCKERS_OPTIONS, type Member } from '../../model/swarm/swarm-view.ts';
+import { DEFAULT_SWARM_OPTIONS, type Member } from '../../model/swarm/swarm-view.ts';
 
 type Labels = Readonly<Record<string, string>>;
 
@@ -11,7 +11,7 @@ type Labels = Readonly<Record<string, string>>;
  * Docker's defaults for a swarm initialized without options. Docker does not always report them (swarmkit,
  * manager/allocator; moby, daemon/cluster).
  */
-const DOCKERS = { addressPools: ['10.0.0.0/8'], subnetSize: 24, dataPathPort: 4789 };
+const DOCKER_INIT_DEFAULTS = { addressPools: ['10.0.0.0/8'], subnetSize: 24, dataPathPort: 4789 };
 const MANAGER_COUNTS = [1, 3, 5, 7];
 
 interface Pool {
@@ -24,7 +24,7 @@ interface Pool {
  * The reasons why no cluster spec can describe the swarm as it is, each with a remediation. Empty if the swarm can be
  * adopted.
  */
-export function objectionsTo({ swarm }: Survey): readonly string[] {
+export function adoptionBlockersOf({ swarm }: Survey): readonly string[] {
   const managers = swarm.members.filter(({ role }) => role === 'manager');
   const follower = managers.find(({ manager }) => !manager?.leader);
   const worker = swarm.members.find(({ role }) => role === 'worker');
@@ -38,12 +38,12 @@ export function objectionsTo({ swarm }: Survey): readonly string[] {
       : [
           `it has ${managers.length} managers, and skep keeps 1, 3, 5 or 7: on a manager, run ${changes.join(', or ')}`,
         ]),
-    ...doubledNames(swarm.members),
+    ...duplicateHostnames(swarm.members),
   ];
 }
 
 /** Reports duplicate hostnames. A server that left a swarm and rejoined it is listed twice. */
-function doubledNames(members: readonly Member[]): readonly string[] {
+function duplicateHostnames(members: readonly Member[]): readonly string[] {
   return [...new Set(members.map(({ hostname }) => hostname))].flatMap((name) => {
     const those = members.filter(({ hostname }) => hostname === name);
     if (those.length === 1) return [];
@@ -73,57 +73,57 @@ export function describeSwarm(name: string, survey: Survey): string {
       ...(host?.newKey && { hostKey: host.newKey }),
     };
   });
-  const managerLabels = shared(managers);
+  const managerLabels = commonLabels(managers);
   const reach = Object.fromEntries(Object.entries(ssh).filter(([, value]) => value !== null));
   const lines = [
     'apiVersion: skep/v1alpha1',
     'kind: ClusterSpec',
     'metadata:',
-    `  name: ${flow(name)}`,
+    `  name: ${toFlowYaml(name)}`,
     'spec:',
     '  provider: hosts',
     '  deletionPolicy: Retain # when this document is removed, the swarm stays as it is',
-    `  swarm: ${flow(swarmOptions(survey))}`,
+    `  swarm: ${toFlowYaml(swarmOptions(survey))}`,
     '  managers:',
     `    count: ${managers.length}`,
     ...(isDrained ? ['    availability: Drain # no tasks on managers'] : []),
-    ...(isEmpty(managerLabels) ? [] : [`    nodeLabels: ${flow(managerLabels)}`]),
+    ...(isEmpty(managerLabels) ? [] : [`    nodeLabels: ${toFlowYaml(managerLabels)}`]),
     ...(pools.length > 0 ? ['  workers:'] : []),
     ...pools.map(({ name: pool, nodeLabels, members: here }) => {
-      return `    - ${flow({ name: pool, count: here.length, ...(isEmpty(nodeLabels) ? {} : { nodeLabels }) })}`;
+      return `    - ${toFlowYaml({ name: pool, count: here.length, ...(isEmpty(nodeLabels) ? {} : { nodeLabels }) })}`;
     }),
     '  health:',
     '    replace: false # skep only reports a bad node. true: another host takes its place',
     '  hosts:',
-    ...(isEmpty(reach) ? [] : [`    ssh: ${flow(reach)}`]),
+    ...(isEmpty(reach) ? [] : [`    ssh: ${toFlowYaml(reach)}`]),
     '    machines:',
-    ...machines.map((machine) => `      - ${flow(machine)}`),
+    ...machines.map((machine) => `      - ${toFlowYaml(machine)}`),
   ];
   return `${lines.join('\n')}\n`;
 }
 
 const isEmpty = (value: object): boolean => Object.keys(value).length === 0;
 
-const flow = (value: unknown): string =>
+const toFlowYaml = (value: unknown): string =>
   stringify(value, { collectionStyle: 'flow', flowCollectionPadding: false, lineWidth: 0 }).trim();
 
 /** The swarm's init options, plus any other options that differ from Docker's defaults. */
 function swarmOptions({ swarm: { init, options } }: Survey): object {
   const { taskHistoryLimit, dispatcherHeartbeatMs, certExpiryMs } = options;
   return {
-    addressPools: init.addressPools.length > 0 ? init.addressPools : DOCKERS.addressPools,
-    subnetSize: init.subnetSize || DOCKERS.subnetSize,
-    ...(![0, DOCKERS.dataPathPort].includes(init.dataPathPort) && { dataPathPort: init.dataPathPort }),
-    ...(taskHistoryLimit !== DOCKERS_OPTIONS.taskHistoryLimit && { taskHistoryLimit }),
-    ...(dispatcherHeartbeatMs !== DOCKERS_OPTIONS.dispatcherHeartbeatMs && {
+    addressPools: init.addressPools.length > 0 ? init.addressPools : DOCKER_INIT_DEFAULTS.addressPools,
+    subnetSize: init.subnetSize || DOCKER_INIT_DEFAULTS.subnetSize,
+    ...(![0, DOCKER_INIT_DEFAULTS.dataPathPort].includes(init.dataPathPort) && { dataPathPort: init.dataPathPort }),
+    ...(taskHistoryLimit !== DEFAULT_SWARM_OPTIONS.taskHistoryLimit && { taskHistoryLimit }),
+    ...(dispatcherHeartbeatMs !== DEFAULT_SWARM_OPTIONS.dispatcherHeartbeatMs && {
       dispatcherHeartbeat: describeDuration(dispatcherHeartbeatMs),
     }),
-    ...(certExpiryMs !== DOCKERS_OPTIONS.certExpiryMs && { certExpiry: describeDuration(certExpiryMs) }),
+    ...(certExpiryMs !== DEFAULT_SWARM_OPTIONS.certExpiryMs && { certExpiry: describeDuration(certExpiryMs) }),
   };
 }
 
 /** The labels that have the same value on all these members, excluding skep's own. */
-function shared(members: readonly Member[]): Labels {
+function commonLabels(members: readonly Member[]): Labels {
   const [first, ...rest] = members;
   const entries = Object.entries(first?.labels ?? {}).filter(
     ([key, value]) => key !== '' && !key.startsWith('skep.') && rest.every(({ labels }) => labels[key] === value),
@@ -135,7 +135,7 @@ function shared(members: readonly Member[]): Labels {
  * A label with a different value on each of up to this many workers gives each its own pool. On more workers, the label
  * is treated as a per-node identifier (`slot=12`).
  */
-const MOST_ALONE = 4;
+const MAX_SINGLE_NODE_POOLS = 4;
 
 /**
  * Groups workers with the same labels into pools. Per-node identifier labels are ignored: they stay on the node,
@@ -147,7 +147,7 @@ function poolsOf(workers: readonly Member[]): readonly Pool[] {
     for (const [key, value] of Object.entries(labels)) values.set(key, [...(values.get(key) ?? []), value]);
   const isOfOne = (key: string): boolean => {
     const all = values.get(key) ?? [];
-    return all.length > MOST_ALONE && new Set(all).size === all.length;
+    return all.length > MAX_SINGLE_NODE_POOLS && new Set(all).size === all.length;
   };
   const groups = new Map<string, Member[]>();
   for (const worker of workers) {
@@ -157,14 +157,14 @@ function poolsOf(workers: readonly Member[]): readonly Pool[] {
   }
   const taken = new Set<string>([MANAGERS]);
   return [...groups.values()].map((members) => {
-    const nodeLabels = members.length > 1 ? shared(members) : withoutOwn(members[0]?.labels ?? {}, isOfOne);
+    const nodeLabels = members.length > 1 ? commonLabels(members) : poolLabelsOf(members[0]?.labels ?? {}, isOfOne);
     const name = poolName(nodeLabels, taken);
     taken.add(name);
     return { name, nodeLabels, members };
   });
 }
 
-const withoutOwn = (labels: Labels, isOfOne: (key: string) => boolean): Labels =>
+const poolLabelsOf = (labels: Labels, isOfOne: (key: string) => boolean): Labels =>
   Object.fromEntries(Object.entries(labels).filter(([key]) => key !== '' && !key.startsWith('skep.') && !isOfOne(key)));
 
 /**

@@ -15,7 +15,7 @@ export interface AdoptedSwarm {
 }
 
 /** A node may change while skep labels it, so several attempts may be needed. */
-const ROUNDS = 5;
+const MAX_ATTEMPTS = 5;
 
 /** Observes the swarm and applies label changes until none remain. */
 export async function changeLabels(
@@ -24,23 +24,23 @@ export async function changeLabels(
   stepsFor: (seen: Observed) => readonly SetNode[],
   context: CliContext,
 ): Promise<void> {
-  for (let round = 0; round < ROUNDS; round++) {
-    const seen = await lookAt(provider, found.ref, null, context);
+  for (let round = 0; round < MAX_ATTEMPTS; round++) {
+    const seen = await observeOrThrow(provider, found.ref, null, context);
     const steps = stepsFor(seen);
     if (steps.length === 0) return;
-    const through = must(seen.swarm)?.through;
+    const through = valueOrThrow(seen.swarm)?.through;
     if (through === undefined) return;
     for (const { node: id, version, availability, labels } of steps) {
       const set = { availability, labels };
       const done = await provider.swarm.setNode(found.ref, through, { id, version }, set, context.signal);
-      if (!done.ok && done.problem.kind !== 'conflict') must(done);
+      if (!done.ok && done.problem.kind !== 'conflict') valueOrThrow(done);
     }
   }
   throw new Refusal('Something else keeps changing the labels of the nodes. Stop that, then try again.');
 }
 
 /** Observes the cluster. Throws if its infrastructure or its swarm cannot be observed. */
-export async function lookAt(
+export async function observeOrThrow(
   provider: Provider,
   ref: ClusterRef,
   record: ClusterRecord | null,
@@ -48,12 +48,12 @@ export async function lookAt(
 ): Promise<Observed> {
   const { observe } = await import('../../controller/observe.ts');
   const seen = await observe(ref, ok(record), provider, clock, signal);
-  must(seen.infrastructure);
-  must(seen.swarm);
+  valueOrThrow(seen.infrastructure);
+  valueOrThrow(seen.swarm);
   return seen;
 }
 
-export function must<T>(result: Result<T, Problem>): T {
+export function valueOrThrow<T>(result: Result<T, Problem>): T {
   if (result.ok) return result.value;
   throw new Refusal(describeProblem(result.problem));
 }

@@ -3,16 +3,17 @@ import { fingerprint, isSameHostKey } from '../../model/hosts/host-key.ts';
 import type { Paths } from '../../model/paths.ts';
 import { printable } from '../../report/printable.ts';
 import { readStatus } from '../../report/status-files.ts';
-import { agree } from '../agree.ts';
 import { print, say } from '../command.ts';
+import { confirmSteps } from '../confirm-steps.ts';
 import type { CliContext } from '../context.ts';
-import { changeDocument } from '../edit/change-document.ts';
-import { findDocument } from '../edit/find-document.ts';
+import { changeSpec } from '../edit/change-spec.ts';
+import { findClusterSpec } from '../edit/find-spec.ts';
 import { badInput, EXIT } from '../exit.ts';
 import { ownerOf } from '../files/owner.ts';
 
 /** Tells the operator how to verify a host key on the server. */
-export const COMPARE = 'To compare, run on the server itself: ssh-keygen -lf /etc/ssh/ssh_host_ed25519_key.pub';
+export const VERIFY_HOST_KEY_HINT =
+  'To compare, run on the server itself: ssh-keygen -lf /etc/ssh/ssh_host_ed25519_key.pub';
 
 /** Writes the servers' current host keys to `spec.hosts.machines`, after the operator confirms the fingerprints. */
 export async function trust(
@@ -22,7 +23,7 @@ export async function trust(
   paths: Paths,
   context: CliContext,
 ): Promise<number> {
-  const place = await findDocument(name, paths);
+  const place = await findClusterSpec(name, paths);
   const { spec } = place.document;
   if (spec === null) throw badInput(`the document of ${name} has errors: ${SKEP.validate(place.file.path)}`);
   const lines = spec.spec.hosts?.machines ?? [];
@@ -48,9 +49,9 @@ export async function trust(
     return [{ step, path: `spec.hosts.machines[${i}].hostKey`, value: key }];
   });
   if (changes.length > 0) {
-    say(context, COMPARE);
-    await agree({ name, steps: changes.map(({ step }) => step), said }, context);
-    await changeDocument(place, changes);
+    say(context, VERIFY_HOST_KEY_HINT);
+    await confirmSteps({ name, steps: changes.map(({ step }) => step), said }, context);
+    await changeSpec(place, changes);
   }
   const same =
     silent.length < wanted.length

@@ -3,12 +3,12 @@ import { runProgram } from '../../base/run-program.ts';
 import { parseBackupEnv } from '../../controller/backup-env.ts';
 import { readBackupEnv } from '../../controller/backup-stores.ts';
 import { compose } from '../../model/cluster-spec/compose.ts';
+import { offsetAt } from '../../model/cluster-spec/document-path.ts';
 import { locate } from '../../model/cluster-spec/locate.ts';
-import { offsetAt } from '../../model/cluster-spec/place.ts';
-import type { Complaint } from '../../model/complaint.ts';
 import { isSimulated } from '../../model/provider-traits.ts';
+import type { SpecValidationError } from '../../model/validation-error.ts';
 import type { CliContext } from '../context.ts';
-import { complaintLines, type FoundDocument } from '../files/spec-files.ts';
+import { formatValidationErrors, type LocatedSpec } from '../files/spec-files.ts';
 
 /**
  * Checks the repository address and the credentials file for `skep validate`, without contacting the repository. These
@@ -16,17 +16,17 @@ import { complaintLines, type FoundDocument } from '../files/spec-files.ts';
  * @param root the directory that must contain the credentials file
  */
 export async function checkBackupSettings(
-  place: FoundDocument,
+  place: LocatedSpec,
   root: string,
   { env, signal }: CliContext,
 ): Promise<{ readonly wrong: readonly string[]; readonly odd: readonly string[] }> {
   const { backups, provider } = place.document.spec?.spec ?? {};
   if (!backups || !provider) return { wrong: [], odd: [] };
-  const errors: Complaint[] = [];
-  const warnings: Complaint[] = [];
+  const errors: SpecValidationError[] = [];
+  const warnings: SpecValidationError[] = [];
   const addressError = addressErrorOf(backups.to);
   if (addressError) errors.push(atField(place, 'to', addressError));
-  if (isSimulated(provider)) return { wrong: complaintLines(errors), odd: [] };
+  if (isSimulated(provider)) return { wrong: formatValidationErrors(errors), odd: [] };
   const bytes = await readBackupEnv({ specs: root, env, run: runProgram }, place.file.path, backups.env, signal);
   if (bytes.ok) {
     const parsed = parseBackupEnv(bytes.value, join(dirname(place.file.shown), backups.env));
@@ -38,7 +38,7 @@ export async function checkBackupSettings(
     // A CI pipeline usually has neither the credentials nor the key to decrypt them.
     warnings.push(atField(place, 'env', `${bytes.problem.message}. The credentials were not checked`));
   }
-  return { wrong: complaintLines(errors), odd: complaintLines(warnings) };
+  return { wrong: formatValidationErrors(errors), odd: formatValidationErrors(warnings) };
 }
 
 /** Follows restic's parser, internal/backend/s3/config.go: what comes after `s3:` or `s3://` is a host. */
@@ -56,7 +56,7 @@ function addressErrorOf(to: string): string | null {
   return /^\/[^/]/.test(pathname) ? null : 'the address has no bucket (expected s3:https://HOST/BUCKET/FOLDER)';
 }
 
-function atField({ file, document }: FoundDocument, field: string, message: string): Complaint {
+function atField({ file, document }: LocatedSpec, field: string, message: string): SpecValidationError {
   const { documents, lines } = compose(file.text);
   const root = documents
     .map((one) => locate(one, () => {}))

@@ -6,9 +6,9 @@ import { majority } from '../../model/swarm/quorum.ts';
 import type { SwarmView } from '../../model/swarm/swarm-view.ts';
 import type { CliContext } from '../context.ts';
 import { Refusal } from '../exit.ts';
-import type { ClusterView, Opened } from '../intents/with-cluster.ts';
+import type { ClusterSession, ClusterView } from '../intents/with-cluster.ts';
 
-export interface Chosen {
+export interface ChosenManager {
   readonly machine: Machine;
   readonly swarm: SwarmView;
   /** True for the only manager. While its engine is stopped, the swarm cannot change or restart tasks. */
@@ -16,8 +16,8 @@ export interface Chosen {
 }
 
 /** Fails early if skep cannot stop the machine. Otherwise the command would wait for the whole backup timeout. */
-export async function mustReach(
-  { provider, ref }: Pick<Opened, 'provider' | 'ref'>,
+export async function assertCanStop(
+  { provider, ref }: Pick<ClusterSession, 'provider' | 'ref'>,
   machine: MachineId,
   { signal }: CliContext,
 ): Promise<void> {
@@ -26,7 +26,7 @@ export async function mustReach(
 }
 
 /** Chooses the manager whose engine to stop: a follower that the quorum does not need, or the only manager. */
-export function chooseManager({ record, infrastructure, swarm }: ClusterView): Chosen {
+export function chooseManager({ record, infrastructure, swarm }: ClusterView): ChosenManager {
   const name = record.cluster;
   if (!swarm.ok) throw new Refusal(`the swarm of ${name} does not answer (${describeProblem(swarm.problem)}).`);
   if (swarm.value === null) throw new Refusal(`${name} has no swarm.`);

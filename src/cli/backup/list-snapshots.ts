@@ -6,7 +6,7 @@ import type { Paths } from '../../model/paths.ts';
 import { describeProblem } from '../../model/problem.ts';
 import type { CliContext } from '../context.ts';
 import { badInput, Refusal } from '../exit.ts';
-import { type Opened, withCluster } from '../intents/with-cluster.ts';
+import { type ClusterSession, withCluster } from '../intents/with-cluster.ts';
 
 /** One node may lack the restic image or a route to the repository. Each attempt can take a minute. */
 const MAX_NODES = 2;
@@ -26,7 +26,11 @@ export function listSnapshots(name: string, of: string, paths: Paths, context: C
   return withCluster(name, paths, context, (opened) => listThrough(opened, of, context), { isReadOnly: true });
 }
 
-async function listThrough(opened: Opened, of: string, { env, signal }: CliContext): Promise<RepositoryListing> {
+async function listThrough(
+  opened: ClusterSession,
+  of: string,
+  { env, signal }: CliContext,
+): Promise<RepositoryListing> {
   const { name, paths, provider, ref, seen } = opened;
   if (!ref.spec.spec.backups) throw badInput(`${name} has no spec.backups. See docs/guides/backups.md`);
   if (!provider.data) throw new Refusal(`skep cannot reach the Docker engines of ${name}, so it cannot list backups`);
@@ -44,7 +48,7 @@ async function listThrough(opened: Opened, of: string, { env, signal }: CliConte
 }
 
 /** Nodes that hold backed-up data come first, because they already have the restic image. */
-function candidates({ seen, status }: Opened): readonly MachineId[] {
+function candidates({ seen, status }: ClusterSession): readonly MachineId[] {
   const holders = new Set(status.status.backups?.map(({ node }) => node));
   const reachable = seen.infrastructure.machines.filter(({ engine }) => engine !== null).map(({ id }) => id);
   return [...reachable.filter((id) => holders.has(id)), ...reachable.filter((id) => !holders.has(id))];

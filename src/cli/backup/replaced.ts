@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { bytesInWords } from '../../model/bytes.ts';
+import { formatByteSize } from '../../model/bytes.ts';
 import { DEFAULT_RESTIC_IMAGE } from '../../model/cluster-spec/backups-schema.ts';
 import { ON_SERVER, SKEP } from '../../model/commands.ts';
 import type { ReplacedData, ReplacedQuery } from '../../model/data/replaced-data.ts';
@@ -12,11 +12,11 @@ import type { ServiceData } from '../../providers/provider.ts';
 import { tableWidthOf } from '../../report/paint.ts';
 import { printable, printableDeep, printableJson } from '../../report/printable.ts';
 import { readStatus } from '../../report/status-files.ts';
-import { agree } from '../agree.ts';
 import { print, say } from '../command.ts';
+import { confirmSteps } from '../confirm-steps.ts';
 import type { CliContext } from '../context.ts';
 import { badInput, EXIT, Refusal } from '../exit.ts';
-import { type Opened, withCluster } from '../intents/with-cluster.ts';
+import { type ClusterSession, withCluster } from '../intents/with-cluster.ts';
 import { drawTable } from '../render/table.ts';
 import { isActive } from './service-backup.ts';
 
@@ -34,7 +34,7 @@ interface Item extends ReplacedData {
 }
 
 interface Session {
-  readonly opened: Opened;
+  readonly opened: ClusterSession;
   readonly data: ServiceData;
   readonly query: ReplacedQuery;
   readonly services: readonly ServiceView[];
@@ -53,7 +53,7 @@ export function replaced(
 ): Promise<number> {
   if (flags.remove && id === undefined)
     throw badInput(`--remove requires an ID. To list them, run: ${SKEP.listReplaced(name)}`);
-  const run = async (opened: Opened): Promise<number> => {
+  const run = async (opened: ClusterSession): Promise<number> => {
     const session = sessionOf(opened, context);
     const { items, errors } = await listAll(session);
     const item = items.find((one) => one.id === id);
@@ -74,7 +74,7 @@ export function replaced(
   return withCluster(name, paths, context, run, { isReadOnly: true });
 }
 
-function sessionOf(opened: Opened, context: CliContext): Session {
+function sessionOf(opened: ClusterSession, context: CliContext): Session {
   const { name, provider, ref, seen } = opened;
   if (!provider.data) throw new Refusal(`skep cannot reach the Docker engines of ${name}`);
   if (!seen.swarm?.ok || !seen.swarm.value)
@@ -136,7 +136,7 @@ function printTable(items: readonly Item[], { opened, context }: Session): void 
     item.services.join(', ') || '-',
     item.origin,
     item.at === null ? '-' : isoTime(item.at).replace(/\.\d+Z$/, 'Z'),
-    bytesInWords(item.bytes),
+    formatByteSize(item.bytes),
     sourcesOf(item),
   ]);
   print(context, drawTable(HEADER, printableDeep(rows), tableWidthOf(context.stdout, context.env)));
@@ -156,10 +156,10 @@ function describe(item: Item, { opened, query }: Session): readonly string[] {
 
 async function remove(item: Item, { yesIKnow }: ReplacedFlags, session: Session): Promise<number> {
   const { opened, data, query, context } = session;
-  const what = `${bytesInWords(item.bytes)} of former data of ${sourcesOf(item)} on ${item.node}`;
+  const what = `${formatByteSize(item.bytes)} of former data of ${sourcesOf(item)} on ${item.node}`;
   const undo = item.origin === 'restore' ? ['The restore that replaced this data can then no longer be undone'] : [];
   await expectIdle(item, opened);
-  await agree({ name: opened.name, steps: [`Permanently delete ${what}`, ...undo], said: yesIKnow }, context);
+  await confirmSteps({ name: opened.name, steps: [`Permanently delete ${what}`, ...undo], said: yesIKnow }, context);
   // The prompt may have been open for a long time.
   await expectIdle(item, opened);
   const removed = await data.removeReplaced(opened.ref, item.node, query, item.key, context.signal);
@@ -171,7 +171,7 @@ async function remove(item: Item, { yesIKnow }: ReplacedFlags, session: Session)
   return EXIT.asWanted;
 }
 
-async function expectIdle({ id, origin, services }: Item, { name, paths, status }: Opened): Promise<void> {
+async function expectIdle({ id, origin, services }: Item, { name, paths, status }: ClusterSession): Promise<void> {
   const { backupRequests = [], move } = ((await readStatus(paths.status, name)) ?? status).status;
   const refuse = (why: string): never => {
     throw new Refusal(`Cannot remove ${id}: ${why}. To follow it, run: ${SKEP.status(name)}`);

@@ -1,6 +1,6 @@
 import { describeDuration } from '../../model/cluster-spec/duration.ts';
 import { SKEP } from '../../model/commands.ts';
-import { timeInWords } from '../../model/iso-time.ts';
+import { formatUtcTime } from '../../model/iso-time.ts';
 import type { Paths } from '../../model/paths.ts';
 import type { StatusFile } from '../../model/status/status.ts';
 import { printable } from '../../report/printable.ts';
@@ -9,13 +9,16 @@ import { timeOfDay } from '../../report/time.ts';
 import { print, say } from '../command.ts';
 import type { CliContext } from '../context.ts';
 import { badInput, EXIT, Refusal } from '../exit.ts';
-import { type Ask, expectKnown, queueIntent } from '../intents/ask-controller.ts';
+import { expectKnown, type IntentRequest, queueIntent } from '../intents/submit-intent.ts';
 import { type BackupRequest, isActive } from './service-backup.ts';
 import type { WaitFlags } from './wait-flags.ts';
 
 /** Submits backup and restore requests to the controller, and follows them in `status.backupRequests`. */
 
-export type DataAsk = Omit<Ask, 'reason' | 'until'> & { readonly kind: 'save' | 'restore'; readonly service: string };
+export type DataRequest = Omit<IntentRequest, 'reason' | 'until'> & {
+  readonly kind: 'save' | 'restore';
+  readonly service: string;
+};
 
 const POLL_MS = 250;
 /** How long the controller may be down before the command fails: enough for a restart or a failover. */
@@ -46,19 +49,19 @@ export async function statusForRequest(
 /** Queues the requests and reports their outcomes. Returns the exit code: 0 only if all of them succeeded. */
 export async function submitRequests(
   name: string,
-  asks: readonly DataAsk[],
+  asks: readonly DataRequest[],
   { wait, timeout }: WaitFlags,
   paths: Paths,
   context: CliContext,
 ): Promise<number> {
   const { clock, signal } = context;
   const until = timeout === undefined ? null : clock.now() + timeout;
-  const expiry = timeInWords(until ?? clock.now() + QUEUE_LIMIT_MS);
+  const expiry = formatUtcTime(until ?? clock.now() + QUEUE_LIMIT_MS);
   const deadline = clock.monotonic() + (wait ? (timeout ?? Number.POSITIVE_INFINITY) : ACKNOWLEDGE_MS);
-  const open = new Map<string, Followed>();
+  const open = new Map<string, TrackedRequest>();
   for (const ask of asks) {
     const id = await queueIntent(name, { ...ask, reason: null, until }, paths, context);
-    open.set(id, { what: describeAsk(ask), request: null, progress: '' });
+    open.set(id, { what: describeRequest(ask), request: null, progress: '' });
   }
   const detach = (why: string, queued = `stays queued, and expires if it has not started by ${expiry}`): number => {
     say(context, why);
@@ -93,7 +96,7 @@ export async function submitRequests(
   }
 }
 
-interface Followed {
+interface TrackedRequest {
   /** For example `restore of shop_db`. */
   readonly what: string;
   /** The last observed state. Null until the status lists the request. */
@@ -104,7 +107,7 @@ interface Followed {
 
 /** Prints new progress of one request. Returns its outcome, or null if it has not finished. */
 function follow(
-  followed: Followed,
+  followed: TrackedRequest,
   id: string,
   file: StatusFile | null,
   context: CliContext,
@@ -132,7 +135,7 @@ function follow(
   return null;
 }
 
-function describeAsk({ kind, service, snapshot, empty }: DataAsk): string {
+function describeRequest({ kind, service, snapshot, empty }: DataRequest): string {
   if (kind === 'save') return `backup of ${service}`;
   if (empty) return `empty start of ${service}`;
   return snapshot ? `restore of ${service}` : `undo of the restore of ${service}`;

@@ -1,6 +1,6 @@
 import { SKEP } from '../../model/commands.ts';
 import type { Paths } from '../../model/paths.ts';
-import { agree } from '../agree.ts';
+import { confirmSteps } from '../confirm-steps.ts';
 import type { CliContext } from '../context.ts';
 import { Refusal } from '../exit.ts';
 import { statusForRequest, submitRequests } from './requests.ts';
@@ -25,7 +25,7 @@ export async function saveService(
       `Back up ${service} again, and accept the result as good although the last backup was much smaller than the one before (${because})`,
       'Resume removing old backups according to the retention policy',
     ];
-    await agree({ name, steps, said: flags.yesIKnow }, context);
+    await confirmSteps({ name, steps, said: flags.yesIKnow }, context);
   }
   return submitRequests(name, [{ kind: 'save', service }], flags, paths, context);
 }

@@ -1,4 +1,4 @@
-import { bytesInWords } from '../../model/bytes.ts';
+import { formatByteSize } from '../../model/bytes.ts';
 import { goodSnapshots, isRestorable, nodeOf, type Snapshot, swarmOf, TAG } from '../../model/data/snapshot.ts';
 import { isoTime } from '../../model/iso-time.ts';
 import type { Paths } from '../../model/paths.ts';
@@ -45,7 +45,7 @@ export async function showBackups(
       // In the form that --at accepts.
       item.time.replace(/\.\d+Z$/, 'Z'),
       span(Date.parse(item.time), context.clock.now()),
-      bytesInWords(item.bytes),
+      formatByteSize(item.bytes),
       item.method,
       item.state,
       item.id.slice(0, 8),

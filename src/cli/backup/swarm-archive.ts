@@ -4,7 +4,7 @@ import type { Readable } from 'node:stream';
 const BLOCK = 512;
 
 /** The files that an engine needs to restore the swarm (moby: daemon/cluster; swarmkit: node, manager/state/raft). */
-const NEEDED: readonly (readonly [what: string, path: RegExp])[] = [
+const REQUIRED_FILES: readonly (readonly [what: string, path: RegExp])[] = [
   ['swarm/docker-state.json', /^swarm\/docker-state\.json$/],
   ['the certificate of its manager', /^swarm\/certificates\/swarm-node\.crt$/],
   ['the key of its manager', /^swarm\/certificates\/swarm-node\.key$/],
@@ -12,8 +12,8 @@ const NEEDED: readonly (readonly [what: string, path: RegExp])[] = [
 ];
 
 /** Reads the whole tar of a swarm's state. Returns why it is not restorable, or null if it is. */
-export async function flawOf(state: Readable): Promise<string | null> {
-  const missing = new Map(NEEDED);
+export async function validateSwarmArchive(state: Readable): Promise<string | null> {
+  const missing = new Map(REQUIRED_FILES);
   for await (const path of filesIn(state)) {
     if (path === null) return 'it is no whole tar';
     for (const [what, pattern] of missing) if (pattern.test(path)) missing.delete(what);

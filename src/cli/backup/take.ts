@@ -7,32 +7,32 @@ import { describeProblem } from '../../model/problem.ts';
 import { say } from '../command.ts';
 import type { CliContext } from '../context.ts';
 import { Refusal } from '../exit.ts';
-import { askController } from '../intents/ask-controller.ts';
-import type { Opened } from '../intents/with-cluster.ts';
-import { follow } from '../recover/follow.ts';
-import type { Chosen } from './choose-manager.ts';
-import { openSealed, writeSealed } from './sealed.ts';
-import { flawOf } from './swarm-archive.ts';
+import { submitIntent } from '../intents/submit-intent.ts';
+import type { ClusterSession } from '../intents/with-cluster.ts';
+import { followIntent } from '../recover/follow.ts';
+import type { ChosenManager } from './choose-manager.ts';
+import { openEncryptedBackup, writeEncryptedBackup } from './encrypted-backup.ts';
+import { validateSwarmArchive } from './swarm-archive.ts';
 
 /** After this time the controller restarts the engine, even if this command was killed. A backup takes seconds. */
-const STOPPED_FOR_MS = 10 * 60_000;
+const MAX_ENGINE_DOWNTIME_MS = 10 * 60_000;
 
 /**
  * Asks the controller to stop the manager's engine, copies its swarm state to the file, and asks the controller to
  * start the engine again.
  */
 export async function takeBackup(
-  opened: Opened,
-  { machine: { id, address, engine }, swarm }: Chosen,
+  opened: ClusterSession,
+  { machine: { id, address, engine }, swarm }: ChosenManager,
   to: { readonly path: string; readonly key: Buffer },
   context: CliContext,
 ): Promise<void> {
   const { clock, signal } = context;
   const intent = { kind: 'backup', reason: null, machine: id } as const;
-  const until = clock.now() + STOPPED_FOR_MS;
-  const asked = await askController(opened.name, { ...intent, until }, opened.paths, context);
+  const until = clock.now() + MAX_ENGINE_DOWNTIME_MS;
+  const asked = await submitIntent(opened.name, { ...intent, until }, opened.paths, context);
   try {
-    await follow(
+    await followIntent(
       opened,
       { id: asked, until },
       ({ infrastructure }, isOver) => {
@@ -53,13 +53,13 @@ export async function takeBackup(
       engineVersion: engine?.version ?? '',
       madeAt: isoTime(clock.now()),
     };
-    await writeSealed(to.path, to.key, about, whileRead(state.value, id));
+    await writeEncryptedBackup(to.path, to.key, about, wrapReadErrors(state.value, id));
   } finally {
     // Always expire the intent, so that the controller restarts the engine.
-    await askController(opened.name, { ...intent, until: clock.now() }, opened.paths, context);
+    await submitIntent(opened.name, { ...intent, until: clock.now() }, opened.paths, context);
   }
-  await mustBeWhole(to, id);
-  await follow(
+  await verifyBackupFile(to, id);
+  await followIntent(
     opened,
     { id: asked, until },
     ({ infrastructure }) => (infrastructure.machines.find((m) => m.id === id)?.engine ? true : null),
@@ -68,7 +68,7 @@ export async function takeBackup(
 }
 
 /** Passes the stream through, and reports a read error as a failed backup. */
-async function* whileRead(state: AsyncIterable<Buffer>, from: MachineId): AsyncGenerator<Buffer> {
+async function* wrapReadErrors(state: AsyncIterable<Buffer>, from: MachineId): AsyncGenerator<Buffer> {
   try {
     yield* state;
   } catch (error) {
@@ -77,8 +77,8 @@ async function* whileRead(state: AsyncIterable<Buffer>, from: MachineId): AsyncG
 }
 
 /** Reads the whole file as `skep recover` would, and deletes it if it is not restorable. */
-async function mustBeWhole({ path, key }: { readonly path: string; readonly key: Buffer }, from: MachineId) {
-  const flaw = await flawOf((await openSealed(path, key)).state());
+async function verifyBackupFile({ path, key }: { readonly path: string; readonly key: Buffer }, from: MachineId) {
+  const flaw = await validateSwarmArchive((await openEncryptedBackup(path, key)).state());
   if (flaw === null) return;
   await rm(path, { force: true });
   throw new Refusal(`There is no backup: no swarm could be restored from what skep read on ${from} (${flaw}).`);

@@ -1,5 +1,5 @@
 import { type Command, Option } from 'commander';
-import { parsePause } from '../flags.ts';
+import { parsePositiveDuration } from '../flags.ts';
 
 export interface WaitFlags {
   /** In ms. */
@@ -14,6 +14,6 @@ export const withWaitOptions = (command: Command): Command =>
       new Option(
         '--timeout <duration>',
         'stop waiting after this long. A request that has not started by then expires; a running one continues',
-      ).argParser(parsePause),
+      ).argParser(parsePositiveDuration),
     )
     .option('--no-wait', 'queue the request and exit without waiting for its result');

@@ -6,21 +6,21 @@ export function changeLine(change: ResourceChange): string {
   const { Action, LogicalResourceId, PolicyAction, ResourceType } = change;
   const name = `${LogicalResourceId} (${ResourceType})`;
   if (PolicyAction === 'Retain') return `  ${name} stays, but no longer belongs to the stack`;
-  const what = isReplaced(change) ? 'replaced' : (WORDS[Action] ?? 'changed');
-  const loss = losesAnything(change) ? ': what is in it is lost' : '';
+  const what = isReplaced(change) ? 'replaced' : (ACTION_VERBS[Action] ?? 'changed');
+  const loss = losesData(change) ? ': what is in it is lost' : '';
   return `  ${loss && '! '}${name} is ${what}${loss}`;
 }
 
-const WORDS: Readonly<Record<string, string>> = { Add: 'made', Remove: 'removed' };
+const ACTION_VERBS: Readonly<Record<string, string>> = { Add: 'made', Remove: 'removed' };
 
 /** Resource types that hold no data. */
-const HOLDS_NOTHING = /::(VPC|VolumeAttachment|LifecycleHook|Listener|ListenerRule|WaitCondition)$/;
+const STATELESS_TYPES = /::(VPC|VolumeAttachment|LifecycleHook|Listener|ListenerRule|WaitCondition)$/;
 
-export const holdsAnything = (type: string): boolean => typeOf(type)?.means === 'made' && !HOLDS_NOTHING.test(type);
+export const holdsData = (type: string): boolean => typeOf(type)?.means === 'made' && !STATELESS_TYPES.test(type);
 
-export const losesAnything = (change: ResourceChange): boolean =>
+export const losesData = (change: ResourceChange): boolean =>
   (change.Action === 'Remove' || isReplaced(change)) &&
-  holdsAnything(change.ResourceType) &&
+  holdsData(change.ResourceType) &&
   !change.PolicyAction?.endsWith('Retain');
 
 const isReplaced = ({ Replacement }: ResourceChange): boolean => Replacement === 'True';

@@ -4,9 +4,9 @@ import { nameList } from '../../report/words.ts';
 import { say } from '../command.ts';
 import type { CliContext } from '../context.ts';
 import { EXIT, Refusal } from '../exit.ts';
-import { holdsAnything } from './changes.ts';
-import { follow } from './events.ts';
-import { knownStack, resourcesOf } from './find-stack.ts';
+import { holdsData } from './changes.ts';
+import { followStack } from './events.ts';
+import { requireStack, resourcesOf } from './find-stack.ts';
 import type { Region } from './region.ts';
 
 /**
@@ -14,17 +14,17 @@ import type { Region } from './region.ts';
  *
  * @param kept logical IDs of the resources to retain
  */
-export async function takeDown(
+export async function runStackDown(
   name: string,
   isAgreed: boolean,
   kept: readonly string[],
   region: Region,
   context: CliContext,
 ): Promise<number> {
-  const { StackId } = await knownStack(name, region);
-  if (!isAgreed) await agree(name, region, context);
+  const { StackId } = await requireStack(name, region);
+  if (!isAgreed) await confirmStackDeletion(name, region, context);
   const begin = () => region.ask('DeleteStack', { StackName: StackId, RetainResources: kept });
-  const { status, cause, retained } = await follow(StackId, region, context, begin);
+  const { status, cause, retained } = await followStack(StackId, region, context, begin);
   if (retained.length > 0) say(context, printable(`These were retained, and are still there: ${retained.join(', ')}`));
   if (status === 'DELETE_COMPLETE') return EXIT.asWanted;
   const left = (await resourcesOf(StackId, region)).filter(
@@ -33,20 +33,20 @@ export async function takeDown(
   const names = left.map(({ LogicalResourceId }) => LogicalResourceId);
   say(context, printable(`Not all of ${name} is removed. These are left: ${nameList(names)}. ${cause}`));
   say(context, `To try again: ${SKEP.removeStack(name)}`);
-  for (const line of await howToForget(name, StackId, region)) say(context, line);
+  for (const line of await retainResourcesHint(name, StackId, region)) say(context, line);
   return EXIT.trouble;
 }
 
 /** The command that retains the resources that failed to delete. Empty if none failed. */
-export async function howToForget(name: string, stackId: string, region: Region): Promise<readonly string[]> {
+export async function retainResourcesHint(name: string, stackId: string, region: Region): Promise<readonly string[]> {
   const stuck = (await resourcesOf(stackId, region)).filter(({ ResourceStatus }) => ResourceStatus === 'DELETE_FAILED');
   const names = stuck.map(({ LogicalResourceId }) => LogicalResourceId);
   return names.length === 0 ? [] : [`To forget what cannot be removed: ${SKEP.letGo(name, names)}`];
 }
 
 /** Rejects if the operator declines. Does not prompt when stdin is not a terminal. */
-async function agree(name: string, region: Region, context: CliContext): Promise<void> {
-  const lost = (await resourcesOf(name, region)).filter(({ ResourceType }) => holdsAnything(ResourceType));
+async function confirmStackDeletion(name: string, region: Region, context: CliContext): Promise<void> {
+  const lost = (await resourcesOf(name, region)).filter(({ ResourceType }) => holdsData(ResourceType));
   if (lost.length === 0) return;
   const names = nameList(lost.map(({ LogicalResourceId }) => LogicalResourceId));
   say(context, printable(`${name} has ${names}. What is in them is lost, unless the template retains it.`));

@@ -1,4 +1,4 @@
-import { HERE } from '../../model/commands.ts';
+import { ON_CONTROLLER_HOST } from '../../model/commands.ts';
 import { printable } from '../../report/printable.ts';
 import { timeOfDay } from '../../report/time.ts';
 import { nameList } from '../../report/words.ts';
@@ -11,11 +11,11 @@ import type { Region, StackEvent } from './region.ts';
 const POLL_MS = 250;
 
 /** After this long without an event, print a debugging hint. */
-const QUIET_MS = 30_000;
-const WHERE_TO_LOOK = `To see what an instance does, with an ID from docker ps: ${HERE.showEndOfBoot()}`;
+const HINT_AFTER_MS = 30_000;
+const BOOT_LOG_HINT = `To see what an instance does, with an ID from docker ps: ${ON_CONTROLLER_HOST.showEndOfBoot()}`;
 
 /** The outcome of the last stack operation. */
-export interface End {
+export interface OperationOutcome {
   /** The stack status, such as `CREATE_COMPLETE`. */
   readonly status: string;
   /** The first failure, which causes the later ones. Null if nothing failed. */
@@ -39,34 +39,36 @@ export async function* eventsOf(StackName: string, { ask }: Region): AsyncGenera
  *
  * @param begin starts the operation. Omit it if one is already in progress
  */
-export async function follow(
+export async function followStack(
   stackId: string,
   region: Region,
   context: CliContext,
   begin: () => Promise<unknown> = async () => {},
-): Promise<End> {
-  const last = await lastRest(stackId, region);
+): Promise<OperationOutcome> {
+  const last = await lastSettledEventId(stackId, region);
   await begin();
   const { clock } = context;
   const told: StackEvent[] = [];
   let quietFrom = clock.monotonic();
-  for await (const fresh of newsOf(stackId, last, region, context)) {
+  for await (const fresh of pollEvents(stackId, last, region, context)) {
     for (const line of summarise(fresh)) say(context, line);
     told.push(...fresh);
-    const end = fresh.find(isRest);
+    const end = fresh.find(isSettled);
     if (end) return { status: end.ResourceStatus, cause: causeIn(told), retained: retainedIn(told) };
     if (fresh.length > 0) quietFrom = clock.monotonic();
-    if (clock.monotonic() - quietFrom < QUIET_MS) continue;
-    const open = told.filter((event, i) => isUnderWay(event) && !isOfStack(event) && !isOver(event, told.slice(i + 1)));
+    if (clock.monotonic() - quietFrom < HINT_AFTER_MS) continue;
+    const open = told.filter(
+      (event, i) => isInProgress(event) && !isOfStack(event) && !isSuperseded(event, told.slice(i + 1)),
+    );
     const names = nameList(open.map(({ LogicalResourceId }) => LogicalResourceId));
-    say(context, printable(`Still under way: ${names}. ${WHERE_TO_LOOK}`));
+    say(context, printable(`Still under way: ${names}. ${BOOT_LOG_HINT}`));
     quietFrom = Number.POSITIVE_INFINITY;
   }
-  throw new Refusal(region.isHere ? STOPPED : GOES_ON);
+  throw new Refusal(region.isHere ? STOPPED : DETACHED_MESSAGE);
 }
 
 /** Yields the new events of each poll, oldest first, until the command is interrupted. */
-async function* newsOf(
+async function* pollEvents(
   stackId: string,
   after: string | null,
   region: Region,
@@ -95,12 +97,12 @@ const retainedIn = (events: readonly StackEvent[]): readonly string[] =>
     .filter(({ ResourceStatus }) => ResourceStatus === 'DELETE_SKIPPED')
     .map(({ LogicalResourceId, PhysicalResourceId }) => `${LogicalResourceId} (${PhysicalResourceId})`);
 
-const GOES_ON = 'This goes on: another skep process has the stacks here. Only you no longer watch it.';
+const DETACHED_MESSAGE = 'This goes on: another skep process has the stacks here. Only you no longer watch it.';
 const STOPPED =
   'Stopped in the middle. What is made stays, and the next skep cloudformation command goes on with the rest.';
 
-async function lastRest(stackId: string, region: Region): Promise<string | null> {
-  for await (const event of eventsOf(stackId, region)) if (isRest(event)) return event.EventId;
+async function lastSettledEventId(stackId: string, region: Region): Promise<string | null> {
+  for await (const event of eventsOf(stackId, region)) if (isSettled(event)) return event.EventId;
   return null;
 }
 
@@ -117,7 +119,7 @@ export function eventLine(event: StackEvent, names = event.LogicalResourceId): s
 function summarise(events: readonly StackEvent[]): readonly string[] {
   const alike = new Map<string, StackEvent[]>();
   for (const [i, event] of events.entries()) {
-    if (isOver(event, events.slice(i + 1))) continue;
+    if (isSuperseded(event, events.slice(i + 1))) continue;
     const key = isOfStack(event) || event.ResourceStatusReason ? event.EventId : event.ResourceStatus;
     alike.set(key, [...(alike.get(key) ?? []), event]);
   }
@@ -129,13 +131,13 @@ function summarise(events: readonly StackEvent[]): readonly string[] {
 
 const isOfStack = ({ PhysicalResourceId, StackId }: StackEvent): boolean => PhysicalResourceId === StackId;
 
-const isUnderWay = ({ ResourceStatus }: StackEvent): boolean => ResourceStatus.endsWith('_IN_PROGRESS');
+const isInProgress = ({ ResourceStatus }: StackEvent): boolean => ResourceStatus.endsWith('_IN_PROGRESS');
 
 /** Whether the event leaves the stack with no operation in progress. */
-const isRest = (event: StackEvent): boolean =>
-  isOfStack(event) && (!isUnderWay(event) || event.ResourceStatus === 'REVIEW_IN_PROGRESS');
+const isSettled = (event: StackEvent): boolean =>
+  isOfStack(event) && (!isInProgress(event) || event.ResourceStatus === 'REVIEW_IN_PROGRESS');
 
-const isOver = (event: StackEvent, later: readonly StackEvent[]): boolean =>
-  isUnderWay(event) &&
+const isSuperseded = (event: StackEvent, later: readonly StackEvent[]): boolean =>
+  isInProgress(event) &&
   !isOfStack(event) &&
   later.some(({ LogicalResourceId }) => LogicalResourceId === event.LogicalResourceId);

@@ -16,7 +16,7 @@ export async function findStack(name: string, region: Region): Promise<Stack | n
   return (await listStacks(region)).find(({ StackName }) => StackName === name) ?? null;
 }
 
-export async function knownStack(name: string, region: Region): Promise<Stack> {
+export async function requireStack(name: string, region: Region): Promise<Stack> {
   const all = await listStacks(region);
   const found = all.find(({ StackName }) => StackName === name);
   if (found) return found;

@@ -1,5 +1,5 @@
 import type { CliContext } from '../context.ts';
-import { askDocker } from '../swarm/docker-context.ts';
+import { captureDocker } from '../swarm/docker-context.ts';
 import type { StackResource } from './region.ts';
 
 /**
@@ -7,7 +7,7 @@ import type { StackResource } from './region.ts';
  * if the user data does not mention a swarm, `swarm` if it does but the engine is not a manager, and `starts` if that
  * is not known yet, e.g. after a restart.
  */
-const LOOK = `
+const PROBE_SCRIPT = `
 docker node ls -q >/dev/null 2>&1 && echo manager && exit
 cd /var/lib/cloud/instance && [ -e boot-finished ] || exit
 grep -q "docker swarm" user-data.txt || { echo ended; exit; }
@@ -16,7 +16,7 @@ case $(docker info --format "{{.Swarm.LocalNodeState}} {{.Swarm.ControlAvailable
   *) echo starts;;
 esac`;
 /** User data that does not signal may keep running long after its stack is complete. */
-const LIMIT_MS = 60_000;
+const MANAGER_TIMEOUT_MS = 60_000;
 const POLL_MS = 500;
 
 interface ManagerSearch {
@@ -32,7 +32,7 @@ interface ManagerSearch {
 }
 
 /** Maps probe output to a state, in order of priority. */
-const TROUBLES = [
+const PROBE_STATES = [
   ['', 'runs'],
   ['starts', 'starts'],
   ['swarm', 'no swarm'],
@@ -41,13 +41,15 @@ const TROUBLES = [
 /** Finds an instance that is a swarm manager. Keeps polling while user data is running or engines are starting. */
 export async function findManager(resources: readonly StackResource[], context: CliContext): Promise<ManagerSearch> {
   const { clock, signal } = context;
-  for (const end = clock.monotonic() + LIMIT_MS; ; ) {
+  for (const end = clock.monotonic() + MANAGER_TIMEOUT_MS; ; ) {
     const ids = await instancesOf(resources, context);
-    const looks = await Promise.all(ids.map((id) => askDocker(['exec', id, 'sh', '-c', LOOK], context)));
+    const looks = await Promise.all(ids.map((id) => captureDocker(['exec', id, 'sh', '-c', PROBE_SCRIPT], context)));
     const whereSaid = (what: string): string | null =>
       ids[looks.findIndex(({ stdout }) => stdout.trim() === what)] ?? null;
     const manager = whereSaid('manager');
-    const other = TROUBLES.map(([what, trouble]) => ({ other: whereSaid(what), trouble })).find(({ other }) => other);
+    const other = PROBE_STATES.map(([what, trouble]) => ({ other: whereSaid(what), trouble })).find(
+      ({ other }) => other,
+    );
     const isDecided = other?.trouble !== 'runs' && other?.trouble !== 'starts';
     if (manager !== null || isDecided || clock.monotonic() > end || signal.aborted)
       return { manager, ...(other ?? { other: ids[0] ?? null, trouble: null }) };
@@ -61,7 +63,7 @@ async function instancesOf(resources: readonly StackResource[], context: CliCont
     resources.filter(({ ResourceType }) => ResourceType === type).map(({ PhysicalResourceId }) => PhysicalResourceId);
   const groups = own('AWS::AutoScaling::AutoScalingGroup');
   const format = '{{.Label "skep.group"}} {{.Label "skep.instance"}}';
-  const { stdout } = await askDocker(['ps', '--filter', 'label=skep.group', '--format', format], context);
+  const { stdout } = await captureDocker(['ps', '--filter', 'label=skep.group', '--format', format], context);
   const members = stdout.split('\n').map((line) => line.split(' '));
   const inGroups = members.flatMap(([group = '', id = '']) => (groups.includes(group) ? id : []));
   return [...new Set([...own('AWS::EC2::Instance'), ...inGroups])];

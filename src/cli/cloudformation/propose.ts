@@ -17,7 +17,7 @@ const POLL_MS = 100;
  * Creates a change set. Returns null if the stack already matches the template, and rejects with CloudFormation's
  * reason if the change set fails.
  */
-export async function propose(
+export async function proposeChangeSet(
   options: Omit<ChangeSetInput, 'ChangeSetName' | 'Capabilities'>,
   { ask }: Region,
   { clock, random, signal }: CliContext,

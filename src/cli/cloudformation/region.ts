@@ -13,7 +13,7 @@ export interface Region {
   close(): Promise<void>;
 }
 
-export interface RegionPlace {
+export interface OpenRegionOptions {
   /** The region's state directory. */
   readonly directory: string;
   /** The AWS region name, such as `us-east-1`. */
@@ -29,24 +29,24 @@ interface Actions {
     output: { Parameters: readonly TemplateParameter[]; ResourceTypes: readonly string[] };
   };
   DescribeStacks: { input: Page; output: Page & { Stacks: readonly Stack[] } };
-  DescribeStackEvents: { input: Of & Page; output: Page & { StackEvents: readonly StackEvent[] } };
-  DescribeStackResources: { input: Of; output: { StackResources: readonly StackResource[] } };
+  DescribeStackEvents: { input: StackNameInput & Page; output: Page & { StackEvents: readonly StackEvent[] } };
+  DescribeStackResources: { input: StackNameInput; output: { StackResources: readonly StackResource[] } };
   CreateChangeSet: { input: ChangeSetInput; output: { Id: string; StackId: string } };
-  DescribeChangeSet: { input: OfSet & Page; output: ChangeSet };
-  ExecuteChangeSet: { input: OfSet & { DisableRollback: string }; output: unknown };
-  DeleteChangeSet: { input: OfSet; output: unknown };
-  DeleteStack: { input: Of & { readonly RetainResources?: readonly string[] }; output: unknown };
-  ContinueUpdateRollback: { input: Of; output: unknown };
+  DescribeChangeSet: { input: ChangeSetNameInput & Page; output: ChangeSet };
+  ExecuteChangeSet: { input: ChangeSetNameInput & { DisableRollback: string }; output: unknown };
+  DeleteChangeSet: { input: ChangeSetNameInput; output: unknown };
+  DeleteStack: { input: StackNameInput & { readonly RetainResources?: readonly string[] }; output: unknown };
+  ContinueUpdateRollback: { input: StackNameInput; output: unknown };
 }
 
 /** A paginated request or response. */
 interface Page {
   readonly NextToken?: string;
 }
-interface Of {
+interface StackNameInput {
   readonly StackName: string;
 }
-interface OfSet {
+interface ChangeSetNameInput {
   readonly ChangeSetName: string;
 }
 

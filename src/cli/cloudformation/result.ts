@@ -1,11 +1,11 @@
-import { HERE, SKEP } from '../../model/commands.ts';
+import { ON_CONTROLLER_HOST, SKEP } from '../../model/commands.ts';
 import { tableWidthOf } from '../../report/paint.ts';
 import { printable, printableDeep, printableJson } from '../../report/printable.ts';
 import { print, say } from '../command.ts';
 import type { CliContext } from '../context.ts';
 import { EXIT } from '../exit.ts';
 import { drawTable } from '../render/table.ts';
-import type { End } from './events.ts';
+import type { OperationOutcome } from './events.ts';
 import { findStack, listStacks, resourcesOf } from './find-stack.ts';
 import { findManager } from './manager.ts';
 import type { Region, Stack } from './region.ts';
@@ -24,7 +24,7 @@ const stackJson = ({ StackName, StackStatus, Outputs = [] }: Stack) => ({
  */
 export async function showResult(
   name: string,
-  end: End | null,
+  end: OperationOutcome | null,
   output: 'text' | 'json',
   region: Region,
   context: CliContext,
@@ -36,7 +36,9 @@ export async function showResult(
   const status = end?.status ?? '';
   if (end !== null && !/^(CREATE|UPDATE)_COMPLETE$/.test(status)) {
     tell(`${name} is not as its template says. ${end.cause ?? ''}`);
-    tell(WHAT_NOW[status] ?? `To go on from what is there: the same command. To remove it: ${SKEP.removeStack(name)}`);
+    tell(
+      FAILURE_HINTS[status] ?? `To go on from what is there: the same command. To remove it: ${SKEP.removeStack(name)}`,
+    );
     return EXIT.trouble;
   }
   if (end === null) tell(`${name} is as its template says.`);
@@ -49,26 +51,29 @@ export async function showResult(
     tell(error.message); // e.g. no docker client; the stack itself is fine
     return { manager: null, other: null, trouble: null };
   });
-  if (manager !== null) tell(`The swarm answers: ${HERE.listNodesOf(manager)}`);
+  if (manager !== null) tell(`The swarm answers: ${ON_CONTROLLER_HOST.listNodesOf(manager)}`);
   else if (other !== null)
-    tell(`${trouble === null ? '' : SWARMLESS[trouble]}What ${other} did: ${HERE.showBoot(other)}`);
-  if (region.isHere && resources.some(({ ResourceType }) => KEPT.test(ResourceType)))
+    tell(
+      `${trouble === null ? '' : NO_MANAGER_MESSAGES[trouble]}What ${other} did: ${ON_CONTROLLER_HOST.showBoot(other)}`,
+    );
+  if (region.isHere && resources.some(({ ResourceType }) => NEEDS_RUNNING_REGION.test(ResourceType)))
     tell(
       `It runs on, but its groups, tables and balancers are looked after only while this runs: ${SKEP.serveStacks()}`,
     );
   return EXIT.asWanted;
 }
 
-const SWARMLESS = {
+const NO_MANAGER_MESSAGES = {
   runs: 'User data still runs. ',
   starts: 'No manager of a swarm answers yet. ',
   'no swarm': 'No instance is a manager of a swarm. ',
 } as const;
 
 /** Resource types that work only while the region is being served. */
-const KEPT = /^AWS::(AutoScaling::AutoScalingGroup|DynamoDB::Table|ElasticLoadBalancing(V2)?::LoadBalancer)$/;
+const NEEDS_RUNNING_REGION =
+  /^AWS::(AutoScaling::AutoScalingGroup|DynamoDB::Table|ElasticLoadBalancing(V2)?::LoadBalancer)$/;
 
-const WHAT_NOW: Readonly<Record<string, string>> = {
+const FAILURE_HINTS: Readonly<Record<string, string>> = {
   CREATE_FAILED: 'All that was made stays, so that you can look into it. The next up removes it and begins anew.',
   ROLLBACK_COMPLETE:
     'What was made is removed again, unless the template retains it. To keep it and look into it: --keep-on-failure',

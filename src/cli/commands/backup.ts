@@ -1,8 +1,8 @@
 import { resolve } from 'node:path';
 import { isSimulated } from '../../model/provider-traits.ts';
-import { agree } from '../agree.ts';
 import { type WaitFlags, withWaitOptions } from '../backup/wait-flags.ts';
 import { type AddCommand, print } from '../command.ts';
+import { confirmSteps } from '../confirm-steps.ts';
 import { badInput, EXIT, Refusal } from '../exit.ts';
 import { type PathFlags, pathsOf, withPaths } from '../files/paths.ts';
 
@@ -38,7 +38,7 @@ export const addBackup: AddCommand = ({ program, context, action }) => {
       if (flags.timeout !== undefined || !flags.wait) throw badInput('--timeout and --no-wait require a service');
       const { keyFile } = flags;
       if (keyFile === undefined) throw badInput("required option '--key-file <file>' not specified");
-      const [{ withCluster }, { chooseManager, mustReach }, { readKey }, { takeBackup }, { isoTime }] =
+      const [{ withCluster }, { chooseManager, assertCanStop }, { readKey }, { takeBackup }, { isoTime }] =
         await Promise.all([
           import('../intents/with-cluster.ts'),
           import('../backup/choose-manager.ts'),
@@ -54,14 +54,14 @@ export const addBackup: AddCommand = ({ program, context, action }) => {
           throw new Refusal(`${name} is simulated: there is no swarm state to archive.`);
         const chosen = chooseManager(opened.seen);
         const { id } = chosen.machine;
-        await mustReach(opened, id, context);
+        await assertCanStop(opened, id, context);
         if (chosen.isOutage) {
           const steps = [
             `skep stops the engine of ${id}, the only manager. For some seconds everything on ${id} is down, and the whole swarm can neither change nor restart anything`,
             `skep reads its swarm state into ${path}`,
             'skep starts the engine again',
           ];
-          await agree({ name, steps, said: flags.yesIKnow }, context);
+          await confirmSteps({ name, steps, said: flags.yesIKnow }, context);
         }
         await takeBackup(opened, chosen, { path, key }, context);
         print(context, path);

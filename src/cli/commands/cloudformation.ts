@@ -36,7 +36,7 @@ export const addCloudFormation: AddCommand = (setup) => {
   addServe(group, setup);
 };
 
-const withPlace = (command: Command): Command =>
+const withRegionOptions = (command: Command): Command =>
   command
     .option('--state <dir>', 'directory that keeps the stacks, below region (SKEP_STATE, default ./.skep)')
     .option('--region <name>', "AWS's name for where it is (AWS_REGION, default us-east-1)");
@@ -74,14 +74,20 @@ function addUp(group: Command, { context, action }: CommandSetup): void {
     .option('--keep-on-failure', 'leave everything as it is when something fails, to look into it')
     .option('-y, --yes', 'do not ask before something is replaced or removed')
     .addOption(outputOption('text', 'json'));
-  withPlace(command).action(
+  withRegionOptions(command).action(
     action(async (template: string, pairs: readonly string[], flags: UpFlags) => {
-      const [{ bringUp }, { readPairs, readParameterFile }, { showResult }] = await Promise.all([
+      const [{ runStackUp }, { readPairs, readParameterFile }, { showResult }] = await Promise.all([
         import('../cloudformation/up.ts'),
         import('../cloudformation/parameters.ts'),
         import('../cloudformation/result.ts'),
       ]);
-      const { stackName: name = nameOf(template), output, keepOnFailure = false, yes = false, image: images } = flags;
+      const {
+        stackName: name = defaultStackName(template),
+        output,
+        keepOnFailure = false,
+        yes = false,
+        image: images,
+      } = flags;
       const path = resolve(context.cwd, template);
       const bytes = await readFile(path).catch(({ code, message }: NodeJS.ErrnoException) => {
         throw badInput(`${template}: ${code === 'ENOENT' ? 'there is no such file' : message}`);
@@ -100,7 +106,7 @@ function addUp(group: Command, { context, action }: CommandSetup): void {
         isAgreed: yes,
       };
       return withRegion(flags, context, async (region) =>
-        showResult(name, await bringUp(options, region, context), output, region, context),
+        showResult(name, await runStackUp(options, region, context), output, region, context),
       );
     }),
   );
@@ -117,7 +123,7 @@ function parseStackName(text: string): string {
   throw new InvalidArgumentError('Allowed: a letter, then up to 127 letters, digits and hyphens.');
 }
 
-function nameOf(template: string): string {
+function defaultStackName(template: string): string {
   const name = basename(template)
     .replace(/\.\w+$/, '')
     .replace(/[^A-Za-z0-9]+/g, '-')
@@ -133,11 +139,11 @@ function addDown(group: Command, { context, action }: CommandSetup): void {
     .argument('<name>', 'the stack')
     .option('-y, --yes', 'do not ask before something is lost')
     .option('--retain-resources <names...>', 'forget these, which could not be removed before');
-  withPlace(command).action(
+  withRegionOptions(command).action(
     action(async (name: string, flags: Flags & { readonly yes?: true; readonly retainResources?: string[] }) => {
-      const { takeDown } = await import('../cloudformation/down.ts');
+      const { runStackDown } = await import('../cloudformation/down.ts');
       const { yes = false, retainResources = [] } = flags;
-      return withRegion(flags, context, (region) => takeDown(name, yes, retainResources, region, context));
+      return withRegion(flags, context, (region) => runStackDown(name, yes, retainResources, region, context));
     }),
   );
 }
@@ -148,7 +154,7 @@ function addList(group: Command, { context, action }: CommandSetup): void {
     .alias('ls')
     .description('List all stacks.')
     .addOption(outputOption('table', 'json'));
-  withPlace(command).action(
+  withRegionOptions(command).action(
     action(async (flags: Flags & { readonly output: 'table' | 'json' }) => {
       const { showStacks } = await import('../cloudformation/result.ts');
       return withRegion(flags, context, (region) => showStacks(flags.output, region, context));
@@ -161,14 +167,14 @@ function addEvents(group: Command, { context, action }: CommandSetup): void {
     .command('events')
     .description('Show what happened to a stack, oldest first.')
     .argument('<name>', 'the stack');
-  withPlace(command).action(
+  withRegionOptions(command).action(
     action(async (name: string, flags: Flags) => {
-      const [{ eventLine, eventsOf }, { knownStack }] = await Promise.all([
+      const [{ eventLine, eventsOf }, { requireStack }] = await Promise.all([
         import('../cloudformation/events.ts'),
         import('../cloudformation/find-stack.ts'),
       ]);
       return withRegion(flags, context, async (region) => {
-        const { StackId } = await knownStack(name, region);
+        const { StackId } = await requireStack(name, region);
         const lines: string[] = [];
         for await (const event of eventsOf(StackId, region)) lines.unshift(eventLine(event));
         print(context, lines);
@@ -179,14 +185,14 @@ function addEvents(group: Command, { context, action }: CommandSetup): void {
 }
 
 /** The web UI's default port plus one. */
-const PORT = 7538;
+const DEFAULT_PORT = 7538;
 
 function addServe(group: Command, { context, action }: CommandSetup): void {
   const command = group
     .command('serve')
     .description("Keep the stacks' groups and tables up, and answer as AWS on 127.0.0.1, until Ctrl-C.")
-    .option('--port <n>', 'where on 127.0.0.1', parseCount, PORT);
-  withPlace(command).action(
+    .option('--port <n>', 'where on 127.0.0.1', parseCount, DEFAULT_PORT);
+  withRegionOptions(command).action(
     action(async (flags: Flags & { readonly port: number }) => {
       const name = regionName(flags, context);
       const run = async ({ url, accessKey, isHere }: Region): Promise<number> => {

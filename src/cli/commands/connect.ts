@@ -1,4 +1,4 @@
-import { HERE } from '../../model/commands.ts';
+import { ON_CONTROLLER_HOST } from '../../model/commands.ts';
 import type { ClusterName } from '../../model/ids.ts';
 import { type AddCommand, print, say } from '../command.ts';
 import type { CliContext } from '../context.ts';
@@ -38,7 +38,7 @@ async function offerContext(name: string, socket: string, statusDir: string, con
   const { contextName, createContext, removeContext } = await import('../swarm/docker-context.ts');
   await createContext(name, socket, context);
   try {
-    print(context, [HERE.listNodes(contextName(name)), `or: export DOCKER_HOST=unix://${socket}`]);
+    print(context, [ON_CONTROLLER_HOST.listNodes(contextName(name)), `or: export DOCKER_HOST=unix://${socket}`]);
     say(context, 'Open until you press Ctrl-C.');
     if (await untilDeleted(name, statusDir, context)) say(context, `${name} was deleted.`);
   } finally {
@@ -51,8 +51,8 @@ async function offerContext(name: string, socket: string, statusDir: string, con
  * command is interrupted.
  */
 async function untilDeleted(name: string, statusDir: string, { clock, signal }: CliContext): Promise<boolean> {
-  const { fleetLooks } = await import('../live/looks.ts');
-  for await (const { clusters } of fleetLooks({ statusDir, clock, signal })) {
+  const { watchFleet } = await import('../live/watch-fleet.ts');
+  for await (const { clusters } of watchFleet({ statusDir, clock, signal })) {
     if (clusters.some((file) => file.metadata.name === name && file.status.phase === 'Deleted')) return true;
   }
   return false;

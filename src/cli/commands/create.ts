@@ -23,7 +23,7 @@ export const addCreate: AddCommand = ({ program, context, action }) => {
   withPaths(withSync(command), 'specs', 'status').action(
     action(async (name: string, flags: Flags) => {
       const [{ parseChanges }, { createCluster }] = await Promise.all([
-        import('../edit/change-document.ts'),
+        import('../edit/change-spec.ts'),
         import('../edit/create-cluster.ts'),
       ]);
       const { provider = null, managerSize: managers = null, clusterSize: size = null, from = null } = flags;

@@ -7,7 +7,7 @@ import { type AddCommand, print, say } from '../command.ts';
 import type { CliContext } from '../context.ts';
 import { EXIT } from '../exit.ts';
 import { type PathFlags, pathsOf, withPaths } from '../files/paths.ts';
-import { complaintLines, complaintsOf, readAsked, type SpecFile } from '../files/spec-files.ts';
+import { formatValidationErrors, readSpecArgument, type SpecFile, validationErrorsIn } from '../files/spec-files.ts';
 import { outputOption } from '../flags.ts';
 import { type SshFlags, sshSettingsOf, withSshOptions } from '../ssh-options.ts';
 
@@ -31,32 +31,38 @@ export const addDoctor: AddCommand = ({ program, context, action }) => {
     .addOption(outputOption('text', 'json'));
   withPaths(withSshOptions(command), 'specs', 'status', 'state').action(
     action(async (asked: string | undefined, more: readonly string[], flags: Flags) => {
-      if (asked === undefined) return tell(await ofHere(flags, context), flags, context);
-      if (more.length > 0) return tell(await ofServers([asked, ...more], flags, context), flags, context);
+      if (asked === undefined) return printResult(await diagnoseLocalhost(flags, context), flags, context);
+      if (more.length > 0) return printResult(await diagnoseServers([asked, ...more], flags, context), flags, context);
       const { findTarget } = await import('../doctor/find-target.ts');
       const target = await findTarget(asked, pathsOf(flags, context), context);
       if (target.kind === 'server') {
         const at = { at: target.at, ssh: sshSettingsOf(flags, context.cwd) };
-        return tell(await ofSwarm(at, flags, context), flags, context);
+        return printResult(await diagnoseSwarm(at, flags, context), flags, context);
       }
       const spec = target.kind === 'cluster' ? target.place.document.spec : null;
       if (target.kind === 'cluster' && spec)
-        return tell(await ofSwarm({ spec, path: target.place.file.path }, flags, context), flags, context);
-      const files = target.kind === 'cluster' ? [target.place.file] : await readAsked(asked, context.cwd);
-      const complaints = complaintLines(files.flatMap(complaintsOf));
+        return printResult(await diagnoseSwarm({ spec, path: target.place.file.path }, flags, context), flags, context);
+      const files = target.kind === 'cluster' ? [target.place.file] : await readSpecArgument(asked, context.cwd);
+      const complaints = formatValidationErrors(files.flatMap(validationErrorsIn));
       for (const line of complaints) say(context, line);
-      return complaints.length > 0 ? EXIT.badInput : tell(await ofHost(files, flags, context), flags, context);
+      return complaints.length > 0
+        ? EXIT.badInput
+        : printResult(await diagnoseLocalClusters(files, flags, context), flags, context);
     }),
   );
 };
 
-interface Told {
+interface DoctorResult {
   readonly findings: readonly Finding[];
   inWords(width: number, paint: Paint): readonly string[];
 }
 
 /** Checks a swarm, managed or not, through one of its managers or using a cluster spec. */
-async function ofSwarm(of: SurveyOptions | ClusterDocument, flags: Flags, context: CliContext): Promise<Told> {
+async function diagnoseSwarm(
+  of: SurveyOptions | ClusterDocument,
+  flags: Flags,
+  context: CliContext,
+): Promise<DoctorResult> {
   const [{ examineSwarm }, { asFindings, swarmText }] = await Promise.all([
     import('../doctor/swarm/examine-swarm.ts'),
     import('../render/swarm-text.ts'),
@@ -70,7 +76,7 @@ async function ofSwarm(of: SurveyOptions | ClusterDocument, flags: Flags, contex
 }
 
 /** Checks whether these servers could form a swarm. */
-async function ofServers(servers: readonly string[], flags: Flags, context: CliContext): Promise<Told> {
+async function diagnoseServers(servers: readonly string[], flags: Flags, context: CliContext): Promise<DoctorResult> {
   const [{ examineServers }, { doctorText }] = await Promise.all([
     import('../doctor/examine-servers.ts'),
     import('../render/doctor-text.ts'),
@@ -80,14 +86,18 @@ async function ofServers(servers: readonly string[], flags: Flags, context: CliC
 }
 
 /** Checks this host: its swarm if it is a manager, and whether it can run local clusters. */
-async function ofHere(flags: Flags, context: CliContext): Promise<Told> {
+async function diagnoseLocalhost(flags: Flags, context: CliContext): Promise<DoctorResult> {
   const exam = await context.hostExam(pathsOf(flags, context));
   const answer = await exam.engine(context.signal).finally(() => exam.close());
-  const host = await ofHost(null, flags, context);
+  const host = await diagnoseLocalClusters(null, flags, context);
   // Only managers report the node count.
   if (!answer.answers || (answer.facts.swarm?.nodes ?? null) === null) return host;
   const { socket } = answer.facts;
-  const swarm = await ofSwarm({ at: 'localhost', ssh: sshSettingsOf(flags, context.cwd), socket }, flags, context);
+  const swarm = await diagnoseSwarm(
+    { at: 'localhost', ssh: sshSettingsOf(flags, context.cwd), socket },
+    flags,
+    context,
+  );
   return {
     findings: [...swarm.findings, ...host.findings],
     inWords: (width, paint) => [
@@ -103,7 +113,11 @@ async function ofHere(flags: Flags, context: CliContext): Promise<Told> {
 /**
  * Checks whether this host can run these clusters. If `files` is null, checks for the demo that `npm start` creates.
  */
-async function ofHost(files: readonly SpecFile[] | null, flags: Flags, context: CliContext): Promise<Told> {
+async function diagnoseLocalClusters(
+  files: readonly SpecFile[] | null,
+  flags: Flags,
+  context: CliContext,
+): Promise<DoctorResult> {
   const declared =
     files?.flatMap(({ path, documents }) => documents.flatMap(({ spec }) => (spec ? { spec, path } : []))) ?? null;
   const [{ examine }, { doctorText }] = await Promise.all([
@@ -114,7 +128,11 @@ async function ofHost(files: readonly SpecFile[] | null, flags: Flags, context: 
   return { findings, inWords: (width, paint) => doctorText(findings, width, paint) };
 }
 
-async function tell({ findings, inWords }: Told, { output }: Flags, context: CliContext): Promise<number> {
+async function printResult(
+  { findings, inWords }: DoctorResult,
+  { output }: Flags,
+  context: CliContext,
+): Promise<number> {
   // An interrupted check is indistinguishable from one that could not run.
   context.signal.throwIfAborted();
   const { worstLevel } = await import('../../model/finding.ts');

@@ -33,7 +33,7 @@ export const addEvents: AddCommand = ({ program, context, action }) => {
       if (name !== undefined && events.length === 0) {
         // A deleted cluster is known only from its history, which may have no event at this level.
         const any = await readLog({ cluster: name, level: 'debug', limit: 1 }, paths, context);
-        if (any.length === 0) await (await import('../intents/ask-controller.ts')).expectKnown(name, paths);
+        if (any.length === 0) await (await import('../intents/submit-intent.ts')).expectKnown(name, paths);
       }
       if (flags.output === 'json') {
         const items = events.map(({ at, ...rest }) => ({ at: new Date(at).toISOString(), ...rest }));

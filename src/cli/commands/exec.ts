@@ -2,7 +2,7 @@ import { SKEP } from '../../model/commands.ts';
 import { type AddCommand, say } from '../command.ts';
 import { badInput } from '../exit.ts';
 import { type PathFlags, pathsOf, withPaths } from '../files/paths.ts';
-import { dockerFlags, each } from '../tasks/docker-flags.ts';
+import { collectRepeated, dockerFlags } from '../tasks/docker-flags.ts';
 
 interface Flags extends PathFlags {
   readonly node?: string;
@@ -25,8 +25,8 @@ export const addExec: AddCommand = ({ program, context, action }) => {
     .option('-t, --tty', 'allocate a terminal; the default in a terminal without -i and -d')
     .option('-d, --detach', 'run the command in the background')
     .option('--detach-keys <keys>', 'key sequence for detaching')
-    .option('-e, --env <NAME=value>', 'set a variable; may be repeated', each)
-    .option('--env-file <file>', 'read variables from a file; may be repeated', each)
+    .option('-e, --env <NAME=value>', 'set a variable; may be repeated', collectRepeated)
+    .option('--env-file <file>', 'read variables from a file; may be repeated', collectRepeated)
     .option('--privileged', 'give the command extended privileges')
     .option('-u, --user <name>', 'user, as name|uid[:group|gid]')
     .option('-w, --workdir <dir>', 'working directory in the container');

@@ -4,7 +4,7 @@ import { isAlive, readController, readStatus } from '../../report/status-files.t
 import { type AddCommand, print } from '../command.ts';
 import { badInput, EXIT } from '../exit.ts';
 import { type PathFlags, pathsOf, withPaths } from '../files/paths.ts';
-import { placesOf, readSpecDirectory } from '../files/spec-files.ts';
+import { readSpecDirectory, specsNamed } from '../files/spec-files.ts';
 import { explainText } from '../render/explain.ts';
 
 export const addExplain: AddCommand = ({ program, context, action }) => {
@@ -18,7 +18,7 @@ export const addExplain: AddCommand = ({ program, context, action }) => {
       const { specs, status } = pathsOf(flags, context);
       const file = await readStatus(status, name);
       if (file === null) {
-        const isDeclared = placesOf(await readSpecDirectory(specs), name).length > 0;
+        const isDeclared = specsNamed(await readSpecDirectory(specs), name).length > 0;
         throw badInput(
           isDeclared
             ? `${name} is declared, and no controller has looked at it yet. Start one: ${SKEP.run()}`

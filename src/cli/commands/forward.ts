@@ -16,11 +16,12 @@ export const addForward: AddCommand = ({ program, context, action }) => {
     .option('--node <name>', 'only a task on this node');
   withPaths(command, 'specs', 'status', 'state').action(
     action(async (name: string, task: string, ports: readonly string[], flags: PathFlags & { node?: string }) => {
-      const [{ openProvider }, { forwardPort, NotFree, parsePair }, { createTaskDial }] = await Promise.all([
-        import('../swarm/open-cluster.ts'),
-        import('../tasks/forward-ports.ts'),
-        import('../tasks/dial-task.ts'),
-      ]);
+      const [{ openProvider }, { forwardPort, PortUnavailableError, parsePair }, { createTaskDial }] =
+        await Promise.all([
+          import('../swarm/open-cluster.ts'),
+          import('../tasks/forward-ports.ts'),
+          import('../tasks/dial-task.ts'),
+        ]);
       const pairs = ports.map(parsePair);
       const opened = await openProvider(name, pathsOf(flags, context), context);
       const wanted = { task, node: flags.node };
@@ -31,7 +32,7 @@ export const addForward: AddCommand = ({ program, context, action }) => {
         for (const pair of pairs) {
           const onTrouble = (why: string): void => say(context, `${task}:${pair.there}: ${why}`);
           const open = await forwardPort(pair, dial.connect, onTrouble).catch((error: Error) => {
-            if (!(error instanceof NotFree)) throw error;
+            if (!(error instanceof PortUnavailableError)) throw error;
             // Port 0 makes the OS choose a free port.
             throw new Refusal(`${error.message}: ${SKEP.forward(name, task, `0:${pair.there}`)}`);
           });

@@ -9,7 +9,7 @@ import { type AddCommand, print, say } from '../command.ts';
 import { EXIT } from '../exit.ts';
 import { expectComplete } from '../files/complete-fleet.ts';
 import { type PathFlags, pathsOf, withPaths } from '../files/paths.ts';
-import { allPlaces, describePlace, readSpecDirectory, type SpecFile } from '../files/spec-files.ts';
+import { allLocatedSpecs, describeSpecLocation, readSpecDirectory, type SpecFile } from '../files/spec-files.ts';
 import { outputOption } from '../flags.ts';
 import { drawTable } from '../render/table.ts';
 
@@ -53,7 +53,7 @@ export const addLs: AddCommand = ({ program, context, action }) => {
 
 function listRows(files: readonly SpecFile[], fleet: Fleet): readonly Row[] {
   const statuses = new Map(fleet.clusters.map((file) => [file.metadata.name, file.status]));
-  const declared = allPlaces(files).flatMap((place): Row[] => {
+  const declared = allLocatedSpecs(files).flatMap((place): Row[] => {
     const { name, spec } = place.document;
     if (name === null) return [];
     const seen = statuses.get(name);
@@ -65,7 +65,7 @@ function listRows(files: readonly SpecFile[], fleet: Fleet): readonly Row[] {
         phase: seen?.phase ?? null,
         status: seen ? headlineOf(seen).code : null,
         nodes: seen ? nodesReady(seen) : null,
-        declared: describePlace(place),
+        declared: describeSpecLocation(place),
       },
     ];
   });

@@ -1,11 +1,11 @@
 import { Option } from 'commander';
 import { describeDuration } from '../../model/cluster-spec/duration.ts';
 import { SKEP } from '../../model/commands.ts';
-import { agree } from '../agree.ts';
 import { type AddCommand, print, say } from '../command.ts';
+import { confirmSteps } from '../confirm-steps.ts';
 import { badInput, EXIT } from '../exit.ts';
 import { type PathFlags, pathsOf, withPaths } from '../files/paths.ts';
-import { parsePause } from '../flags.ts';
+import { parsePositiveDuration } from '../flags.ts';
 
 interface Flags extends PathFlags {
   readonly maxDowntime: number;
@@ -29,20 +29,20 @@ export const addMove: AddCommand = ({ program, context, action }) => {
         '--max-downtime <duration>',
         'cancel the move and restart the service on the source node after this much downtime',
       )
-        .argParser(parsePause)
+        .argParser(parsePositiveDuration)
         .default(DEFAULT_MAX_DOWNTIME_MS, describeDuration(DEFAULT_MAX_DOWNTIME_MS)),
     )
     .addOption(
       new Option('--away <duration>', 'the former name of --max-downtime')
-        .argParser(parsePause)
+        .argParser(parsePositiveDuration)
         .conflicts('maxDowntime'),
     )
     .option('--yes-i-know <name>', 'for scripts: the name again, to agree in advance');
   withPaths(command, 'specs', 'status', 'state').action(
     action(async (name: string, service: string, node: string, flags: Flags) => {
-      const [{ withCluster }, { askController }, { mayMove }, { waitForMove }, { movingWith }] = await Promise.all([
+      const [{ withCluster }, { submitIntent }, { mayMove }, { waitForMove }, { servicesInMove }] = await Promise.all([
         import('../intents/with-cluster.ts'),
-        import('../intents/ask-controller.ts'),
+        import('../intents/submit-intent.ts'),
         import('../../controller/plan/moves/may-move.ts'),
         import('../wait/wait-for-move.ts'),
         import('../../model/data/move.ts'),
@@ -55,7 +55,7 @@ export const addMove: AddCommand = ({ program, context, action }) => {
         const { move } = status.status;
         const isUnderWay = move && [move.service, ...(move.with ?? [])].includes(service);
         if (isUnderWay && move.from === node && ['Copying', 'Away'].includes(move.state)) {
-          await agree(
+          await confirmSteps(
             {
               name,
               steps: [`cancel the move, and run ${service} on ${node} with its current data`],
@@ -63,7 +63,7 @@ export const addMove: AddCommand = ({ program, context, action }) => {
             },
             context,
           );
-          await askController(name, { ...ask, service: move.service }, paths, context);
+          await submitIntent(name, { ...ask, service: move.service }, paths, context);
           print(
             context,
             `${name}: requested cancellation of the move of ${service}. Check the result with: ${SKEP.status(name)}`,
@@ -80,7 +80,7 @@ export const addMove: AddCommand = ({ program, context, action }) => {
         const movable = mayMove(service, node, swarm.value);
         if (!movable.ok) throw badInput(movable.problem);
         const { from, sources, replicas } = movable.value;
-        const names = movingWith(movable.value);
+        const names = servicesInMove(movable.value);
         const all = names.join(' and ');
         const [runs, it] = names.length === 1 ? ['runs', 'it'] : ['run', 'them'];
         const steps = [
@@ -88,10 +88,10 @@ export const addMove: AddCommand = ({ program, context, action }) => {
           `stop ${all}, copy the remaining changes, and start ${it} on ${node}. If the downtime reaches ${describeDuration(limitMs)}, restart ${it} on ${from} instead`,
           `keep the old data on ${from} as replaced data, outside the volume`,
         ];
-        await agree({ name, steps, said: flags.yesIKnow }, context);
+        await confirmSteps({ name, steps, said: flags.yesIKnow }, context);
         say(context, `To cancel: ${SKEP.move(name, service, from)}`);
         const since = context.clock.now();
-        await askController(name, ask, paths, context);
+        await submitIntent(name, ask, paths, context);
         return waitForMove({ name, service, replicas, since, statusDir: paths.status }, context);
       });
     }),

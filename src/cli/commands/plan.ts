@@ -2,7 +2,7 @@ import { type AddCommand, print, say } from '../command.ts';
 import type { CliContext } from '../context.ts';
 import { badInput, EXIT } from '../exit.ts';
 import { type PathFlags, pathsOf, withPaths } from '../files/paths.ts';
-import { complaintLines } from '../files/spec-files.ts';
+import { formatValidationErrors } from '../files/spec-files.ts';
 import { outputOption } from '../flags.ts';
 import { isPending, type Planned } from '../plan/planned.ts';
 
@@ -42,7 +42,7 @@ export const addPlan: AddCommand = ({ program, context, action }) => {
       if (observed !== null && changeSets)
         throw badInput('--change-sets asks the provider, and --observed does not: give one of them');
       const { plans, complaints } = await collectPlans({ files, observed, changeSets }, paths, context);
-      const wrong = complaintLines(complaints);
+      const wrong = formatValidationErrors(complaints);
       for (const line of wrong) say(context, line);
       await show(plans, wrong, flags.output, context);
       if (complaints.length > 0) return EXIT.badInput;

@@ -1,5 +1,5 @@
-import { agree } from '../agree.ts';
 import { type AddCommand, type CommandSetup, print } from '../command.ts';
+import { confirmSteps } from '../confirm-steps.ts';
 import { badInput } from '../exit.ts';
 
 interface Flags {
@@ -29,7 +29,7 @@ function addTest(group: CommandSetup['program'], { context, action }: CommandSet
     .option('--yes-i-know <program>', 'for scripts: the program again, to agree')
     .action(
       action(async (program: string, flags: Flags) => {
-        const [{ readSettings }, { tryProgram }] = await Promise.all([
+        const [{ readSettings }, { testPlugin }] = await Promise.all([
           import('../provider/read-settings.ts'),
           import('../provider/try-program.ts'),
         ]);
@@ -41,8 +41,8 @@ function addTest(group: CommandSetup['program'], { context, action }: CommandSet
             `${program}: there is no such program, or it is not executable. A path needs a /, as in ./mine`,
           );
         print(context, `A trial of ${program} makes machines that may cost money:`);
-        await agree({ name: program, steps: await trial.steps(context.signal), said }, context);
-        return tryProgram(trial, context);
+        await confirmSteps({ name: program, steps: await trial.steps(context.signal), said }, context);
+        return testPlugin(trial, context);
       }),
     );
 }

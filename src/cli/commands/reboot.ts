@@ -1,7 +1,7 @@
 import { SKEP } from '../../model/commands.ts';
 import type { MachineId } from '../../model/ids.ts';
-import { areTheirs } from '../../model/provider-traits.ts';
-import { REBOOT_FOR_MS } from '../../model/restart.ts';
+import { usesExistingMachines } from '../../model/provider-traits.ts';
+import { REBOOT_REQUEST_TTL_MS } from '../../model/restart.ts';
 import type { ClusterStatus } from '../../model/status/status.ts';
 import { isAlive, readController, readStatus } from '../../report/status-files.ts';
 import { dayAndTime } from '../../report/time.ts';
@@ -25,16 +25,16 @@ export const addReboot: AddCommand = ({ program, context, action }) => {
   withPaths(command, 'specs', 'status', 'state').action(
     action(async (name: string, servers: readonly string[], flags: Flags) => {
       const paths = pathsOf(flags, context);
-      const [{ agree }, { askController, expectKnown }] = await Promise.all([
-        import('../agree.ts'),
-        import('../intents/ask-controller.ts'),
+      const [{ confirmSteps }, { submitIntent, expectKnown }] = await Promise.all([
+        import('../confirm-steps.ts'),
+        import('../intents/submit-intent.ts'),
       ]);
       await expectKnown(name, paths);
       const status = (await readStatus(paths.status, name))?.status;
       if (!status) throw badInput(`${name} has no status yet, so skep does not know its servers`);
-      if (!areTheirs(status.provider))
+      if (!usesExistingMachines(status.provider))
         throw badInput(`${name} is on ${status.provider}: there skep replaces machines, and restarts none`);
-      const machines = chosen(name, servers, status);
+      const machines = selectServers(name, servers, status);
       if (machines.length === 0) {
         const controller = await readController(paths.status);
         const asOf = isAlive(controller, context.clock.now())
@@ -50,9 +50,9 @@ export const addReboot: AddCommand = ({ program, context, action }) => {
       const { members = 0, reachable = 0 } = status.managers ?? {};
       const first =
         reachable < members ? [`wait until all managers are reachable (${reachable} of ${members} are)`] : [];
-      await agree({ name, steps: [...first, ...steps], said: flags.yesIKnow }, context);
-      const until = context.clock.now() + REBOOT_FOR_MS;
-      await askController(name, { kind: 'reboot', reason: null, until, machines }, paths, context);
+      await confirmSteps({ name, steps: [...first, ...steps], said: flags.yesIKnow }, context);
+      const until = context.clock.now() + REBOOT_REQUEST_TTL_MS;
+      await submitIntent(name, { kind: 'reboot', reason: null, until, machines }, paths, context);
       print(context, `${name}: restarts requested. If one does not come back, skep begins no other.`);
       return EXIT.asWanted;
     }),
@@ -60,7 +60,7 @@ export const addReboot: AddCommand = ({ program, context, action }) => {
 };
 
 /** Returns the servers to reboot, in the order in which skep restarts them: workers first. */
-function chosen(name: string, servers: readonly string[], { nodes }: ClusterStatus): readonly MachineId[] {
+function selectServers(name: string, servers: readonly string[], { nodes }: ClusterStatus): readonly MachineId[] {
   const unknown = servers.find((server) => nodes.every((node) => node.name !== server));
   if (unknown !== undefined)
     throw badInput(`${name} has no server ${unknown} (allowed: ${nodes.map((node) => node.name).join(', ')})`);

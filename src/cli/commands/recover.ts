@@ -1,13 +1,13 @@
 import { resolve } from 'node:path';
 import { SKEP } from '../../model/commands.ts';
 import { isSimulated } from '../../model/provider-traits.ts';
-import { agree } from '../agree.ts';
 import { type AddCommand, print } from '../command.ts';
+import { confirmSteps } from '../confirm-steps.ts';
 import type { CliContext } from '../context.ts';
 import { badInput, EXIT, Refusal } from '../exit.ts';
 import { type PathFlags, pathsOf, withPaths } from '../files/paths.ts';
-import type { Opened } from '../intents/with-cluster.ts';
-import type { Refused } from '../recover/other-managers.ts';
+import type { ClusterSession } from '../intents/with-cluster.ts';
+import type { RecoveryRefusal } from '../recover/other-managers.ts';
 
 interface Flags extends PathFlags {
   readonly survivor?: string;
@@ -47,7 +47,7 @@ export const addRecover: AddCommand = ({ program, context, action }) => {
         throw badInput('--start-over needs no unlock key: it gives up the swarm that the key unlocks.');
       const { withCluster } = await import('../intents/with-cluster.ts');
       return withCluster(name, pathsOf(flags, context), context, async (opened) => {
-        await walkThrough(opened, flags, context);
+        await runRecovery(opened, flags, context);
         const outcome = flags.startOver
           ? 'the old swarm is abandoned, and skep is creating a new one'
           : 'its swarm is back, and skep replaces what is still missing';
@@ -58,15 +58,15 @@ export const addRecover: AddCommand = ({ program, context, action }) => {
   );
 };
 
-async function walkThrough(opened: Opened, flags: Flags, context: CliContext): Promise<void> {
+async function runRecovery(opened: ClusterSession, flags: Flags, context: CliContext): Promise<void> {
   const [
     propose,
     { confirmLost },
     { openBackup, recover, restore },
     { isLocked, readUnlockKey, unlock },
     { readKey },
-    { mustReach },
-    { olderEngine },
+    { assertCanStop },
+    { olderEngineWarning },
   ] = await Promise.all([
     import('../recover/propose.ts'),
     import('../recover/confirm-lost.ts'),
@@ -84,23 +84,24 @@ async function walkThrough(opened: Opened, flags: Flags, context: CliContext): P
       throw new Refusal(`${name} is simulated: skep cannot restore a backup into it.`);
     const key = await readKey(resolve(context.cwd, flags.keyFile));
     const { sealed, restored } = await openBackup(opened, resolve(context.cwd, flags.from), key);
-    if (unlockKey === null && (await isLocked(sealed.state()))) throw new Refusal(`${name}: ${propose.NEEDS_KEY}`);
+    if (unlockKey === null && (await isLocked(sealed.state())))
+      throw new Refusal(`${name}: ${propose.UNLOCK_KEY_REQUIRED}`);
     const proposal = propose.proposeRestore(seen, restored, flags.lost);
-    if ('refusal' in proposal) throw refused(name, proposal, flags);
+    if ('refusal' in proposal) throw refusalError(name, proposal, flags);
     await confirmLost(proposal.doubts, flags.yesIKnow, context);
-    await mustReach(opened, proposal.recovery.machine, context);
-    const older = olderEngine(seen, proposal.recovery.machine, sealed.about.engineVersion);
+    await assertCanStop(opened, proposal.recovery.machine, context);
+    const older = olderEngineWarning(seen, proposal.recovery.machine, sealed.about.engineVersion);
     if (older !== null) print(context, older);
-    await agree({ name, steps: proposal.steps, said: flags.yesIKnow }, context);
+    await confirmSteps({ name, steps: proposal.steps, said: flags.yesIKnow }, context);
     await restore(opened, proposal.recovery, { backup: sealed, unlockKey }, context);
     return;
   }
   const proposal = flags.startOver
     ? propose.proposeNewSwarm(seen, flags.lost)
     : propose.proposeSurvivor(seen, flags.survivor, unlockKey !== null, flags.lost);
-  if ('refusal' in proposal) throw refused(name, proposal, flags);
+  if ('refusal' in proposal) throw refusalError(name, proposal, flags);
   await confirmLost(proposal.doubts, flags.yesIKnow, context);
-  await agree({ name, steps: proposal.steps, said: flags.yesIKnow }, context);
+  await confirmSteps({ name, steps: proposal.steps, said: flags.yesIKnow }, context);
   const { recovery } = proposal;
   const lock =
     recovery.how === 'survivor' && unlockKey !== null
@@ -113,7 +114,7 @@ async function walkThrough(opened: Opened, flags: Flags, context: CliContext): P
  * Builds the error for a refused recovery. If declaring servers lost would override the refusal, suggests the
  * operator's command with those names added to `--lost`.
  */
-function refused(name: string, { refusal, ifLost = [] }: Refused, flags: Flags): Refusal {
+function refusalError(name: string, { refusal, ifLost = [] }: RecoveryRefusal, flags: Flags): Refusal {
   if (ifLost.length === 0) return new Refusal(`${name}: ${refusal}`);
   const lost = [...new Set([...(flags.lost ?? []), ...ifLost])];
   const keyFile = flags.from === undefined ? undefined : (flags.keyFile ?? 'FILE');

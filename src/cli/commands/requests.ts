@@ -7,9 +7,9 @@ import { type AddCommand, print, say } from '../command.ts';
 import type { CliContext } from '../context.ts';
 import { EXIT } from '../exit.ts';
 import { type PathFlags, pathsOf, withPaths } from '../files/paths.ts';
-import { placesOf, readSpecDirectory } from '../files/spec-files.ts';
-import { parsePause } from '../flags.ts';
-import type { Ask } from '../intents/ask-controller.ts';
+import { readSpecDirectory, specsNamed } from '../files/spec-files.ts';
+import { parsePositiveDuration } from '../flags.ts';
+import type { IntentRequest } from '../intents/submit-intent.ts';
 
 interface Flags extends PathFlags {
   readonly reason?: string;
@@ -18,23 +18,23 @@ interface Flags extends PathFlags {
 }
 
 /** A command that only queues an intent for the controller. */
-interface Request {
+interface IntentCommand {
   /** Also the command's name. */
-  readonly kind: Ask['kind'];
+  readonly kind: IntentRequest['kind'];
   readonly does: string;
   readonly options?: (command: Command) => Command;
   /** The intent applies only to the current version of the cluster spec. */
   readonly isOfDocument?: true;
   /** Validates the options and returns the intent fields that they set. */
-  readonly more?: (name: string, flags: Flags, paths: Paths) => Promise<Partial<Ask>>;
-  readonly says: (name: string, ask: Ask) => string;
+  readonly more?: (name: string, flags: Flags, paths: Paths) => Promise<Partial<IntentRequest>>;
+  readonly says: (name: string, ask: IntentRequest) => string;
   /** Prints additional warnings. */
   readonly warns?: (name: string, paths: Paths, context: CliContext) => Promise<void>;
 }
 
 const withReason = (command: Command): Command => command.option('--reason <text>', 'the reason, for other operators');
 
-const REQUESTS: readonly Request[] = [
+const INTENT_COMMANDS: readonly IntentCommand[] = [
   {
     kind: 'confirm',
     does: 'Confirm the deletion of a cluster whose spec was removed. With --change: confirm a held change. If there is nothing to confirm, list what is held and exit 2.',
@@ -46,7 +46,7 @@ const REQUESTS: readonly Request[] = [
         await expectDeletion(name, paths);
         return {};
       }
-      const { expectHeld } = await import('../intents/ask-controller.ts');
+      const { expectHeld } = await import('../intents/submit-intent.ts');
       await expectHeld(name, change, paths);
       return { kind: 'confirm-change', change };
     },
@@ -59,7 +59,7 @@ const REQUESTS: readonly Request[] = [
     kind: 'pause',
     does: 'Pause a cluster: until skep resume, skep only looks at it and reports, and changes nothing.',
     options: (command) =>
-      withReason(command).option('--for <duration>', 'end the pause after this long, e.g. 2h', parsePause),
+      withReason(command).option('--for <duration>', 'end the pause after this long, e.g. 2h', parsePositiveDuration),
     says: (name, { until }) =>
       `pause requested${until === null ? '' : ` until ${dayAndTime(until)}`}. To end it: ${SKEP.resume(name)}`,
   },
@@ -67,7 +67,7 @@ const REQUESTS: readonly Request[] = [
     kind: 'resume',
     does: 'End a pause that skep pause began. Where another skep keeps the cluster: keep it from here.',
     says: () => 'resume requested.',
-    warns: warnOfWhatHolds,
+    warns: warnAfterResume,
   },
   {
     kind: 'retry',
@@ -100,10 +100,10 @@ const REQUESTS: readonly Request[] = [
 ];
 
 /** Warns that resuming clears neither `spec.paused` nor a hold from before the pause. */
-async function warnOfWhatHolds(name: string, paths: Paths, context: CliContext): Promise<void> {
+async function warnAfterResume(name: string, paths: Paths, context: CliContext): Promise<void> {
   const held = (await readStatus(paths.status, name))?.status.holds.find(({ beginsDeletion }) => beginsDeletion);
   if (held) say(context, `${name} was ${held.why}. To keep it without a document: ${SKEP.pause(name)}`);
-  const places = placesOf(await readSpecDirectory(paths.specs), name);
+  const places = specsNamed(await readSpecDirectory(paths.specs), name);
   if (places.some(({ document }) => document.spec?.spec.paused))
     say(
       context,
@@ -112,21 +112,21 @@ async function warnOfWhatHolds(name: string, paths: Paths, context: CliContext):
 }
 
 export const addRequests: AddCommand = ({ program, context, action }) => {
-  for (const { kind, does, options, isOfDocument, more, says, warns } of REQUESTS) {
+  for (const { kind, does, options, isOfDocument, more, says, warns } of INTENT_COMMANDS) {
     const command = program.command(kind).description(does).argument('<name>', 'the cluster');
     withPaths(options?.(command) ?? command, 'specs', 'status', 'state').action(
       action(async (name: string, flags: Flags) => {
         const paths = pathsOf(flags, context);
-        const { askController, documentSeen, expectKnown } = await import('../intents/ask-controller.ts');
+        const { submitIntent, currentSpecHash, expectKnown } = await import('../intents/submit-intent.ts');
         await expectKnown(name, paths);
-        const ask: Ask = {
+        const ask: IntentRequest = {
           kind,
           reason: flags.reason ?? null,
           until: flags.for === undefined ? null : context.clock.now() + flags.for,
-          ...(isOfDocument && { specHash: await documentSeen(name, paths) }),
+          ...(isOfDocument && { specHash: await currentSpecHash(name, paths) }),
           ...(await more?.(name, flags, paths)),
         };
-        await askController(name, ask, paths, context);
+        await submitIntent(name, ask, paths, context);
         print(context, `${name}: ${says(name, ask)}`);
         await warns?.(name, paths, context);
         return EXIT.asWanted;

@@ -1,7 +1,7 @@
 import { describeDuration } from '../../model/cluster-spec/duration.ts';
 import { SKEP } from '../../model/commands.ts';
 import type { Paths } from '../../model/paths.ts';
-import { areTheirs } from '../../model/provider-traits.ts';
+import { usesExistingMachines } from '../../model/provider-traits.ts';
 import { printable } from '../../report/printable.ts';
 import { isAlive, readController, readStatus } from '../../report/status-files.ts';
 import { dayAndTime } from '../../report/time.ts';
@@ -10,7 +10,7 @@ import type { CliContext } from '../context.ts';
 import { type SyncFlags, withSync } from '../edit/sync.ts';
 import { EXIT, Refusal } from '../exit.ts';
 import { type PathFlags, pathsOf, withPaths } from '../files/paths.ts';
-import { type FoundDocument, placesOf, readSpecDirectory } from '../files/spec-files.ts';
+import { type LocatedSpec, readSpecDirectory, specsNamed } from '../files/spec-files.ts';
 import { expectInbox } from '../intents/expect-inbox.ts';
 
 interface Flags extends PathFlags, SyncFlags {
@@ -26,17 +26,17 @@ export const addRm: AddCommand = ({ program, context, action }) => {
   withPaths(withSync(command, 'gone'), 'specs', 'status', 'state').action(
     action(async (name: string, flags: Flags) => {
       const paths = pathsOf(flags, context);
-      const { expectKnown, askController } = await import('../intents/ask-controller.ts');
+      const { expectKnown, submitIntent } = await import('../intents/submit-intent.ts');
       await expectKnown(name, paths);
       await expectInbox(paths, context); // before the spec is removed
-      const place = await placeOf(name, paths);
+      const place = await findSpecIfDeclared(name, paths);
       const isRetained = place?.document.spec?.spec.deletionPolicy === 'Retain';
-      if (!isRetained) await agree(name, flags.yesIKnow, paths, context);
+      if (!isRetained) await confirmDeletion(name, flags.yesIKnow, paths, context);
       await removeFromFile(name, place, context);
       // Remove the spec first. A crash in between then leaves an unconfirmed deletion, never a confirmed deletion whose
       // spec still exists.
-      await askController(name, { kind: 'confirm', reason: SKEP.rm(name), until: null }, paths, context);
-      print(context, `${name}: ${isRetained ? retained(name, place) : 'deletion confirmed.'}`);
+      await submitIntent(name, { kind: 'confirm', reason: SKEP.rm(name), until: null }, paths, context);
+      print(context, `${name}: ${isRetained ? retainedMessage(name, place) : 'deletion confirmed.'}`);
       if (!flags.sync) return EXIT.asWanted;
       const { waitFor } = await import('../wait/wait-for.ts');
       const target = { for: 'Deleted', specHash: null } as const;
@@ -49,12 +49,17 @@ export const addRm: AddCommand = ({ program, context, action }) => {
  * Shows what will be lost and how long the deletion can still be cancelled. Rejects unless the operator types the
  * cluster name. Does not prompt when stdin is not a terminal.
  */
-async function agree(name: string, said: string | undefined, paths: Paths, context: CliContext): Promise<void> {
+async function confirmDeletion(
+  name: string,
+  said: string | undefined,
+  paths: Paths,
+  context: CliContext,
+): Promise<void> {
   if (said !== undefined && said !== name)
     throw new Refusal(`--yes-i-know says ${said}, and this is ${name}. Nothing was done.`, EXIT.badInput);
   const file = await readStatus(paths.status, name);
   if (said !== undefined || !file || file.status.nodes.length === 0) return;
-  const { whatGoes } = await import('../../report/what-goes.ts');
+  const { describeDeletionImpact } = await import('../../report/deletion-impact.ts');
   const controller = await readController(paths.status);
   const graceMs = isAlive(controller, context.clock.now()) ? controller?.deletionGraceMs : undefined;
   const begins = graceMs === undefined ? 'It begins soon' : `It begins in ${describeDuration(graceMs)}`;
@@ -63,9 +68,9 @@ async function agree(name: string, said: string | undefined, paths: Paths, conte
       ? ''
       : `As of ${dayAndTime(Date.parse(controller.beatAt))}: `;
   const effects = [
-    `${asOf}${whatGoes(file)}`,
+    `${asOf}${describeDeletionImpact(file)}`,
     `${begins}, and cannot be stopped then. To keep ${name} until then, put its document back or type: ${SKEP.pause(name)}`,
-    ...(areTheirs(file.status.provider)
+    ...(usesExistingMachines(file.status.provider)
       ? [`To keep the swarm and only end skep's care, type instead: ${SKEP.release(name)}`]
       : []),
   ];
@@ -73,20 +78,20 @@ async function agree(name: string, said: string | undefined, paths: Paths, conte
   if (answer !== null && answer.trim() !== name) throw new Refusal(`You did not type ${name}. Nothing was done.`);
 }
 
-const retained = (name: string, place: FoundDocument | null): string => {
+const retainedMessage = (name: string, place: LocatedSpec | null): string => {
   const kept = 'its deletionPolicy is Retain, so it goes on as it is, and skep no longer cares for it.';
-  const isTheirs = areTheirs(place?.document.spec?.spec.provider ?? null);
+  const isTheirs = usesExistingMachines(place?.document.spec?.spec.provider ?? null);
   return isTheirs ? `${kept} To take away what skep put there, too: ${SKEP.release(name)}` : kept;
 };
 
 /** Null if no spec declares the cluster any more. */
-async function placeOf(name: string, paths: Paths): Promise<FoundDocument | null> {
-  if (placesOf(await readSpecDirectory(paths.specs), name).length === 0) return null;
-  const { findDocument } = await import('../edit/find-document.ts');
-  return findDocument(name, paths);
+async function findSpecIfDeclared(name: string, paths: Paths): Promise<LocatedSpec | null> {
+  if (specsNamed(await readSpecDirectory(paths.specs), name).length === 0) return null;
+  const { findClusterSpec } = await import('../edit/find-spec.ts');
+  return findClusterSpec(name, paths);
 }
 
-async function removeFromFile(name: string, place: FoundDocument | null, context: CliContext): Promise<void> {
+async function removeFromFile(name: string, place: LocatedSpec | null, context: CliContext): Promise<void> {
   if (place === null) return print(context, `${name}: no document declares it any more.`);
   const { dropDocument } = await import('../edit/drop-document.ts');
   const done = await dropDocument(place);

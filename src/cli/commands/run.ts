@@ -12,8 +12,8 @@ import {
   parseDuration,
   parseFleetName,
   parsePageUrl,
-  parsePause,
   parsePositive,
+  parsePositiveDuration,
 } from '../flags.ts';
 
 interface Flags extends PathFlags {
@@ -41,7 +41,11 @@ export const addRun: AddCommand = ({ program, context, action }) => {
       '--owner <id>',
       'name of the owner of these clusters (SKEP_OWNER, default: the one given here before, else a hash of the specs and status paths)',
     )
-    .option('--resync <duration>', 'look at every cluster at least this often (SKEP_RESYNC, default 60s)', parsePause)
+    .option(
+      '--resync <duration>',
+      'look at every cluster at least this often (SKEP_RESYNC, default 60s)',
+      parsePositiveDuration,
+    )
     .option(
       '--deletion-grace <duration>',
       'delete a cluster only after its document was missing this long (SKEP_DELETION_GRACE, default 30s)',
@@ -102,7 +106,7 @@ async function runOptions(flags: Flags, context: CliContext): Promise<RunOptions
   const { env, stderr } = context;
   const number = (name: string, parse: (text: string) => number): number | undefined => {
     const text = env[name];
-    return text === undefined || text === '' ? undefined : parsed(name, text, parse);
+    return text === undefined || text === '' ? undefined : parseEnvVar(name, text, parse);
   };
   const notifyFile = flags.notifyFile ?? env.SKEP_NOTIFY_FILE;
   return {
@@ -110,7 +114,7 @@ async function runOptions(flags: Flags, context: CliContext): Promise<RunOptions
     ...(notifyFile ? { notifyFile: resolve(context.cwd, notifyFile) } : {}),
     owner: await ownerToRunAs(flags.owner, paths, context),
     once: flags.once ?? false,
-    resyncMs: flags.resync ?? number('SKEP_RESYNC', parsePause) ?? 60_000,
+    resyncMs: flags.resync ?? number('SKEP_RESYNC', parsePositiveDuration) ?? 60_000,
     deletionGraceMs: flags.deletionGrace ?? number('SKEP_DELETION_GRACE', parseDuration) ?? 30_000,
     maxDeletions: flags.maxDeletions ?? number('SKEP_MAX_DELETIONS', parseCount) ?? 1,
     workers: flags.workers ?? number('SKEP_WORKERS', parsePositive) ?? 8,
@@ -126,13 +130,13 @@ async function runOptions(flags: Flags, context: CliContext): Promise<RunOptions
 }
 
 function fleetOf({ name, url }: Flags, { SKEP_NAME, SKEP_URL }: CliContext['env']): Pick<RunOptions, 'fleet'> {
-  const named = name ?? (SKEP_NAME ? parsed('SKEP_NAME', SKEP_NAME, parseFleetName) : undefined);
-  const at = url ?? (SKEP_URL ? parsed('SKEP_URL', SKEP_URL, parsePageUrl) : undefined);
+  const named = name ?? (SKEP_NAME ? parseEnvVar('SKEP_NAME', SKEP_NAME, parseFleetName) : undefined);
+  const at = url ?? (SKEP_URL ? parseEnvVar('SKEP_URL', SKEP_URL, parsePageUrl) : undefined);
   return named || at ? { fleet: { ...(named && { name: named }), ...(at && { url: at }) } } : {};
 }
 
 function webAddress({ web, once }: Flags, variable: string | undefined): WebAddress | null {
-  const given = web ?? (variable ? parsed('SKEP_WEB', variable, parseAddress) : undefined);
+  const given = web ?? (variable ? parseEnvVar('SKEP_WEB', variable, parseAddress) : undefined);
   if (given === 'off') return null;
   return given ?? (once ? null : { host: '127.0.0.1', port: 7537 });
 }
@@ -144,7 +148,7 @@ function oneOf<T extends string>(name: string, text: string | undefined, allowed
   return found;
 }
 
-function parsed<T>(name: string, text: string, parse: (text: string) => T): T {
+function parseEnvVar<T>(name: string, text: string, parse: (text: string) => T): T {
   try {
     return parse(text);
   } catch (error) {

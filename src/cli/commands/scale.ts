@@ -8,12 +8,12 @@ import type { CliContext } from '../context.ts';
 import { type SyncFlags, syncReady, withSync } from '../edit/sync.ts';
 import { badInput, EXIT } from '../exit.ts';
 import { type PathFlags, pathsOf, withPaths } from '../files/paths.ts';
-import { parsePause } from '../flags.ts';
+import { parsePositiveDuration } from '../flags.ts';
 
 type Flags = PathFlags & SyncFlags & { readonly for?: number };
 
 /** `web=5`, `5`, `web=2..10`. */
-const WISH = /^(?:([a-z0-9-]+)=)?(\d{1,6})(?:\.\.(\d{1,6}))?$/;
+const SIZE_PATTERN = /^(?:([a-z0-9-]+)=)?(\d{1,6})(?:\.\.(\d{1,6}))?$/;
 
 export const addScale: AddCommand = ({ program, context, action }) => {
   const command = program
@@ -21,28 +21,28 @@ export const addScale: AddCommand = ({ program, context, action }) => {
     .description('Set the number of nodes of a pool, in the file.')
     .argument('<name>', 'the cluster')
     .argument('<[pool=]n>', 'e.g. 5 (the first worker pool), web=5, managers=3, or web=2..10: skep decides')
-    .option('--for <duration>', 'a pool with a range has at least n nodes for so long, e.g. 2h', parsePause);
+    .option('--for <duration>', 'a pool with a range has at least n nodes for so long, e.g. 2h', parsePositiveDuration);
   withPaths(withSync(command), 'specs', 'status', 'state').action(
     action(async (name: string, options: string, flags: Flags) => {
-      const [, pool = null, least, most] = WISH.exec(options) ?? [];
+      const [, pool = null, least, most] = SIZE_PATTERN.exec(options) ?? [];
       if (least === undefined)
         throw badInput(`${options}: allowed is N, POOL=N or POOL=MIN..MAX, e.g. web=5 or web=2..10`);
-      const [{ findDocument }, { changeDocument, expectNoRange, sizeChange }] = await Promise.all([
-        import('../edit/find-document.ts'),
-        import('../edit/change-document.ts'),
+      const [{ findClusterSpec }, { changeSpec, expectNoRange, sizeChange }] = await Promise.all([
+        import('../edit/find-spec.ts'),
+        import('../edit/change-spec.ts'),
       ]);
       const paths = pathsOf(flags, context);
-      const place = await findDocument(name, paths);
+      const place = await findClusterSpec(name, paths);
       const { spec } = place.document;
       if (spec === null) throw badInput(`the document of ${name} has errors: ${SKEP.validate(place.file.path)}`);
       const count = Number(least);
       if (flags.for !== undefined) {
         if (most !== undefined) throw badInput(`${options}: with --for, allowed is one number, e.g. web=6`);
-        return askFor(spec, { pool, count, forMs: flags.for }, paths, context);
+        return requestTemporaryMinimum(spec, { pool, count, forMs: flags.for }, paths, context);
       }
       if (most === undefined) expectNoRange(spec, count, pool);
       const change = sizeChange(spec, most === undefined ? count : { min: count, max: Number(most) }, pool);
-      const changed = await changeDocument(place, [change]);
+      const changed = await changeSpec(place, [change]);
       print(context, changed.lines.map(printable));
       return syncReady(changed.spec, flags, paths, context);
     }),
@@ -50,14 +50,14 @@ export const addScale: AddCommand = ({ program, context, action }) => {
 };
 
 /** Requests a temporary minimum size for an autoscaled pool, without changing the spec file. */
-async function askFor(
+async function requestTemporaryMinimum(
   { metadata: { name }, spec }: ClusterSpec,
   { pool, count, forMs }: { readonly pool: string | null; readonly count: number; readonly forMs: number },
   paths: Paths,
   context: CliContext,
 ): Promise<number> {
-  const [{ askController }, { rangeOf }] = await Promise.all([
-    import('../intents/ask-controller.ts'),
+  const [{ submitIntent }, { rangeOf }] = await Promise.all([
+    import('../intents/submit-intent.ts'),
     import('../../model/cluster-spec/pool-count.ts'),
   ]);
   const known = pool === null ? spec.workers[0] : spec.workers.find((one) => one.name === pool);
@@ -71,7 +71,7 @@ async function askFor(
       `${known.name} may have ${range.max} nodes at most. To allow more: ${SKEP.scale(name, known.name, `${range.min}..${count}`)}`,
     );
   const until = context.clock.now() + forMs;
-  await askController(name, { kind: 'scale', reason: null, until, size: { pool: known.name, count } }, paths, context);
+  await submitIntent(name, { kind: 'scale', reason: null, until, size: { pool: known.name, count } }, paths, context);
   print(context, `${name}: at least ${count} nodes requested for ${known.name} until ${dayAndTime(until)}.`);
   return EXIT.asWanted;
 }

@@ -23,8 +23,8 @@ export const addSimulate: AddCommand = ({ program, context, action }) => {
     .addHelpText('after', '\nExit 1 when skep broke an invariant of its own; the trace is printed. A hold breaks none.')
     .action(
       action(async (files: readonly string[], { schedules, seed, output }: Flags) => {
-        const { rehearseAll } = await import('../simulate/rehearse-all.ts');
-        const report = await rehearseAll(files, { schedules, seed }, context);
+        const { simulateAll } = await import('../simulate/simulate-all.ts');
+        const report = await simulateAll(files, { schedules, seed }, context);
         if (report === null) return EXIT.badInput;
         await show(report, output, context);
         return report.clusters.some(({ broken }) => broken.length > 0) ? EXIT.trouble : EXIT.asWanted;
@@ -32,7 +32,7 @@ export const addSimulate: AddCommand = ({ program, context, action }) => {
     );
 };
 
-type Report = NonNullable<Awaited<ReturnType<typeof import('../simulate/rehearse-all.ts').rehearseAll>>>;
+type Report = NonNullable<Awaited<ReturnType<typeof import('../simulate/simulate-all.ts').simulateAll>>>;
 
 async function show(report: Report, output: Flags['output'], context: CliContext): Promise<void> {
   const { stdout, env } = context;

@@ -33,7 +33,7 @@ export const addStatus: AddCommand = ({ program, context, action }) => {
       }
       const fleet = await readFleet(status);
       await show(
-        name === undefined ? fleet : only(fleet, name, status),
+        name === undefined ? fleet : filterToCluster(fleet, name, status),
         flags,
         { name: name ?? null, statusDir: status },
         context,
@@ -45,7 +45,7 @@ export const addStatus: AddCommand = ({ program, context, action }) => {
 };
 
 /** Narrows the fleet to one cluster. Throws if that cluster has no status. */
-function only(fleet: Fleet, name: string, statusDir: string): Fleet {
+function filterToCluster(fleet: Fleet, name: string, statusDir: string): Fleet {
   const clusters = fleet.clusters.filter((file) => file.metadata.name === name);
   if (clusters.length > 0) return { ...fleet, clusters, source: null, unreadable: [] };
   expectComplete(fleet, statusDir);

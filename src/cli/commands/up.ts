@@ -6,7 +6,7 @@ import type { CliContext } from '../context.ts';
 import { type SyncFlags, syncReady, withSync } from '../edit/sync.ts';
 import { badInput } from '../exit.ts';
 import { type PathFlags, pathsOf, withPaths } from '../files/paths.ts';
-import { allPlaces, placesOf, readSpecDirectory } from '../files/spec-files.ts';
+import { allLocatedSpecs, readSpecDirectory, specsNamed } from '../files/spec-files.ts';
 import { type ProviderFlag, parseCount, providerOption } from '../flags.ts';
 
 interface Flags extends PathFlags, SyncFlags, ProviderFlag {
@@ -29,33 +29,33 @@ export const addUp: AddCommand = ({ program, context, action }) => {
       if (more !== undefined)
         throw badInput(`${more} is one word too many${isNumber(more) ? `. For so many nodes: --size ${more}` : ''}`);
       const paths = pathsOf(flags, context);
-      const name = given ?? (await onlyName(paths));
-      const isThere = placesOf(await readSpecDirectory(paths.specs), name).length > 0;
+      const name = given ?? (await defaultClusterName(paths));
+      const isThere = specsNamed(await readSpecDirectory(paths.specs), name).length > 0;
       if (!isThere && isNumber(name))
         throw badInput(`${name} would be the name of a new cluster. For so many nodes: --size ${name}`);
-      return isThere ? resize(name, flags, paths, context) : begin(name, flags, paths, context);
+      return isThere ? resize(name, flags, paths, context) : declareCluster(name, flags, paths, context);
     }),
   );
 };
 
-async function onlyName({ specs }: Paths): Promise<string> {
-  const names = allPlaces(await readSpecDirectory(specs)).flatMap(({ document }) => document.name ?? []);
+async function defaultClusterName({ specs }: Paths): Promise<string> {
+  const names = allLocatedSpecs(await readSpecDirectory(specs)).flatMap(({ document }) => document.name ?? []);
   if (names.length > 1) throw badInput(`several clusters are declared: name one of ${names.join(', ')}`);
   return names[0] ?? 'demo';
 }
 
-async function begin(name: string, flags: Flags, paths: Paths, context: CliContext): Promise<number> {
+async function declareCluster(name: string, flags: Flags, paths: Paths, context: CliContext): Promise<number> {
   const { createCluster } = await import('../edit/create-cluster.ts');
   const { provider = null, size = null } = flags;
   return createCluster({ name, provider, size, managers: null, from: null, changes: [] }, flags, paths, context);
 }
 
 async function resize(name: string, flags: Flags, paths: Paths, context: CliContext): Promise<number> {
-  const [{ findDocument }, { changeDocument, expectNoRange, sizeChange }] = await Promise.all([
-    import('../edit/find-document.ts'),
-    import('../edit/change-document.ts'),
+  const [{ findClusterSpec }, { changeSpec, expectNoRange, sizeChange }] = await Promise.all([
+    import('../edit/find-spec.ts'),
+    import('../edit/change-spec.ts'),
   ]);
-  const place = await findDocument(name, paths);
+  const place = await findClusterSpec(name, paths);
   const { spec } = place.document;
   if (spec === null) throw badInput(`the document of ${name} has errors: ${SKEP.validate(place.file.path)}`);
   if (flags.provider && flags.provider !== spec.spec.provider) {
@@ -63,7 +63,7 @@ async function resize(name: string, flags: Flags, paths: Paths, context: CliCont
   }
   if (flags.size !== undefined) expectNoRange(spec, flags.size);
   const changes = flags.size === undefined ? [] : [sizeChange(spec, flags.size)];
-  const { spec: after, lines } = await changeDocument(place, changes);
+  const { spec: after, lines } = await changeSpec(place, changes);
   print(context, lines.length > 0 ? lines.map(printable) : `${name} is declared already.`);
   return syncReady(after, flags, paths, context);
 }

@@ -25,13 +25,13 @@ export const addUpdate: AddCommand = ({ program, context, action }) => {
   withPaths(withSync(command), 'specs', 'status').action(
     action(async (name: string, flags: Flags) => {
       if (flags.set.length === 0) throw badInput('nothing to set: give --set path=value');
-      const [{ findDocument }, { changeDocument, parseChanges }] = await Promise.all([
-        import('../edit/find-document.ts'),
-        import('../edit/change-document.ts'),
+      const [{ findClusterSpec }, { changeSpec, parseChanges }] = await Promise.all([
+        import('../edit/find-spec.ts'),
+        import('../edit/change-spec.ts'),
       ]);
       const paths = pathsOf(flags, context);
-      const place = await findDocument(name, paths);
-      const { spec, lines } = await changeDocument(place, parseChanges(flags.set, place));
+      const place = await findClusterSpec(name, paths);
+      const { spec, lines } = await changeSpec(place, parseChanges(flags.set, place));
       print(context, lines.map(printable));
       return syncReady(spec, flags, paths, context);
     }),

@@ -2,7 +2,7 @@ import { dirname, resolve, sep } from 'node:path';
 import { mapLimit } from '../../base/concurrency.ts';
 import { readWithin } from '../../base/read-within.ts';
 import type { ClusterName } from '../../model/ids.ts';
-import { NO_VALUES } from '../../model/stack.ts';
+import { MISSING_ENV_PREFIX } from '../../model/stack.ts';
 import { printable } from '../../report/printable.ts';
 import { plural } from '../../report/words.ts';
 import type { AddCommand } from '../command.ts';
@@ -11,14 +11,14 @@ import type { CliContext } from '../context.ts';
 import { EXIT } from '../exit.ts';
 import { type PathFlags, pathsOf, withPaths } from '../files/paths.ts';
 import {
-  allPlaces,
-  complaintLines,
-  complaintsOf,
-  describePlace,
-  doublesOf,
-  type FoundDocument,
-  readAsked,
+  allLocatedSpecs,
+  describeSpecLocation,
+  duplicateNameErrors,
+  formatValidationErrors,
+  type LocatedSpec,
+  readSpecArgument,
   type SpecFile,
+  validationErrorsIn,
 } from '../files/spec-files.ts';
 
 export const addValidate: AddCommand = ({ program, context, action }) => {
@@ -37,25 +37,25 @@ export const addValidate: AddCommand = ({ program, context, action }) => {
       const roots = new Map<SpecFile, string>();
       for (const path of paths) {
         const given = resolve(context.cwd, path);
-        for (const file of await readAsked(path, context.cwd)) {
+        for (const file of await readSpecArgument(path, context.cwd)) {
           files.push(file);
           roots.set(file, file.path.startsWith(specs + sep) ? specs : file.path === given ? dirname(given) : given);
         }
       }
-      const documents = allPlaces(files);
-      const named = await mapLimit(documents, AT_ONCE, async (place) => {
+      const documents = allLocatedSpecs(files);
+      const named = await mapLimit(documents, MAX_CONCURRENCY, async (place) => {
         const root = roots.get(place.file) ?? specs;
         const { checkBackupSettings } = await import('../backup/check-settings.ts');
         const { checkTrackedSecrets } = await import('../files/tracked-secrets.ts');
         return [
-          await judgeTemplate(place, root),
-          await judgeStacks(place, root, context),
+          await checkTemplateFile(place, root),
+          await checkStackFiles(place, root, context),
           await checkBackupSettings(place, root, context),
           await checkTrackedSecrets(place, root, context),
         ];
       });
       const wrong = [
-        ...complaintLines([...files.flatMap(complaintsOf), ...doublesOf(documents)]),
+        ...formatValidationErrors([...files.flatMap(validationErrorsIn), ...duplicateNameErrors(documents)]),
         ...named.flat().flatMap((one) => one.wrong),
       ];
       print(context, wrong);
@@ -73,22 +73,22 @@ export const addValidate: AddCommand = ({ program, context, action }) => {
 };
 
 /** Maximum number of cluster specs checked concurrently. */
-const AT_ONCE = 4;
+const MAX_CONCURRENCY = 4;
 
 /** Errors (`wrong`) and warnings (`odd`) in the files that a cluster spec references. */
-interface Judged {
+interface CheckResult {
   readonly wrong: readonly string[];
   readonly odd: readonly string[];
 }
 
 /** Checks the CloudFormation template that a cluster spec references. A template given by URL is not checked. */
-async function judgeTemplate(place: FoundDocument, root: string): Promise<Judged> {
+async function checkTemplateFile(place: LocatedSpec, root: string): Promise<CheckResult> {
   const { template, parameters = {} } = place.document.spec?.spec.aws ?? {};
   if (!template || template.file === null) return { wrong: [], odd: [] };
   const read = readWithin(root, place.file.path, template.file);
-  const about = (text: string): string => printable(`${describePlace(place)}:1: ${template.file}: ${text}`);
+  const about = (text: string): string => printable(`${describeSpecLocation(place)}:1: ${template.file}: ${text}`);
   if (!read.ok) return { wrong: [about(read.problem)], odd: [] };
-  const { judgeTemplate: judge } = await import('../../model/cloudformation/judge-template.ts');
+  const { validateCustomTemplate: judge } = await import('../../model/cloudformation/validate-template.ts');
   const { wrong, odd } = judge(read.value, { ...template, parameters });
   return { wrong: wrong.map(about), odd: odd.map(about) };
 }
@@ -97,15 +97,15 @@ async function judgeTemplate(place: FoundDocument, root: string): Promise<Judged
  * Reads a cluster spec's compose files as the controller would, and validates them with the docker client if it is
  * installed.
  */
-async function judgeStacks(place: FoundDocument, root: string, context: CliContext): Promise<Judged> {
+async function checkStackFiles(place: LocatedSpec, root: string, context: CliContext): Promise<CheckResult> {
   const { name, spec } = place.document;
   if (!name || !spec?.spec.stacks) return { wrong: [], odd: [] };
-  const [{ lookAtStacks }, { NO_CLIENT }] = await Promise.all([
-    import('../plan/look.ts'),
+  const [{ readDeclaredStacks }, { NO_CLIENT }] = await Promise.all([
+    import('../plan/observe-cluster.ts'),
     import('../../base/run-program.ts'),
   ]);
   const ref = { cluster: name as ClusterName, spec, path: place.file.path };
-  const looks = await lookAtStacks(ref, {}, root, context);
+  const looks = await readDeclaredStacks(ref, {}, root, context);
   /**
    * Stacks whose env file is missing and ignored by git. The controller gets that file by other means, so its absence
    * in CI is not an error.
@@ -113,11 +113,11 @@ async function judgeStacks(place: FoundDocument, root: string, context: CliConte
   const unjudged = new Set<string>();
   for (const { name: stack, desired } of looks) {
     const env = spec.spec.stacks.find((one) => one.name === stack)?.env;
-    const isMissing = desired?.ok === false && desired.problem.startsWith(NO_VALUES);
+    const isMissing = desired?.ok === false && desired.problem.startsWith(MISSING_ENV_PREFIX);
     if (isMissing && env && (await isIgnored(dirname(place.file.path), env, context))) unjudged.add(stack);
   }
   const about = (stack: string, text: string): string =>
-    printable(`${placeOfStack(place, stack)}:1: stack ${stack}: ${text}`);
+    printable(`${locateStack(place, stack)}:1: stack ${stack}: ${text}`);
   return {
     wrong: looks.flatMap(({ name: stack, desired }) =>
       desired?.ok === false && desired.problem !== NO_CLIENT && !unjudged.has(stack)
@@ -127,7 +127,7 @@ async function judgeStacks(place: FoundDocument, root: string, context: CliConte
     odd: looks.flatMap(({ name: stack, desired, notices = [], updateGaps: [gap, ...cures] = [] }) => [
       ...notices.map((notice) => about(stack, notice)),
       ...(gap === undefined ? [] : [[about(stack, gap), ...cures.map(printable)].join('\n')]),
-      ...(desired?.ok === false && desired.problem === NO_CLIENT ? [UNASKED] : []),
+      ...(desired?.ok === false && desired.problem === NO_CLIENT ? [NO_CLIENT_WARNING] : []),
       ...(unjudged.has(stack) ? [about(stack, 'its values are not here, since git leaves them out: not checked')] : []),
     ]),
   };
@@ -144,14 +144,15 @@ async function isIgnored(folder: string, file: string, { env, signal }: CliConte
  * The location of the stack's declaration, e.g. `demo.yaml:12`, found by a text search. Falls back to the start of the
  * cluster spec.
  */
-function placeOfStack(place: FoundDocument, stack: string): string {
+function locateStack(place: LocatedSpec, stack: string): string {
   const { file, document } = place;
   const lines = file.text.split('\n');
   const after = (from: number, pattern: RegExp): number =>
     lines.findIndex((text, i) => i >= from && pattern.test(text));
   const list = after(document.line - 1, /\bstacks:/);
   const at = list === -1 ? -1 : after(list, new RegExp(`\\bname: *["']?${stack}["']? *([,}#]|$)`));
-  return at === -1 ? describePlace(place) : `${file.shown}:${at + 1}`;
+  return at === -1 ? describeSpecLocation(place) : `${file.shown}:${at + 1}`;
 }
 
-const UNASKED = 'There is no docker client here, so skep read the compose files and did not ask it about them.';
+const NO_CLIENT_WARNING =
+  'There is no docker client here, so skep read the compose files and did not ask it about them.';

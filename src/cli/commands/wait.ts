@@ -10,15 +10,15 @@ import type { CliContext } from '../context.ts';
 import { badInput, EXIT } from '../exit.ts';
 import { type PathFlags, pathsOf, withPaths } from '../files/paths.ts';
 import {
-  complaintLines,
-  complaintsOf,
-  type FoundDocument,
-  placesOf,
-  readAsked,
+  formatValidationErrors,
+  type LocatedSpec,
+  readSpecArgument,
   readSpecDirectory,
+  specsNamed,
+  validationErrorsIn,
 } from '../files/spec-files.ts';
-import { parsePause, timeoutFlag } from '../flags.ts';
-import type { WaitTarget } from '../wait/judge-wait.ts';
+import { parsePositiveDuration, timeoutFlag } from '../flags.ts';
+import type { WaitTarget } from '../wait/evaluate-wait.ts';
 
 interface Flags extends PathFlags {
   readonly file?: string;
@@ -43,7 +43,7 @@ export const addWait: AddCommand = ({ program, context, action }) => {
     .option(
       '--well-for <duration>',
       'then watch for this long that it stays so. Fails when trouble comes that notifications would tell of',
-      parsePause,
+      parsePositiveDuration,
     )
     .addOption(timeoutFlag('give up after this long; the time in which all is well does not count'));
   withPaths(command, 'specs', 'status').action(
@@ -76,15 +76,15 @@ interface NamedTarget {
   readonly target: WaitTarget;
 }
 
-async function targetFor({ document, file }: FoundDocument, flags: Flags, context: CliContext): Promise<NamedTarget> {
+async function targetFor({ document, file }: LocatedSpec, flags: Flags, context: CliContext): Promise<NamedTarget> {
   const { specHashOf } = await import('../../model/desired.ts');
   const specHash = document.spec === null ? null : specHashOf(document.spec);
   const { name, spec } = document;
   const target = { for: flags.for, specHash };
   const hasStacks = flags.for === 'StacksReady' || flags.for === 'Deployed';
   if (!hasStacks || !name || !spec) return { name: name ?? '', target };
-  const { lookAtStacks } = await import('../plan/look.ts');
-  const looks = await lookAtStacks(
+  const { readDeclaredStacks } = await import('../plan/observe-cluster.ts');
+  const looks = await readDeclaredStacks(
     { cluster: name, spec, path: file.path },
     {},
     pathsOf(flags, context).specs,
@@ -119,8 +119,8 @@ async function commitOf(path: string): Promise<string | null> {
 }
 
 async function fileTargets(flags: Flags, context: CliContext): Promise<readonly NamedTarget[]> {
-  const files = await readAsked(flags.file ?? '', context.cwd);
-  const wrong = complaintLines(files.flatMap(complaintsOf));
+  const files = await readSpecArgument(flags.file ?? '', context.cwd);
+  const wrong = formatValidationErrors(files.flatMap(validationErrorsIn));
   if (wrong.length > 0) throw badInput(wrong.join('\n'));
   const places = files.flatMap((file) => file.documents.map((document) => ({ file, document })));
   if (places.length === 0) throw badInput(`${flags.file} declares no cluster`);
@@ -134,7 +134,7 @@ async function nameTarget(
   { specs, status }: Paths,
   context: CliContext,
 ): Promise<NamedTarget> {
-  const [place] = placesOf(await readSpecDirectory(specs), name);
+  const [place] = specsNamed(await readSpecDirectory(specs), name);
   if (place) return targetFor(place, flags, context);
   if (flags.for !== 'Deleted' && (await readStatus(status, name)) === null) {
     throw badInput(`there is no cluster ${name}: no document in ${specs}, no status in ${status}`);

@@ -5,7 +5,7 @@ import type { Paths } from '../../model/paths.ts';
 import type { CliContext } from '../context.ts';
 import { EXIT, Refusal } from '../exit.ts';
 import { ownerOf } from '../files/owner.ts';
-import { judgeFreeServers } from './judge-free-servers.ts';
+import { checkFreeServers } from './check-free-servers.ts';
 
 /** Checks whether these servers could form a swarm. Read-only. */
 export async function examineServers(
@@ -23,7 +23,7 @@ export async function examineServers(
   const provider = await context.provider('hosts', await ownerOf(null, paths, context), paths);
   try {
     if (!provider.lookAtServers) throw new Error('this provider cannot go to a server');
-    return judgeFreeServers(await provider.lookAtServers([...new Set(servers)], ssh, context.signal));
+    return checkFreeServers(await provider.lookAtServers([...new Set(servers)], ssh, context.signal));
   } finally {
     await provider.close();
   }

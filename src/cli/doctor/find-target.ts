@@ -3,12 +3,12 @@ import { resolve } from 'node:path';
 import { DESTINATION } from '../../model/cluster-spec/ssh-destination.ts';
 import type { Paths } from '../../model/paths.ts';
 import type { CliContext } from '../context.ts';
-import { type FoundDocument, placesOf, readSpecDirectory } from '../files/spec-files.ts';
+import { type LocatedSpec, readSpecDirectory, specsNamed } from '../files/spec-files.ts';
 
 export type Target =
   /** Specs of clusters to run on this host. */
   | { readonly kind: 'files'; readonly path: string }
-  | { readonly kind: 'cluster'; readonly place: FoundDocument }
+  | { readonly kind: 'cluster'; readonly place: LocatedSpec }
   | { readonly kind: 'server'; readonly at: string };
 
 /**
@@ -20,7 +20,7 @@ export async function findTarget(text: string, { specs }: Paths, { cwd }: CliCon
     () => false,
   );
   if (isThere) return { kind: 'files', path: text };
-  const [place] = /[@/]/.test(text) ? [] : placesOf(await readSpecDirectory(specs), text);
+  const [place] = /[@/]/.test(text) ? [] : specsNamed(await readSpecDirectory(specs), text);
   if (place) return { kind: 'cluster', place };
   const isServer = DESTINATION.test(text) && !/\.(ya?ml|json)$/i.test(text);
   return isServer ? { kind: 'server', at: text } : { kind: 'files', path: text };

@@ -1,4 +1,4 @@
-import { mostOf } from '../../model/cluster-spec/pool-count.ts';
+import { maxCountOf } from '../../model/cluster-spec/pool-count.ts';
 import type { ClusterSpec } from '../../model/cluster-spec/schema.ts';
 import type { Finding } from '../../model/finding.ts';
 
@@ -11,8 +11,8 @@ export interface LocalCluster {
   readonly nodes: number;
 }
 
-export function wantedOf({ metadata, spec }: ClusterSpec, cluster: string | null = metadata.name): LocalCluster {
-  const nodes = spec.managers.count + spec.workers.reduce((sum, pool) => sum + mostOf(pool.count), 0);
+export function localClusterOf({ metadata, spec }: ClusterSpec, cluster: string | null = metadata.name): LocalCluster {
+  const nodes = spec.managers.count + spec.workers.reduce((sum, pool) => sum + maxCountOf(pool.count), 0);
   return { cluster, local: spec.local, addressPools: spec.swarm.addressPools, nodes };
 }
 

@@ -1,12 +1,17 @@
 import { type Document, isNode, isSeq, stringify } from 'yaml';
-import type { Step } from './yaml-path.ts';
+import type { PathSegment } from './yaml-path.ts';
 import { yamlStyle } from './yaml-style.ts';
 
 /**
  * Appends the new items to a block sequence without touching the existing lines. Null if the edit is not such an
  * append.
  */
-export function appendItems(chunk: string, document: Document, steps: readonly Step[], value: unknown): string | null {
+export function appendItems(
+  chunk: string,
+  document: Document,
+  steps: readonly PathSegment[],
+  value: unknown,
+): string | null {
   const list = document.getIn(steps, true);
   if (!isSeq(list) || list.flow || list.items.length === 0 || !list.range || !Array.isArray(value)) return null;
   const last = list.items.at(-1);

@@ -1,24 +1,24 @@
 import { relative } from 'node:path';
-import { fewestOf } from '../../model/cluster-spec/pool-count.ts';
+import { minCountOf } from '../../model/cluster-spec/pool-count.ts';
 import { SKEP } from '../../model/commands.ts';
 import type { Paths } from '../../model/paths.ts';
 import { traitsOf } from '../../model/provider-traits.ts';
 import { printable } from '../../report/printable.ts';
 import { print, say } from '../command.ts';
 import type { CliContext } from '../context.ts';
-import { createDocument, type NewDocument } from './new-document.ts';
+import { createSpecFile, type NewSpecOptions } from './new-spec.ts';
 import { type SyncFlags, syncReady } from './sync.ts';
 
 /** Writes a new cluster spec and reports it. With `--sync`, waits until the cluster is Ready. */
 export async function createCluster(
-  wanted: NewDocument,
+  wanted: NewSpecOptions,
   flags: SyncFlags,
   paths: Paths,
   context: CliContext,
 ): Promise<number> {
-  const { path, spec } = await createDocument(wanted, paths, context);
+  const { path, spec } = await createSpecFile(wanted, paths, context);
   const { provider, managers, workers } = spec.spec;
-  const nodes = managers.count + workers.reduce((sum, pool) => sum + fewestOf(pool.count), 0);
+  const nodes = managers.count + workers.reduce((sum, pool) => sum + minCountOf(pool.count), 0);
   const shown = relative(context.cwd, path);
   print(
     context,

@@ -1,13 +1,13 @@
 import { readFile, rm } from 'node:fs/promises';
 import { specText } from '../../model/cluster-spec/text.ts';
 import { badInput, Refusal } from '../exit.ts';
-import type { FoundDocument } from '../files/spec-files.ts';
+import type { LocatedSpec } from '../files/spec-files.ts';
 import { removeDocument } from './remove-document.ts';
 import { replaceFile } from './replace-file.ts';
 import { documentSpans } from './yaml-text.ts';
 
 /** Removes one YAML document from its file, and deletes the file if no document is left. */
-export async function dropDocument({ file, document }: FoundDocument): Promise<'file' | 'document'> {
+export async function dropDocument({ file, document }: LocatedSpec): Promise<'file' | 'document'> {
   const spans = documentSpans(file.text);
   const span = spans.find(({ name }) => name === document.name);
   if (span === undefined)

@@ -1,9 +1,14 @@
 import { type Document, isMap, isNode, isScalar, stringify, type YAMLMap } from 'yaml';
-import type { Step } from './yaml-path.ts';
+import type { PathSegment } from './yaml-path.ts';
 import { yamlStyle } from './yaml-style.ts';
 
 /** Appends a new key to its block mapping. Null if that takes more than adding lines. */
-export function insertKey(chunk: string, document: Document, steps: readonly Step[], value: unknown): string | null {
+export function insertKey(
+  chunk: string,
+  document: Document,
+  steps: readonly PathSegment[],
+  value: unknown,
+): string | null {
   const parent = deepestMap(document, steps);
   if (parent === null) return null;
   const { map, depth } = parent;
@@ -25,7 +30,7 @@ export function insertKey(chunk: string, document: Document, steps: readonly Ste
 /** The deepest block mapping along `steps`, if it lacks the next key. */
 function deepestMap(
   document: Document,
-  steps: readonly Step[],
+  steps: readonly PathSegment[],
 ): { readonly map: YAMLMap; readonly depth: number } | null {
   for (let depth = steps.length - 1; depth >= 0; depth--) {
     const node = depth === 0 ? document.contents : document.getIn(steps.slice(0, depth), true);

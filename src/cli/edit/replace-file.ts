@@ -8,20 +8,20 @@ import { encodeLike } from '../../base/text-file.ts';
  * is not the current user. The temporary name starts with a dot, so that the controller ignores it.
  */
 export async function replaceFile(path: string, text: string): Promise<void> {
-  await makeFolder(dirname(path));
+  await createDirectory(dirname(path));
   const target = await realpath(path).catch(() => path);
   const old = await stat(target).catch(() => null);
   const mode = old === null ? 0o644 : old.mode & 0o777;
   const owner = old ?? (await stat(dirname(target)));
   const bytes = old === null ? Buffer.from(text) : encodeLike(await readFile(target), text);
-  await place(target, bytes, { mode, owner }, (temporary) => rename(temporary, target));
+  await writeViaTempFile(target, bytes, { mode, owner }, (temporary) => rename(temporary, target));
 }
 
 /** Atomically creates a file. Rejects with EEXIST if it already exists. */
 export async function createFile(path: string, text: string, mode = 0o644): Promise<void> {
-  await makeFolder(dirname(path));
+  await createDirectory(dirname(path));
   const owner = await stat(dirname(path));
-  await place(path, Buffer.from(text), { mode, owner }, (temporary) => link(temporary, path));
+  await writeViaTempFile(path, Buffer.from(text), { mode, owner }, (temporary) => link(temporary, path));
 }
 
 interface Owner {
@@ -29,7 +29,7 @@ interface Owner {
   readonly gid: number;
 }
 
-async function place(
+async function writeViaTempFile(
   target: string,
   bytes: Uint8Array,
   { mode, owner }: { readonly mode: number; readonly owner: Owner },
@@ -44,7 +44,7 @@ async function place(
     } finally {
       await file.close();
     }
-    await giveTo(temporary, owner);
+    await chownIfRoot(temporary, owner);
     await chmod(temporary, mode); // regardless of the umask
     await show(temporary);
   } finally {
@@ -53,14 +53,14 @@ async function place(
 }
 
 /** Creates a directory and its parents, each with the owner of its own parent. */
-async function makeFolder(path: string): Promise<void> {
+async function createDirectory(path: string): Promise<void> {
   if (await stat(path).catch(() => null)) return;
-  await makeFolder(dirname(path));
+  await createDirectory(dirname(path));
   await mkdir(path, { recursive: true });
-  await giveTo(path, await stat(dirname(path)));
+  await chownIfRoot(path, await stat(dirname(path)));
 }
 
 /** Only root can change a file's owner. */
-async function giveTo(path: string, { uid, gid }: Owner): Promise<void> {
+async function chownIfRoot(path: string, { uid, gid }: Owner): Promise<void> {
   if (process.getuid?.() === 0) await chown(path, uid, gid);
 }

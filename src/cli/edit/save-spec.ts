@@ -3,10 +3,10 @@ import { parseFile } from '../../model/cluster-spec/parse.ts';
 import type { ClusterSpec } from '../../model/cluster-spec/schema.ts';
 import { specText } from '../../model/cluster-spec/text.ts';
 import { badInput, Refusal } from '../exit.ts';
-import { complaintLines } from '../files/spec-files.ts';
+import { formatValidationErrors } from '../files/spec-files.ts';
 import { replaceFile } from './replace-file.ts';
 
-export interface Save {
+export interface SaveSpecOptions {
   readonly path: string;
   readonly shown: string;
   /** The content before the edit. Null if the file must not exist yet. */
@@ -17,7 +17,7 @@ export interface Save {
 }
 
 /** Writes an edited spec file, unless it has validation errors. */
-export async function saveSpec({ path, shown, before, after, name }: Save): Promise<ClusterSpec> {
+export async function saveSpec({ path, shown, before, after, name }: SaveSpecOptions): Promise<ClusterSpec> {
   const spec = checkSpec(shown, after, name);
   if (after === before) return spec;
   const there = await readText(path);
@@ -34,7 +34,7 @@ export function checkSpec(shown: string, text: string, name: string): ClusterSpe
   // The parser reports an invalid name as null, so consider unnamed documents too.
   const meant = mine.length > 0 ? mine : documents.filter((document) => document.name === null);
   const wrong = [...complaints, ...meant.flatMap((document) => document.complaints)];
-  if (wrong.length > 0) throw badInput([...complaintLines(wrong), 'Nothing was written.'].join('\n'));
+  if (wrong.length > 0) throw badInput([...formatValidationErrors(wrong), 'Nothing was written.'].join('\n'));
   const spec = mine[0]?.spec;
   if (!spec || mine.length > 1)
     throw badInput(

@@ -4,7 +4,7 @@ import type { Paths } from '../../model/paths.ts';
 import type { CliContext } from '../context.ts';
 import { EXIT } from '../exit.ts';
 import { timeoutFlag } from '../flags.ts';
-import { waitFor, warnIfNobodyActs } from '../wait/wait-for.ts';
+import { waitFor, warnIfNoController } from '../wait/wait-for.ts';
 
 export interface SyncFlags {
   readonly sync?: true;
@@ -25,7 +25,7 @@ export async function syncReady(
   context: CliContext,
 ): Promise<number> {
   if (!flags.sync) {
-    await warnIfNobodyActs(paths.status, context);
+    await warnIfNoController(paths.status, context);
     return EXIT.asWanted;
   }
   const { specHashOf } = await import('../../model/desired.ts');

@@ -1,7 +1,7 @@
 import { type Document, isMap, isSeq } from 'yaml';
 import { badInput } from '../exit.ts';
 
-export type Step = string | number;
+export type PathSegment = string | number;
 
 const ROOTS = ['apiVersion', 'kind', 'metadata', 'spec'];
 
@@ -9,8 +9,8 @@ const ROOTS = ['apiVersion', 'kind', 'metadata', 'spec'];
  * Parses `spec.workers[0].count`, `workers.web.count` (a list item by name) or `metadata.labels."a.b"`. A path that
  * does not start with one of `ROOTS` is relative to `spec`.
  */
-function parsePath(path: string): readonly Step[] {
-  const steps: Step[] = [];
+function parsePath(path: string): readonly PathSegment[] {
+  const steps: PathSegment[] = [];
   let rest = path;
   while (rest !== '') {
     const [whole, quoted, index, name] = /^\.?(?:"([^"]+)"|\[(\d+)\]|([^.[\]"\s]+))/.exec(rest) ?? [];
@@ -23,8 +23,8 @@ function parsePath(path: string): readonly Step[] {
 }
 
 /** Parses a path and resolves the names of list items to indexes. */
-export function resolvePath(document: Document, path: string): readonly Step[] {
-  const resolved: Step[] = [];
+export function resolvePath(document: Document, path: string): readonly PathSegment[] {
+  const resolved: PathSegment[] = [];
   for (const step of parsePath(path)) {
     const parent = resolved.length === 0 ? document.contents : document.getIn(resolved, true);
     if (!isSeq(parent)) {

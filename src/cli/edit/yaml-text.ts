@@ -2,9 +2,9 @@ import { isDeepStrictEqual } from 'node:util';
 import { Document, isAlias, isMap, isNode, isScalar, parseAllDocuments, parseDocument, stringify, visit } from 'yaml';
 import { badInput } from '../exit.ts';
 import { appendItems } from './append-items.ts';
-import { exchangeValue, insertInBraces } from './exchange-value.ts';
 import { insertKey } from './insert-key.ts';
-import { resolvePath, type Step } from './yaml-path.ts';
+import { insertFlowKey, replaceValue } from './replace-value.ts';
+import { type PathSegment, resolvePath } from './yaml-path.ts';
 import { yamlStyle } from './yaml-style.ts';
 
 /** The offsets of a YAML document in its file: from its `---` (or first line) to the next document. */
@@ -44,7 +44,7 @@ export function setInText(text: string, span: Span, path: string, value: unknown
   const shown = steps
     .reduce<string>((to, step) => to + (typeof step === 'number' ? `[${step}]` : `.${step}`), '')
     .slice(1);
-  const [at, inner] = reachable(document, steps, value);
+  const [at, inner] = nestUnderNullKey(document, steps, value);
   const wanted = new Document(toValue(document), { aliasDuplicateObjects: false });
   const old = wanted.getIn(steps, true);
   const before = isNode(old) ? old.toJSON() : old;
@@ -53,7 +53,7 @@ export function setInText(text: string, span: Span, path: string, value: unknown
   } catch {
     throw badInput(`${shown} cannot be set: the key above it has a single value`);
   }
-  for (const write of [exchangeScalar, appendItems, exchangeValue, insertKey, insertInBraces, rewrite]) {
+  for (const write of [replaceScalar, appendItems, replaceValue, insertKey, insertFlowKey, rewrite]) {
     const written = write(chunk, document, at, inner);
     if (written !== null && readsAs(written, wanted))
       return { text: text.slice(0, span.start) + written + text.slice(span.end), path: shown, before, after: value };
@@ -82,7 +82,11 @@ function readsAs(text: string, wanted: Document): boolean {
 const toValue = (document: Document): unknown => document.toJS({ maxAliasCount: 10_000 });
 
 /** If a key on the path has a null value, cuts the path there and nests the remaining keys in the new value. */
-function reachable(document: Document, steps: readonly Step[], value: unknown): readonly [readonly Step[], unknown] {
+function nestUnderNullKey(
+  document: Document,
+  steps: readonly PathSegment[],
+  value: unknown,
+): readonly [readonly PathSegment[], unknown] {
   const isEmpty = (node: unknown): boolean => isScalar(node) && node.value === null;
   const depth = steps.findIndex((_, i) => i > 0 && isEmpty(document.getIn(steps.slice(0, i), true)));
   if (depth < 0) return [steps, value];
@@ -93,7 +97,12 @@ function reachable(document: Document, steps: readonly Step[], value: unknown): 
  * Replaces a scalar in place. Null if the old value is not a scalar. Aliases of the scalar are expanded to its old
  * value.
  */
-function exchangeScalar(chunk: string, document: Document, steps: readonly Step[], value: unknown): string | null {
+function replaceScalar(
+  chunk: string,
+  document: Document,
+  steps: readonly PathSegment[],
+  value: unknown,
+): string | null {
   const node = document.getIn(steps, true);
   if (typeof value === 'object' || !isNode(node) || !node.range) return null;
   const [from, to] = node.range;
@@ -114,17 +123,17 @@ function exchangeScalar(chunk: string, document: Document, steps: readonly Step[
 }
 
 /** Reserializes the whole document. Null if the old value has an anchor that is used elsewhere. */
-function rewrite(chunk: string, document: Document, steps: readonly Step[], value: unknown): string | null {
+function rewrite(chunk: string, document: Document, steps: readonly PathSegment[], value: unknown): string | null {
   try {
     document.setIn(steps, document.createNode(value));
-    return withOwnSpaces(chunk, document.toString(yamlStyle(chunk)));
+    return restoreCommentSpacing(chunk, document.toString(yamlStyle(chunk)));
   } catch {
     return null;
   }
 }
 
 /** The library writes a single space before a comment. Restores the lines that differ only in that. */
-function withOwnSpaces(before: string, after: string): string {
+function restoreCommentSpacing(before: string, after: string): string {
   const commented = before.split('\n').filter((line) => /\S\s+#/.test(line));
   return after
     .split('\n')

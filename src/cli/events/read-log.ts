@@ -41,11 +41,11 @@ export async function readLog(query: LogQuery, paths: Paths, context: CliContext
 }
 
 async function fromHistory(path: string, { cluster, level, limit }: LogQuery): Promise<readonly LogEntry[]> {
-  const [{ readEvents }, { needSqlite }] = await Promise.all([
+  const [{ readEvents }, { assertSqliteLoads }] = await Promise.all([
     import('../../controller/store/read-history.ts'),
     import('../files/need-sqlite.ts'),
   ]);
-  needSqlite();
+  assertSqliteLoads();
   try {
     return readEvents(path, { ...(cluster === null ? {} : { cluster }), level, limit });
   } catch (error) {

@@ -8,7 +8,7 @@ import { Refusal } from '../exit.ts';
  * Node version. Newer npm versions run install scripts only with approval. Without this check, a controller would try
  * to acquire its lease forever.
  */
-export function needSqlite(open: () => { close(): unknown } = () => new Database(':memory:')): void {
+export function assertSqliteLoads(open: () => { close(): unknown } = () => new Database(':memory:')): void {
   try {
     open().close();
   } catch (error) {

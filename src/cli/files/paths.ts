@@ -6,35 +6,35 @@ import { badInput } from '../exit.ts';
 
 /** Default paths by flag name. Each also has an environment variable, e.g. SKEP_SPECS. */
 const DEFAULTS = { specs: './clusters', status: './status', state: './.skep' } as const;
-const WORDS = {
+const PATH_DESCRIPTIONS = {
   specs: 'directory with the ClusterSpec files',
   status: 'directory with the status files',
   state: 'directory for history and intents, or dynamodb://TABLE',
 } as const;
-type Which = keyof typeof DEFAULTS;
+type PathName = keyof typeof DEFAULTS;
 
-export type PathFlags = { readonly [W in Which]?: string };
+export type PathFlags = { readonly [W in PathName]?: string };
 
 /** Adds the given subset of `--specs`, `--status` and `--state`. */
-export function withPaths(command: Command, ...which: readonly Which[]): Command {
+export function withPaths(command: Command, ...which: readonly PathName[]): Command {
   for (const name of which) {
-    const where = `${WORDS[name]} (SKEP_${name.toUpperCase()}, default ${DEFAULTS[name]})`;
+    const where = `${PATH_DESCRIPTIONS[name]} (SKEP_${name.toUpperCase()}, default ${DEFAULTS[name]})`;
     command.option(`--${name} <dir>`, where);
   }
   return command;
 }
 
-const TABLE = 'dynamodb://';
+const TABLE_SCHEME = 'dynamodb://';
 /** DynamoDB's rule for table names (CreateTable in its API reference). */
 const TABLE_NAME = /^[A-Za-z0-9_.-]{3,255}$/;
 
 /** Resolves absolute paths. Precedence: flags, then environment variables, then defaults. */
 export function pathsOf(flags: PathFlags, { env, cwd }: CliContext): Paths {
-  const wanted = (name: Which): string => flags[name] ?? env[`SKEP_${name.toUpperCase()}`] ?? DEFAULTS[name];
+  const wanted = (name: PathName): string => flags[name] ?? env[`SKEP_${name.toUpperCase()}`] ?? DEFAULTS[name];
   const state = wanted('state');
   const paths = { specs: resolve(cwd, wanted('specs')), status: resolve(cwd, wanted('status')) };
-  if (!state.startsWith(TABLE)) return { ...paths, state: resolve(cwd, state) };
-  const table = state.slice(TABLE.length);
+  if (!state.startsWith(TABLE_SCHEME)) return { ...paths, state: resolve(cwd, state) };
+  const table = state.slice(TABLE_SCHEME.length);
   if (!TABLE_NAME.test(table)) throw badInput(`--state ${state}: allowed is dynamodb:// and the name of a table`);
   return { ...paths, state: resolve(cwd, DEFAULTS.state), table };
 }

@@ -2,7 +2,7 @@ import { dirname, resolve } from 'node:path';
 import { parse } from 'yaml';
 import { readEnvFile } from '../../controller/stacks/env-file.ts';
 import type { StackDeclaration } from '../../model/cluster-spec/stacks-schema.ts';
-import type { FoundDocument } from './spec-files.ts';
+import type { LocatedSpec } from './spec-files.ts';
 
 export interface SecretFile {
   /** Absolute. */
@@ -20,7 +20,7 @@ type Read = (path: string) => string;
  * The files that a cluster spec reads secrets from. Compose files are parsed here without the docker client, so that
  * this also works in a pipeline that has none, and for a stack that has errors.
  */
-export function secretFilesOf({ file, document }: FoundDocument, read: Read): readonly SecretFile[] {
+export function secretFilesOf({ file, document }: LocatedSpec, read: Read): readonly SecretFile[] {
   const { stacks = [], backups } = document.spec?.spec ?? {};
   const directory = dirname(file.path);
   const files = [

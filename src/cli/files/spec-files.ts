@@ -3,7 +3,7 @@ import { join, relative, resolve, sep } from 'node:path';
 import { withoutComposeFiles } from '../../model/cluster-spec/compose-files.ts';
 import type { ParsedDocument } from '../../model/cluster-spec/parse.ts';
 import { SKEP } from '../../model/commands.ts';
-import { type Complaint, describeComplaint } from '../../model/complaint.ts';
+import { formatValidationError, type SpecValidationError } from '../../model/validation-error.ts';
 import { printable } from '../../report/printable.ts';
 import { badInput } from '../exit.ts';
 
@@ -15,7 +15,7 @@ export interface SpecFile {
   readonly shown: string;
   readonly text: string;
   readonly documents: readonly ParsedDocument[];
-  readonly complaints: readonly Complaint[];
+  readonly complaints: readonly SpecValidationError[];
 }
 
 /**
@@ -23,7 +23,7 @@ export interface SpecFile {
  * `root`. Rejects with ENOENT if the path does not exist.
  */
 async function readSpecs(path: string, root: string): Promise<readonly SpecFile[]> {
-  if (!(await stat(path)).isDirectory()) return [await parsed(path, root, await readFile(path))];
+  if (!(await stat(path)).isDirectory()) return [await parseSpecFile(path, root, await readFile(path))];
   const [{ walkTree }, { realFiles }, { tooLarge }] = await Promise.all([
     import('../../controller/loop/walk-tree.ts'),
     import('../../controller/loop/file-access.ts'),
@@ -34,11 +34,11 @@ async function readSpecs(path: string, root: string): Promise<readonly SpecFile[
   const files: SpecFile[] = [];
   for (const { path: below, bytes, size } of walk.files) {
     const full = join(path, below);
-    if (bytes !== null) files.push(await parsed(full, root, bytes));
-    else files.push(unread(full, root, (shown) => tooLarge(shown, size)));
+    if (bytes !== null) files.push(await parseSpecFile(full, root, bytes));
+    else files.push(unreadableSpecFile(full, root, (shown) => tooLarge(shown, size)));
   }
   for (const [below, message] of walk.troubles) {
-    files.push(unread(join(path, below), root, (shown) => ({ path: shown, line: 1, column: 1, message })));
+    files.push(unreadableSpecFile(join(path, below), root, (shown) => ({ path: shown, line: 1, column: 1, message })));
   }
   return withoutComposeFiles(
     files,
@@ -48,12 +48,12 @@ async function readSpecs(path: string, root: string): Promise<readonly SpecFile[
 }
 
 /** Like `readSpecs`, for a path given on the command line. A missing path or an empty file is an error. */
-export async function readAsked(asked: string, cwd: string, root = cwd): Promise<readonly SpecFile[]> {
+export async function readSpecArgument(asked: string, cwd: string, root = cwd): Promise<readonly SpecFile[]> {
   const path = resolve(cwd, asked);
   try {
     const files = await readSpecs(path, root);
     return files.map((file) =>
-      file.path === path && isEmpty(file) ? { ...file, complaints: [emptiness(file)] } : file,
+      file.path === path && isEmpty(file) ? { ...file, complaints: [emptyFileError(file)] } : file,
     );
   } catch (error) {
     const { code, message } = error as NodeJS.ErrnoException;
@@ -70,7 +70,7 @@ const noneDeclared = (specs: string): string =>
 const isEmpty = ({ path, documents, complaints }: SpecFile): boolean =>
   documents.length + complaints.length === 0 && !path.split(sep).includes('stacks');
 
-const emptiness = ({ shown: path }: SpecFile): Complaint => ({
+const emptyFileError = ({ shown: path }: SpecFile): SpecValidationError => ({
   path,
   line: 1,
   column: 1,
@@ -85,7 +85,7 @@ export async function readSpecDirectory(dir: string): Promise<readonly SpecFile[
   });
 }
 
-async function parsed(path: string, root: string, bytes: Uint8Array): Promise<SpecFile> {
+async function parseSpecFile(path: string, root: string, bytes: Uint8Array): Promise<SpecFile> {
   const [{ parseFile }, { specText }] = await Promise.all([
     import('../../model/cluster-spec/parse.ts'),
     import('../../model/cluster-spec/text.ts'),
@@ -95,45 +95,45 @@ async function parsed(path: string, root: string, bytes: Uint8Array): Promise<Sp
   return { path, shown, text: specText(bytes), documents, complaints };
 }
 
-function unread(path: string, root: string, complain: (shown: string) => Complaint): SpecFile {
+function unreadableSpecFile(path: string, root: string, complain: (shown: string) => SpecValidationError): SpecFile {
   const shown = shownAs(path, root);
   return { path, shown, text: '', documents: [], complaints: [complain(shown)] };
 }
 
 const shownAs = (path: string, root: string): string => relative(root, path).split(sep).join('/') || path;
 
-export interface FoundDocument {
+export interface LocatedSpec {
   readonly file: SpecFile;
   readonly document: ParsedDocument;
 }
 
-export const allPlaces = (files: readonly SpecFile[]): readonly FoundDocument[] =>
+export const allLocatedSpecs = (files: readonly SpecFile[]): readonly LocatedSpec[] =>
   files.flatMap((file) => file.documents.map((document) => ({ file, document })));
 
 /** All specs with the name `name`. */
-export const placesOf = (files: readonly SpecFile[], name: string): readonly FoundDocument[] =>
-  allPlaces(files).filter(({ document }) => document.name === name);
+export const specsNamed = (files: readonly SpecFile[], name: string): readonly LocatedSpec[] =>
+  allLocatedSpecs(files).filter(({ document }) => document.name === name);
 
-export const describePlace = ({ file, document }: FoundDocument): string => `${file.shown}:${document.line}`;
+export const describeSpecLocation = ({ file, document }: LocatedSpec): string => `${file.shown}:${document.line}`;
 
-export const complaintsOf = (file: SpecFile): readonly Complaint[] => [
+export const validationErrorsIn = (file: SpecFile): readonly SpecValidationError[] => [
   ...file.complaints,
   ...file.documents.flatMap((document) => document.complaints),
 ];
 
 /** One validation error for each spec that reuses the name of an earlier one. */
-export function doublesOf(places: readonly FoundDocument[]): readonly Complaint[] {
-  const first = new Map<string, FoundDocument>();
+export function duplicateNameErrors(places: readonly LocatedSpec[]): readonly SpecValidationError[] {
+  const first = new Map<string, LocatedSpec>();
   return places.flatMap((place) => {
     const { name, line } = place.document;
     const before = name === null ? undefined : first.get(name);
     if (name !== null && !before) first.set(name, place);
     if (!before) return [];
-    const message = `${name} is also declared at ${describePlace(before)}, so neither document is in force`;
+    const message = `${name} is also declared at ${describeSpecLocation(before)}, so neither document is in force`;
     return [{ path: place.file.shown, line, column: 1, message }];
   });
 }
 
 /** Formats validation errors for display. */
-export const complaintLines = (complaints: readonly Complaint[]): string[] =>
-  complaints.map((complaint) => printable(describeComplaint(complaint)));
+export const formatValidationErrors = (complaints: readonly SpecValidationError[]): string[] =>
+  complaints.map((complaint) => printable(formatValidationError(complaint)));

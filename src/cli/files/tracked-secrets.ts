@@ -2,13 +2,13 @@ import { existsSync, realpathSync } from 'node:fs';
 import { basename, dirname, join, relative, resolve, sep } from 'node:path';
 import { readWithin } from '../../base/read-within.ts';
 import { runProgram } from '../../base/run-program.ts';
-import { isSealed } from '../../controller/stacks/sealed-files.ts';
-import { HERE } from '../../model/commands.ts';
+import { isSopsEncrypted } from '../../controller/stacks/sops.ts';
+import { ON_CONTROLLER_HOST } from '../../model/commands.ts';
 import { passwordsIn } from '../../model/passwords.ts';
 import { printable } from '../../report/printable.ts';
 import type { CliContext } from '../context.ts';
 import { type SecretFile, secretFilesOf } from './secret-files.ts';
-import type { FoundDocument } from './spec-files.ts';
+import type { LocatedSpec } from './spec-files.ts';
 
 const GIT_TIMEOUT_MS = 10_000;
 /** git-crypt and transcrypt leave plain text in the working tree, and store this in git. */
@@ -19,7 +19,7 @@ const ENCRYPTED_BY_FILTER = ['\0GITCRYPT', 'U2FsdGVk'];
  * @param root the directory that must contain the files
  */
 export async function checkTrackedSecrets(
-  place: FoundDocument,
+  place: LocatedSpec,
   root: string,
   context: CliContext,
 ): Promise<{ readonly wrong: readonly string[]; readonly odd: readonly string[] }> {
@@ -59,13 +59,13 @@ async function checkFile({ path, role, isEnvFile }: SecretFile, context: CliCont
     return `${shown}: could not check whether git tracks ${role}: ${staged.said || 'git timed out'}`;
 
   const text = staged.stdout.toString();
-  if (text.trim() === '' || isSealed(staged.stdout) || ENCRYPTED_BY_FILTER.some((mark) => text.startsWith(mark)))
+  if (text.trim() === '' || isSopsEncrypted(staged.stdout) || ENCRYPTED_BY_FILTER.some((mark) => text.startsWith(mark)))
     return null;
   // An env file may hold only settings, such as the image tag that a pipeline commits.
   const passwords = isEnvFile ? passwordVariablesIn(text) : [];
   if (isEnvFile && passwords.length === 0) return null;
   const what = isEnvFile ? `${role}, with ${passwords.join(', ')},` : role;
-  return `${shown}: git tracks ${what} unencrypted. Encrypt the file with sops, or add it to .gitignore and run: ${HERE.untrack(shown)}`;
+  return `${shown}: git tracks ${what} unencrypted. Encrypt the file with sops, or add it to .gitignore and run: ${ON_CONTROLLER_HOST.untrack(shown)}`;
 }
 
 const isInRepository = (directory: string): boolean =>

@@ -4,7 +4,7 @@ import type { SourceFile } from '../../model/status/fleet-status.ts';
 import type { ClusterStatus } from '../../model/status/status.ts';
 import { readFileOfKind, readStatus } from '../../report/status-files.ts';
 import { badInput } from '../exit.ts';
-import { complaintsOf, placesOf, readSpecDirectory } from '../files/spec-files.ts';
+import { readSpecDirectory, specsNamed, validationErrorsIn } from '../files/spec-files.ts';
 
 /**
  * Rejects unless the cluster has a deletion to confirm, and then lists what is held instead. A confirmation given in
@@ -26,9 +26,9 @@ async function reasonNotDeleted(name: string, status: ClusterStatus | undefined,
   const source = await readFileOfKind<SourceFile>(paths.status, '_source.json', 'SourceStatus');
   for (const directory of new Set([paths.specs, source?.directory ?? paths.specs])) {
     const files = await readSpecDirectory(directory);
-    const [place] = placesOf(files, name);
+    const [place] = specsNamed(files, name);
     if (place) return `${place.file.shown} still declares the cluster`;
-    const invalid = files.find((file) => file.shown === status?.source?.path && complaintsOf(file).length > 0);
+    const invalid = files.find((file) => file.shown === status?.source?.path && validationErrorsIn(file).length > 0);
     if (invalid) return `${invalid.shown} still exists, with errors`;
   }
   return status?.phase === 'Orphaned' ? 'skep no longer manages the cluster' : null;

@@ -11,10 +11,10 @@ import { isAlive, readController, readStatus } from '../../report/status-files.t
 import type { CliContext } from '../context.ts';
 import { badInput, Refusal } from '../exit.ts';
 import { ownerOf } from '../files/owner.ts';
-import { lookAt } from '../plan/look.ts';
+import { observeForCommand } from '../plan/observe-cluster.ts';
 
 /** An existing cluster, opened for a command such as a backup or a recovery. */
-export interface Opened {
+export interface ClusterSession {
   readonly name: ClusterName;
   readonly paths: Paths;
   readonly status: StatusFile;
@@ -39,7 +39,7 @@ export async function withCluster<T>(
   name: string,
   paths: Paths,
   context: CliContext,
-  use: (opened: Opened) => Promise<T>,
+  use: (opened: ClusterSession) => Promise<T>,
   { isReadOnly = false } = {},
 ): Promise<T> {
   const status = await readStatus(paths.status, name);
@@ -56,10 +56,10 @@ export async function withCluster<T>(
   try {
     const cluster = name as ClusterName;
     const look = async (): Promise<ClusterView> => {
-      const observed = await lookAt(cluster, null, provider, context);
-      return seenOf(name, observed && withLastKnownState(observed, status));
+      const observed = await observeForCommand(cluster, null, provider, context);
+      return toClusterView(name, observed && withLastKnownState(observed, status));
     };
-    const seen = await whenAllAnswer(look, context);
+    const seen = await waitForEngines(look, context);
     const ref = { cluster, spec: seen.record.spec, path: seen.record.source.path };
     return await use({ name: cluster, paths, status, provider, ref, seen, look });
   } finally {
@@ -71,11 +71,11 @@ export async function withCluster<T>(
  * How long to wait for all engines. A new provider does not query a recently created machine until the machine reports
  * that it is listening, so early observations may lack engines. Some engines never respond.
  */
-const PATIENCE_MS = 10_000;
+const ENGINE_WAIT_MS = 10_000;
 const RETRY_MS = 500;
 
-async function whenAllAnswer(look: Opened['look'], { clock, signal }: CliContext): Promise<ClusterView> {
-  const until = clock.monotonic() + PATIENCE_MS;
+async function waitForEngines(look: ClusterSession['look'], { clock, signal }: CliContext): Promise<ClusterView> {
+  const until = clock.monotonic() + ENGINE_WAIT_MS;
   for (;;) {
     const seen = await look();
     const silent = seen.infrastructure.machines.some((m) => m.engine === null && m.state !== 'stopped');
@@ -84,7 +84,7 @@ async function whenAllAnswer(look: Opened['look'], { clock, signal }: CliContext
   }
 }
 
-function seenOf(name: string, observed: Observed | null): ClusterView {
+function toClusterView(name: string, observed: Observed | null): ClusterView {
   if (observed === null) throw new Refusal(`${name} has no record: it does not exist.`);
   const { record, infrastructure, swarm } = observed;
   if (!record.ok) throw new Refusal(describeProblem(record.problem));

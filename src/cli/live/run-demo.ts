@@ -8,17 +8,17 @@ import type { CliContext, RunOptions } from '../context.ts';
 import { writeDemo } from '../demo.ts';
 import { EXIT } from '../exit.ts';
 import { drawLive } from '../live.ts';
-import { findLiving } from './living.ts';
+import { findExistingClusters } from './existing-clusters.ts';
 
 /** `npm start`: reports which provider the demo uses, then runs the controller with a live view. */
 export async function runDemo(options: RunOptions, context: CliContext): Promise<number> {
   const { stdout, env, clock, signal, cwd } = context;
   const { specs, status } = options.paths;
   const probe = async () => {
-    const { chooseWorld } = await import('../doctor/choose-world.ts');
-    return chooseWorld(options.paths, context);
+    const { chooseDemoEnvironment } = await import('../doctor/choose-demo-environment.ts');
+    return chooseDemoEnvironment(options.paths, context);
   };
-  const living = () => findLiving(options, context);
+  const living = () => findExistingClusters(options, context);
   print(context, await writeDemo({ specsDir: specs, shown: relative(cwd, specs) || '.', probe, living }));
   const over = new AbortController();
   let drawing: Promise<void> | null = null;
@@ -45,12 +45,12 @@ export async function runDemo(options: RunOptions, context: CliContext): Promise
     over.abort();
     await drawing;
   }
-  print(context, await whatNext(status, env));
+  print(context, await exitHints(status, env));
   return code;
 }
 
 /** Clusters keep running after skep exits, so explain how to resume managing them and how to delete them. */
-async function whatNext(statusDir: string, env: CliContext['env']): Promise<readonly string[]> {
+async function exitHints(statusDir: string, env: CliContext['env']): Promise<readonly string[]> {
   const { clusters } = await readFleet(statusDir);
   const living = clusters.filter((file) => file.status.phase !== 'Deleted').map((file) => file.metadata.name);
   const [first] = living;

@@ -3,7 +3,7 @@ import type { Declared, Suspicion } from '../../model/declared.ts';
 import type { StatusFile } from '../../model/status/status.ts';
 
 /** Treats a cluster without a spec as if its deletion grace period had expired, because a plan looks ahead. */
-export const goneAs = (file: StatusFile | null): Declared => ({
+export const declaredAsAbsent = (file: StatusFile | null): Declared => ({
   kind: 'absent',
   absence: { firstMissedAt: null, settled: true, settlesAt: null, suspicion: suspicionIn(file) },
 });

@@ -2,15 +2,15 @@ import { printableJson } from '../../report/printable.ts';
 import { print, say } from '../command.ts';
 import type { CliContext } from '../context.ts';
 import { EXIT } from '../exit.ts';
-import { complaintLines, complaintsOf, readAsked } from '../files/spec-files.ts';
+import { formatValidationErrors, readSpecArgument, validationErrorsIn } from '../files/spec-files.ts';
 
 /** Prints every valid cluster spec with all defaults filled in, as YAML or JSON. */
 export async function showSpecs(asked: readonly string[], output: string, context: CliContext): Promise<number> {
   const specs: unknown[] = [];
   const complaints: string[] = [];
   for (const path of asked) {
-    for (const file of await readAsked(path, context.cwd)) {
-      complaints.push(...complaintLines(complaintsOf(file)));
+    for (const file of await readSpecArgument(path, context.cwd)) {
+      complaints.push(...formatValidationErrors(validationErrorsIn(file)));
       for (const { spec } of file.documents) if (spec !== null) specs.push(spec);
     }
   }

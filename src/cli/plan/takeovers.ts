@@ -1,12 +1,12 @@
 import { ok } from '../../base/result.ts';
 import { runProgram } from '../../base/run-program.ts';
 import { createRenderer } from '../../controller/stacks/render.ts';
-import { createUnseal } from '../../controller/stacks/sealed-files.ts';
+import { createSopsDecryptor } from '../../controller/stacks/sops.ts';
 import type { ObservedStack } from '../../model/stack.ts';
 import { composeNameOf } from '../../model/swarm/spec-fields.ts';
 import type { ClusterRef, Provider } from '../../providers/provider.ts';
-import { lookAtLiving } from '../adopt/stacks/living.ts';
-import { rehearseRendered } from '../adopt/stacks/rehearse.ts';
+import { dryRunRendered } from '../adopt/stacks/dry-run.ts';
+import { fetchLiveSwarm } from '../adopt/stacks/live-swarm.ts';
 import { specDifferences } from '../adopt/stacks/spec-differences.ts';
 import type { CliContext } from '../context.ts';
 
@@ -24,21 +24,21 @@ export async function withTakeovers(
   specs: string,
   { clock, env, signal }: CliContext,
 ): Promise<readonly ObservedStack[]> {
-  const living = await lookAtLiving(ref.cluster, provider, clock, signal).catch(() => null);
-  const renderer = createRenderer(specs, runProgram, createUnseal(runProgram, env));
+  const living = await fetchLiveSwarm(ref.cluster, provider, clock, signal).catch(() => null);
+  const renderer = createRenderer(specs, runProgram, createSopsDecryptor(runProgram, env));
   const compared = async (look: ObservedStack): Promise<ObservedStack> => {
     const { name, desired } = look;
     const stack = ref.spec.spec.stacks?.find((one) => one.name === name);
     // Only the controller resolves followed tags.
     if (!living || !stack || stack.images === 'Follow' || !desired?.ok || !theirs.includes(name)) return look;
     const render = () => renderer.render(name, stack, ref.path, signal);
-    const rehearsed = await rehearseRendered(name, render, living, ref, runProgram, signal).catch(() => null);
+    const rehearsed = await dryRunRendered(name, render, living, ref, runProgram, signal).catch(() => null);
     if (!rehearsed?.ok) return look;
     const services = desired.value.services.map((service) => {
       const before = living.services.find(({ Spec }) => Spec.Name === service.name)?.Spec;
       const next = rehearsed.value.services.get(service.name);
       if (!before || !next) return service;
-      const otherwise = specDifferences(before, next, living.networks).flatMap(({ field }) => writtenAs(field));
+      const otherwise = specDifferences(before, next, living.networks).flatMap(({ field }) => composeFieldOf(field));
       return { ...service, otherwise: [...new Set(otherwise)].sort() };
     });
     return { ...look, desired: ok({ ...desired.value, services }) };
@@ -52,7 +52,7 @@ export async function withTakeovers(
  * The compose name of an API field, or empty if changing it restarts no task. Reports only the first segment, since
  * later ones may be user-chosen names.
  */
-function writtenAs(field: string): readonly string[] {
+function composeFieldOf(field: string): readonly string[] {
   const [, name] = /^(?:TaskTemplate\.(?:ContainerSpec\.)?|(?=EndpointSpec))(\w+)/.exec(field) ?? [];
   return name === undefined ? [] : [composeNameOf(name)];
 }

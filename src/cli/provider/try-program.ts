@@ -1,4 +1,4 @@
-import type { ProgramTrial, TrialFinding } from '../../model/program-trial.ts';
+import type { PluginTest, PluginTestFinding } from '../../model/plugin-test.ts';
 import { type Paint, paintFor } from '../../report/paint.ts';
 import { printable } from '../../report/printable.ts';
 import { plural } from '../../report/words.ts';
@@ -7,24 +7,24 @@ import type { CliContext } from '../context.ts';
 import { EXIT } from '../exit.ts';
 
 /** Time limit for the cleanup. After Ctrl-C, the user is waiting for it. */
-const CLEAN_MS = 600_000;
+const CLEANUP_TIMEOUT_MS = 600_000;
 
-const LOOK = {
+const LEVEL_STYLE = {
   good: { sign: '✓', tone: 'good' },
   wrong: { sign: '✗', tone: 'bad' },
   skipped: { sign: '!', tone: 'warn' },
 } as const;
 
-function lineOf({ check, level, saw }: TrialFinding, paint: Paint): string {
-  const { sign, tone } = LOOK[level];
+function lineOf({ check, level, saw }: PluginTestFinding, paint: Paint): string {
+  const { sign, tone } = LEVEL_STYLE[level];
   return paint(tone, printable(`${sign} ${check}${saw === null ? '' : `: ${saw}`}`));
 }
 
 /** Runs the plugin's conformance test and deletes what it created, even after Ctrl-C. */
-export async function tryProgram(trial: ProgramTrial, context: CliContext): Promise<number> {
+export async function testPlugin(trial: PluginTest, context: CliContext): Promise<number> {
   const { signal, stdout, env } = context;
-  const findings: TrialFinding[] = [];
-  const tell = (finding: TrialFinding): void => {
+  const findings: PluginTestFinding[] = [];
+  const tell = (finding: PluginTestFinding): void => {
     findings.push(finding);
     print(context, lineOf(finding, paintFor(stdout, env)));
   };
@@ -35,7 +35,7 @@ export async function tryProgram(trial: ProgramTrial, context: CliContext): Prom
     });
   } finally {
     say(context, 'Removing what was made …');
-    left = await trial.clean(AbortSignal.timeout(CLEAN_MS));
+    left = await trial.clean(AbortSignal.timeout(CLEANUP_TIMEOUT_MS));
   }
   for (const thing of left) say(context, printable(`Still there, and it may cost money: ${thing}`));
   if (left.length === 0) print(context, 'Nothing is left of it.');

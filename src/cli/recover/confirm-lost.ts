@@ -2,7 +2,7 @@ import { printable } from '../../report/printable.ts';
 import { say } from '../command.ts';
 import type { CliContext } from '../context.ts';
 import { Refusal } from '../exit.ts';
-import type { Doubt } from './other-managers.ts';
+import type { DoubtfulLoss } from './other-managers.ts';
 
 /**
  * Asks for extra confirmation of each server that is declared lost although its address responds. The server may have
@@ -10,7 +10,7 @@ import type { Doubt } from './other-managers.ts';
  * unless the operator types each name. `said` (`--yes-i-know`) skips the prompts.
  */
 export async function confirmLost(
-  doubts: readonly Doubt[],
+  doubts: readonly DoubtfulLoss[],
   said: string | undefined,
   context: CliContext,
 ): Promise<void> {

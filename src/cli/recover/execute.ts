@@ -2,16 +2,16 @@ import { freshNames } from '../../controller/plan/pools/machines.ts';
 import { ON_SERVER, SKEP } from '../../model/commands.ts';
 import { MANAGERS, type MachineId } from '../../model/ids.ts';
 import { describeProblem } from '../../model/problem.ts';
-import { areTheirs, traitsOf } from '../../model/provider-traits.ts';
+import { traitsOf, usesExistingMachines } from '../../model/provider-traits.ts';
 import type { Recovery } from '../../model/recovery.ts';
-import { openSealed, type Sealed } from '../backup/sealed.ts';
-import { flawOf } from '../backup/swarm-archive.ts';
+import { type EncryptedBackup, openEncryptedBackup } from '../backup/encrypted-backup.ts';
+import { validateSwarmArchive } from '../backup/swarm-archive.ts';
 import { say } from '../command.ts';
 import type { CliContext } from '../context.ts';
 import { Refusal } from '../exit.ts';
-import { askController } from '../intents/ask-controller.ts';
-import type { ClusterView, Opened } from '../intents/with-cluster.ts';
-import { follow } from './follow.ts';
+import { submitIntent } from '../intents/submit-intent.ts';
+import type { ClusterSession, ClusterView } from '../intents/with-cluster.ts';
+import { followIntent } from './follow.ts';
 import type { Restored } from './propose.ts';
 import { unlock } from './unlock.ts';
 
@@ -19,33 +19,28 @@ import { unlock } from './unlock.ts';
  * How long a confirmed recovery stays valid. Every tested recovery took seconds, and the confirmation applies only to
  * the swarm's current state.
  */
-const AGREED_FOR_MS = 15 * 60_000;
+const CONFIRMATION_TTL_MS = 15 * 60_000;
 
 /**
  * A swarm that responded to the controller may not respond to the next observation, because a leader election takes
  * seconds.
  */
-const SHOWN_WITHIN_MS = 30_000;
+const VERIFY_TIMEOUT_MS = 30_000;
 
 /**
  * Submits the recovery to the controller and waits until the swarm responds or, when starting over, until the record no
  * longer refers to the old swarm.
  */
-export async function recover(opened: Opened, recovery: Recovery, context: CliContext): Promise<void> {
-  const until = context.clock.now() + AGREED_FOR_MS;
-  const id = await askController(
-    opened.name,
-    { kind: 'recover', reason: null, until, recovery },
-    opened.paths,
-    context,
-  );
-  await follow(opened, { id, until }, (_, isOver) => (isOver ? true : null), context);
-  const soon = context.clock.now() + SHOWN_WITHIN_MS;
-  await follow(opened, { id, until: soon }, (seen) => isBack(recovery, seen), context);
+export async function recover(opened: ClusterSession, recovery: Recovery, context: CliContext): Promise<void> {
+  const until = context.clock.now() + CONFIRMATION_TTL_MS;
+  const id = await submitIntent(opened.name, { kind: 'recover', reason: null, until, recovery }, opened.paths, context);
+  await followIntent(opened, { id, until }, (_, isOver) => (isOver ? true : null), context);
+  const soon = context.clock.now() + VERIFY_TIMEOUT_MS;
+  await followIntent(opened, { id, until: soon }, (seen) => isRecovered(recovery, seen), context);
 }
 
 /** Null if the observation does not show the recovery yet. */
-function isBack({ how, swarmId }: Recovery, { record, swarm }: ClusterView): true | null {
+function isRecovered({ how, swarmId }: Recovery, { record, swarm }: ClusterView): true | null {
   // The old swarm may have come back before a new one was created.
   if (how === 'start-over' && record.swarmId !== swarmId) return true;
   return swarm.ok && swarm.value !== null ? true : null;
@@ -56,16 +51,16 @@ function isBack({ how, swarmId }: Recovery, { record, swarm }: ClusterView): tru
  * machine.
  */
 export async function restore(
-  opened: Opened,
+  opened: ClusterSession,
   recovery: Extract<Recovery, { how: 'restore' }>,
-  { backup, unlockKey }: { readonly backup: Sealed; readonly unlockKey: string | null },
+  { backup, unlockKey }: { readonly backup: EncryptedBackup; readonly unlockKey: string | null },
   context: CliContext,
 ): Promise<void> {
-  const until = context.clock.now() + AGREED_FOR_MS;
+  const until = context.clock.now() + CONFIRMATION_TTL_MS;
   const { machine, restored, removes } = recovery;
   const ask = { kind: 'recover', reason: null, until, recovery } as const;
-  const id = await askController(opened.name, ask, opened.paths, context);
-  await follow(
+  const id = await submitIntent(opened.name, ask, opened.paths, context);
+  await followIntent(
     opened,
     { id, until },
     ({ infrastructure }, isOver) => {
@@ -86,17 +81,17 @@ export async function restore(
 
 /** Opens and validates a backup, rejecting one from another cluster, and chooses the machine to restore it onto. */
 export async function openBackup(
-  { name, seen }: Opened,
+  { name, seen }: ClusterSession,
   path: string,
   key: Buffer,
-): Promise<{ readonly sealed: Sealed; readonly restored: Restored }> {
-  const sealed = await openSealed(path, key);
+): Promise<{ readonly sealed: EncryptedBackup; readonly restored: Restored }> {
+  const sealed = await openEncryptedBackup(path, key);
   const { cluster, swarmId, address, machine, madeAt } = sealed.about;
   if (cluster !== name) throw new Refusal(`${path} is a backup of ${cluster}.`);
-  const flaw = await flawOf(sealed.state());
+  const flaw = await validateSwarmArchive(sealed.state());
   if (flaw !== null) throw new Refusal(`${path}: no swarm can be restored from it (${flaw}). Take an older backup.`);
   const what = `the backup of ${machine} of ${madeAt}`;
-  const restored = { swarmId, address, machine: takerOf(seen, machine), what };
+  const restored = { swarmId, address, machine: restoreTargetOf(seen, machine), what };
   return { sealed, restored };
 }
 
@@ -104,9 +99,9 @@ export async function openBackup(
  * The machine to restore the backup onto: a new one or, if the provider cannot create machines, the backup's source
  * machine or another free one.
  */
-function takerOf({ record, infrastructure }: ClusterView, read: MachineId): MachineId {
+function restoreTargetOf({ record, infrastructure }: ClusterView, read: MachineId): MachineId {
   const { machines, benched = [], refused = [] } = infrastructure;
-  if (!areTheirs(record.spec.spec.provider)) {
+  if (!usesExistingMachines(record.spec.spec.provider)) {
     const taken = new Set<string>(machines.map((m) => m.id));
     const [fresh] = freshNames({ cluster: record.cluster, pool: MANAGERS, salt: record.revision + 1 }, taken, 1);
     return fresh as MachineId;

@@ -5,12 +5,12 @@ import { timeOfDay } from '../../report/time.ts';
 import { say } from '../command.ts';
 import type { CliContext } from '../context.ts';
 import { Refusal } from '../exit.ts';
-import type { ClusterView, Opened } from '../intents/with-cluster.ts';
+import type { ClusterSession, ClusterView } from '../intents/with-cluster.ts';
 import { withInbox } from '../intents/with-inbox.ts';
 
 const POLL_MS = 500;
 
-export interface Following {
+export interface FollowedIntent {
   /** The ID of the intent to follow. */
   readonly id: string;
   /** The deadline, in ms since the epoch. */
@@ -21,9 +21,9 @@ export interface Following {
  * Prints the controller's progress until `done` returns non-null. Throws at the deadline. `isOver` is true once the
  * controller has finished with the intent, successfully or not.
  */
-export async function follow<T>(
-  { name, paths, look }: Pick<Opened, 'name' | 'paths' | 'look'>,
-  { id, until }: Following,
+export async function followIntent<T>(
+  { name, paths, look }: Pick<ClusterSession, 'name' | 'paths' | 'look'>,
+  { id, until }: FollowedIntent,
   done: (seen: ClusterView, isOver: boolean) => T | null,
   context: CliContext,
 ): Promise<T> {

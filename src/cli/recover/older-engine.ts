@@ -1,6 +1,6 @@
 import type { MachineId } from '../../model/ids.ts';
-import { areTheirs } from '../../model/provider-traits.ts';
-import { compareVersions } from '../../model/swarm/harmful-engines.ts';
+import { usesExistingMachines } from '../../model/provider-traits.ts';
+import { compareVersions } from '../../model/swarm/engine-bugs.ts';
 import type { ClusterView } from '../intents/with-cluster.ts';
 
 /**
@@ -10,14 +10,18 @@ import type { ClusterView } from '../intents/with-cluster.ts';
  * @param taker the target machine, which may not exist yet
  * @param made the Docker version that created the backup
  */
-export function olderEngine({ record, infrastructure }: ClusterView, taker: MachineId, made: string): string | null {
+export function olderEngineWarning(
+  { record, infrastructure }: ClusterView,
+  taker: MachineId,
+  made: string,
+): string | null {
   const { provider, engine } = record.spec.spec;
   const there = infrastructure.machines.find(({ id }) => id === taker)?.engine?.version;
   // A new machine gets the declared version, or that of the image that the other machines use.
   const others = infrastructure.machines.flatMap(({ engine: its }) => its?.version ?? []);
   const version = there ?? engine.version ?? others[0];
   if (!version || !made || compareVersions(version, made) >= 0) return null;
-  const cure = areTheirs(provider)
+  const cure = usesExistingMachines(provider)
     ? `install Docker ${made} on ${taker}`
     : `declare an engine or image with Docker ${made}`;
   return `The backup is from Docker ${made}, and ${taker} has ${version}, which may not read all of it. To be safe, ${cure} first.`;

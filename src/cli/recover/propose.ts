@@ -1,13 +1,13 @@
 import { isExpired } from '../../controller/plan/nodes.ts';
-import { CURES, ON_SERVER, SKEP } from '../../model/commands.ts';
-import { lostIn } from '../../model/hosts/lost.ts';
-import { tellSilent } from '../../model/hosts/silence.ts';
+import { ON_SERVER, REMEDIATION_COMMANDS, SKEP } from '../../model/commands.ts';
+import { lostManagersIn } from '../../model/hosts/lost.ts';
+import { describeUnreachableServers } from '../../model/hosts/unreachable-cause.ts';
 import { MANAGERS, type MachineId, type SwarmId } from '../../model/ids.ts';
 import type { EngineView } from '../../model/observed.ts';
-import { areTheirs, traitsOf } from '../../model/provider-traits.ts';
+import { traitsOf, usesExistingMachines } from '../../model/provider-traits.ts';
 import type { Recovery } from '../../model/recovery.ts';
 import type { ClusterView } from '../intents/with-cluster.ts';
-import { backIn, type Doubt, otherManagers, type Refused } from './other-managers.ts';
+import { type DoubtfulLoss, planOtherManagers, type RecoveryRefusal, returnedServers } from './other-managers.ts';
 
 /** The steps for the operator to confirm, or the reason why recovery is refused. */
 export type Proposal<How extends Recovery['how'] = Recovery['how']> =
@@ -15,9 +15,9 @@ export type Proposal<How extends Recovery['how'] = Recovery['how']> =
       readonly recovery: Extract<Recovery, { how: How }>;
       readonly steps: readonly string[];
       /** The operator has to confirm each of these by name. */
-      readonly doubts: readonly Doubt[];
+      readonly doubts: readonly DoubtfulLoss[];
     }
-  | Refused;
+  | RecoveryRefusal;
 
 /** The facts about a backup that a proposal needs. */
 export interface Restored {
@@ -40,14 +40,16 @@ export function proposeSurvivor(
   canUnlock: boolean,
   gone: readonly string[] = [],
 ): Proposal<'survivor'> {
-  const lost = swarmLost(seen);
+  const lost = inspectLostSwarm(seen);
   if (typeof lost !== 'object') return { refusal: lost };
-  const back = backIn(seen, gone);
+  const back = returnedServers(seen, gone);
   const answering = [...lost.answering, ...(canUnlock ? lost.locked : []), ...lost.asleep, ...back];
   const [first] = answering;
-  if (first === undefined) return nobodyAnswers(seen, lost, gone);
+  if (first === undefined) return noSurvivorRefusal(seen, lost, gone);
   if (seen.record.security?.autolock && !canUnlock)
-    return { refusal: traitsOf(seen.record.spec).reachesDisks ? NEEDS_KEY : lockedOutOfReach(seen, first) };
+    return {
+      refusal: traitsOf(seen.record.spec).reachesDisks ? UNLOCK_KEY_REQUIRED : cannotUnlockMessage(seen, first),
+    };
   const survivor = named === undefined ? first : answering.find((id) => id === named);
   if (survivor === undefined)
     return { refusal: `${named} is not a manager that answers (these are: ${answering.join(', ')}).` };
@@ -56,7 +58,7 @@ export function proposeSurvivor(
     named === undefined && others.length > 0
       ? `. skep cannot tell which manager knows most: to take ${others.join(' or ')} instead, give --survivor`
       : '';
-  const old = otherManagers(seen, { except: survivor, gone });
+  const old = planOtherManagers(seen, { except: survivor, gone });
   if ('refusal' in old) return old;
   return {
     recovery: {
@@ -78,7 +80,7 @@ export function proposeSurvivor(
         : []),
       `${survivor} becomes the only manager of swarm ${lost.swarmId} (docker swarm init --force-new-cluster): services, secrets and nodes stay as it knows them, and the tasks on it start again${choice}`,
       ...old.steps,
-      healed(seen),
+      replaceManagersStep(seen),
     ],
     doubts: old.doubts,
   };
@@ -88,19 +90,23 @@ export function proposeSurvivor(
  * Explains why there is no survivor. A disk may still hold the swarm state, so options that use that disk come before
  * options that abandon the swarm.
  */
-function nobodyAnswers(seen: ClusterView, { name, locked: [locked] }: Lost, gone: readonly string[]): Refused {
+function noSurvivorRefusal(
+  seen: ClusterView,
+  { name, locked: [locked] }: LostSwarm,
+  gone: readonly string[],
+): RecoveryRefusal {
   if (locked !== undefined) {
-    const cure = CURES.unlock(locked, seen.record.spec.spec.provider);
+    const cure = REMEDIATION_COMMANDS.unlock(locked, seen.record.spec.spec.provider);
     return {
       refusal: `${locked} holds the swarm and is locked (autolock): ${cure}. Only if the other managers are lost for good: ${SKEP.recover(name, { unlockKeyFile: 'FILE' })}.`,
     };
   }
-  const others = otherManagers(seen, { gone });
+  const others = planOtherManagers(seen, { gone });
   if ('refusal' in others) return others;
   const ways =
     '--from FILE restores a backup, and --start-over begins a new swarm without anything that was in this one';
   const stopped = others.removes.filter((id) => !gone.includes(id));
-  const away = lostIn(seen.record).flatMap(({ machine }) => (gone.includes(machine) ? [] : [machine]));
+  const away = lostManagersIn(seen.record).flatMap(({ machine }) => (gone.includes(machine) ? [] : [machine]));
   const last =
     away.length > 0
       ? ` ${away.join(' and ')} may still have the swarm as it was before: start one of them if you can, and run this again.`
@@ -108,7 +114,7 @@ function nobodyAnswers(seen: ClusterView, { name, locked: [locked] }: Lost, gone
   const doubted = others.doubts.map(({ machine }) => machine);
   if (doubted.length > 0) {
     const living = seen.infrastructure.machines.filter(({ id }) => doubted.includes(id));
-    const { why, cure } = tellSilent(living, name);
+    const { why, cure } = describeUnreachableServers(living, name);
     return {
       refusal: `no manager answers: ${why}. First ${cure}, and run this again.${last} Only if all managers are lost for good: ${ways}.`,
     };
@@ -122,18 +128,18 @@ function nobodyAnswers(seen: ClusterView, { name, locked: [locked] }: Lost, gone
 }
 
 /** Docker does not reuse its unlock key: moby/daemon/cluster/swarm.go starts the node without it. */
-export const NEEDS_KEY =
+export const UNLOCK_KEY_REQUIRED =
   'autolock is on, and Docker cannot recover a swarm from locked keys. Nothing was changed. Give the unlock key: --unlock-key-file FILE';
 
 /** For a provider that gives skep no access to the disks. */
-const lockedOutOfReach = ({ record }: ClusterView, survivor: MachineId): string =>
-  `autolock is on, and skep cannot reach the locked keys, so the swarm is back only when enough managers are. Only if they never come back: ${CURES.leave(survivor, record.spec.spec.provider)} gives the swarm up; then ${SKEP.recover(record.cluster, { startOver: true })}.`;
+const cannotUnlockMessage = ({ record }: ClusterView, survivor: MachineId): string =>
+  `autolock is on, and skep cannot reach the locked keys, so the swarm is back only when enough managers are. Only if they never come back: ${REMEDIATION_COMMANDS.leave(survivor, record.spec.spec.provider)} gives the swarm up; then ${SKEP.recover(record.cluster, { startOver: true })}.`;
 
 /** Proposes a new swarm after all managers were lost. */
 export function proposeNewSwarm(seen: ClusterView, gone: readonly string[] = []): Proposal {
-  const lost = allLost(seen);
+  const lost = requireAllManagersLost(seen);
   if (typeof lost !== 'object') return { refusal: lost };
-  const old = otherManagers(seen, { gone });
+  const old = planOtherManagers(seen, { gone });
   if ('refusal' in old) return old;
   const { swarmId } = lost;
   return {
@@ -150,16 +156,16 @@ export function proposeNewSwarm(seen: ClusterView, gone: readonly string[] = [])
 
 /** Proposes restoring a manager's backup after all managers were lost. */
 export function proposeRestore(seen: ClusterView, backup: Restored, gone: readonly string[] = []): Proposal<'restore'> {
-  const lost = allLost(seen);
+  const lost = requireAllManagersLost(seen);
   if (typeof lost !== 'object') return { refusal: lost };
-  const isTheirs = areTheirs(seen.record.spec.spec.provider);
+  const isTheirs = usesExistingMachines(seen.record.spec.spec.provider);
   const inPlace = isTheirs ? undefined : seen.infrastructure.machines.find((m) => m.address === backup.address);
   if (inPlace && inPlace.pool !== MANAGERS) {
     return {
       refusal: `${inPlace.id}, which is not a manager, has the address ${backup.address}. The restored manager needs that address.`,
     };
   }
-  const old = otherManagers(seen, {
+  const old = planOtherManagers(seen, {
     gone,
     ...(isTheirs && { except: backup.machine }),
     ...(inPlace && { inTheWay: inPlace.id }),
@@ -177,13 +183,13 @@ export function proposeRestore(seen: ClusterView, backup: Restored, gone: readon
       `skep restores ${what} into it: swarm ${swarmId}${other}`,
       `skep starts ${machine} as the only manager (docker swarm init --force-new-cluster): the swarm is as it was when the backup was made`,
       ...old.steps,
-      healed(seen),
+      replaceManagersStep(seen),
     ],
     doubts: old.doubts,
   };
 }
 
-interface Lost {
+interface LostSwarm {
   readonly name: string;
   readonly swarmId: SwarmId;
   readonly answering: readonly MachineId[];
@@ -197,13 +203,13 @@ interface Lost {
 }
 
 /** Returns a string with the reason if there is nothing to recover. */
-function swarmLost({ record, infrastructure, swarm }: ClusterView): Lost | string {
+function inspectLostSwarm({ record, infrastructure, swarm }: ClusterView): LostSwarm | string {
   const name = record.cluster;
   if (swarm.ok && swarm.value !== null)
     return 'its swarm answers, so there is nothing to recover. A status that says otherwise is from before: skep looks again within a minute.';
   const { machines, refused = [] } = infrastructure;
   if (record.swarmId === null) {
-    const lost = lostIn(record).map(({ machine }) => machine);
+    const lost = lostManagersIn(record).map(({ machine }) => machine);
     if (lost.length === 0) return 'it never had a swarm, so there is nothing to recover.';
     const why = refused.filter(({ id }) => lost.includes(id)).map((one) => `${one.id}: ${one.why}`);
     return `its swarm was given up, and no new one has begun. skep takes the old one back when one of ${lost.join(', ')} answers with it. ${why.join('. ')}.`;
@@ -219,22 +225,22 @@ function swarmLost({ record, infrastructure, swarm }: ClusterView): Lost | strin
   return { name, swarmId: record.swarmId, answering: those((engine) => engine.isManager), locked, asleep };
 }
 
-function allLost(seen: ClusterView): Lost | string {
-  const lost = swarmLost(seen);
+function requireAllManagersLost(seen: ClusterView): LostSwarm | string {
+  const lost = inspectLostSwarm(seen);
   if (typeof lost !== 'object') return lost;
   const { name, answering } = lost;
   if (answering.length > 0)
     return `${answering.join(', ')} still answers as a manager, so the swarm is not lost: ${SKEP.recover(name)} goes on with it.`;
   const [locked] = lost.locked;
   if (locked !== undefined)
-    return `${locked} is locked and holds the swarm: ${SKEP.recover(name, { unlockKeyFile: 'FILE' })} goes on with it. Only if that key is lost for good, and the swarm with it: ${CURES.leave(locked, seen.record.spec.spec.provider)} gives the swarm up; then run this again.`;
+    return `${locked} is locked and holds the swarm: ${SKEP.recover(name, { unlockKeyFile: 'FILE' })} goes on with it. Only if that key is lost for good, and the swarm with it: ${REMEDIATION_COMMANDS.leave(locked, seen.record.spec.spec.provider)} gives the swarm up; then run this again.`;
   const [asleep] = lost.asleep;
   if (asleep === undefined) return lost;
-  const away = areTheirs(seen.record.spec.spec.provider)
+  const away = usesExistingMachines(seen.record.spec.spec.provider)
     ? `run on ${asleep}: ${ON_SERVER.setSwarmAside()}`
     : 'remove its machine';
   return `the disk of ${asleep} holds the swarm: ${SKEP.recover(name)} goes on with it. Only if that fails again and again: ${away}, then run this again.`;
 }
 
-const healed = ({ record }: ClusterView): string =>
+const replaceManagersStep = ({ record }: ClusterView): string =>
   `skep makes new managers until there are ${record.spec.spec.managers.count}, as declared`;

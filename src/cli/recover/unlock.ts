@@ -4,12 +4,12 @@ import type { MachineId } from '../../model/ids.ts';
 import { describeProblem } from '../../model/problem.ts';
 import type { CliContext } from '../context.ts';
 import { badInput, Refusal } from '../exit.ts';
-import type { Opened } from '../intents/with-cluster.ts';
+import type { ClusterSession } from '../intents/with-cluster.ts';
 
 /** As `docker swarm unlock-key` prints it. */
 const UNLOCK_KEY = /SWMKEY-1-[\w+/]+/;
 /** The two PEM markers of a private key that autolock has encrypted. */
-const LOCKED = ['-----BEGIN ENCRYPTED', 'Proc-Type: 4,ENCRYPTED'];
+const ENCRYPTED_PEM_MARKERS = ['-----BEGIN ENCRYPTED', 'Proc-Type: 4,ENCRYPTED'];
 
 /** The file may contain the whole output of `docker swarm unlock-key`. */
 export async function readUnlockKey(path: string): Promise<string> {
@@ -23,7 +23,7 @@ export async function readUnlockKey(path: string): Promise<string> {
  * pass to the controller.
  */
 export async function unlock(
-  { provider, ref }: Opened,
+  { provider, ref }: ClusterSession,
   machine: MachineId,
   unlockKey: string,
   { signal }: CliContext,
@@ -38,7 +38,7 @@ export async function isLocked(state: Readable): Promise<boolean> {
   let end = '';
   for await (const chunk of state) {
     const text = end + (chunk as Buffer).toString('latin1');
-    if (LOCKED.some((mark) => text.includes(mark))) return true;
+    if (ENCRYPTED_PEM_MARKERS.some((mark) => text.includes(mark))) return true;
     end = text.slice(-32);
   }
   return false;

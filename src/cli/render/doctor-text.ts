@@ -4,7 +4,7 @@ import { printable } from '../../report/printable.ts';
 import { plural } from '../../report/words.ts';
 import { wrap } from '../../report/wrap.ts';
 
-export const LOOK: { readonly [L in Finding['level']]: { readonly sign: string; readonly tone: Tone } } = {
+export const LEVEL_STYLE: { readonly [L in Finding['level']]: { readonly sign: string; readonly tone: Tone } } = {
   ok: { sign: '✓', tone: 'good' },
   warning: { sign: '!', tone: 'warn' },
   trouble: { sign: '✗', tone: 'bad' },
@@ -13,21 +13,21 @@ export const LOOK: { readonly [L in Finding['level']]: { readonly sign: string; 
 /** Renders each finding with its remediation below it, followed by the totals. */
 export function doctorText(findings: readonly Finding[], width: number, paint: Paint): readonly string[] {
   const lines = findings.flatMap(({ check, level, cluster, saw, cure }) => {
-    const { sign, tone } = LOOK[level];
+    const { sign, tone } = LEVEL_STYLE[level];
     const about = cluster === null ? check : `${check} (${printable(cluster)})`;
     return [
-      ...hanging(`${sign} `, `${about}: ${printable(saw)}`, width).map((line) => paint(tone, line)),
-      ...(cure === null ? [] : hanging('    → ', printable(cure), width)),
+      ...wrapWithPrefix(`${sign} `, `${about}: ${printable(saw)}`, width).map((line) => paint(tone, line)),
+      ...(cure === null ? [] : wrapWithPrefix('    → ', printable(cure), width)),
     ];
   });
-  return [...lines, '', sumOf(findings)];
+  return [...lines, '', summarizeFindings(findings)];
 }
 
-function hanging(first: string, text: string, width: number): string[] {
+function wrapWithPrefix(first: string, text: string, width: number): string[] {
   return wrap(text, width - first.length).map((part, i) => (i === 0 ? first : ' '.repeat(first.length)) + part);
 }
 
-export function sumOf(findings: readonly Pick<Finding, 'level'>[]): string {
+export function summarizeFindings(findings: readonly Pick<Finding, 'level'>[]): string {
   const count = (level: Finding['level']): number => findings.filter((found) => found.level === level).length;
   const parts = [
     count('trouble') > 0 ? plural(count('trouble'), 'problem') : '',

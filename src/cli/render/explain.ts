@@ -1,7 +1,7 @@
 import { SKEP } from '../../model/commands.ts';
 import { holdPage } from '../../model/hold.ts';
-import { fromIsoTime, timeInWords } from '../../model/iso-time.ts';
-import { areTheirs, isSimulated, TRAITS } from '../../model/provider-traits.ts';
+import { formatUtcTime, fromIsoTime } from '../../model/iso-time.ts';
+import { isSimulated, TRAITS, usesExistingMachines } from '../../model/provider-traits.ts';
 import { healthProblemsOf } from '../../model/status/health.ts';
 import type { StatusFile } from '../../model/status/status.ts';
 import { holdsOf, nodesReady, SIMULATED, whyOf } from '../../report/cluster-branch.ts';
@@ -9,9 +9,9 @@ import { headlineOf } from '../../report/headline.ts';
 import { describeLostQuorum } from '../../report/lost-quorum.ts';
 import type { Paint, Tone } from '../../report/paint.ts';
 import { printableDeep } from '../../report/printable.ts';
-import { isNote } from '../../report/shown-forecast.ts';
+import { isBookkeepingStep } from '../../report/shown-forecast.ts';
 import { ago, span } from '../../report/time.ts';
-import { describeDrift, lookOfNode, nameList } from '../../report/words.ts';
+import { describeDrift, nameList, styleOfNode } from '../../report/words.ts';
 import { wrap } from '../../report/wrap.ts';
 import { describeEstimate } from './forecast-notes.ts';
 
@@ -26,13 +26,13 @@ export interface ExplainFacts {
 export function explainText(raw: StatusFile, facts: ExplainFacts, width: number, paint: Paint): readonly string[] {
   const file = printableDeep(raw);
   const sections = [
-    how(file, facts),
-    section('What is wrong', wrong(file)),
-    section('What is held', held(file, facts)),
-    section('Worth knowing', worthKnowing(file)),
-    section('What comes next', next(file)),
-    section('What you can do', cures(file, facts)),
-    section('What happened last', past(file, facts)),
+    headlineLines(file, facts),
+    section('What is wrong', problemLines(file)),
+    section('What is held', holdLines(file, facts)),
+    section('Worth knowing', noticeLines(file)),
+    section('What comes next', nextStepLines(file)),
+    section('What you can do', remediationLines(file, facts)),
+    section('What happened last', historyLines(file, facts)),
   ];
   return sections
     .filter((lines) => lines.length > 0)
@@ -59,7 +59,7 @@ const item = (text: string): Line => ({ indent: '  * ', text, tone: 'plain' });
 const section = (title: string, texts: readonly string[]): Line[] =>
   texts.length === 0 ? [] : [line(`${title}:`), ...texts.map(item)];
 
-function how({ metadata, status }: StatusFile, { alive }: ExplainFacts): Line[] {
+function headlineLines({ metadata, status }: StatusFile, { alive }: ExplainFacts): Line[] {
   const mark = isSimulated(status.provider) ? ` ${SIMULATED}` : '';
   const { label, tone } = headlineOf(status);
   const state = label === status.phase ? ` is ${label}` : `: ${label}`;
@@ -70,8 +70,8 @@ function how({ metadata, status }: StatusFile, { alive }: ExplainFacts): Line[] 
   return lines.filter(({ text }) => text !== '');
 }
 
-function wrong({ status }: StatusFile): string[] {
-  const sick = status.nodes.filter((node) => ['bad', 'warn'].includes(lookOfNode(node).tone));
+function problemLines({ status }: StatusFile): string[] {
+  const sick = status.nodes.filter((node) => ['bad', 'warn'].includes(styleOfNode(node).tone));
   const { managers } = status;
   return [
     ...status.complaints,
@@ -84,7 +84,7 @@ function wrong({ status }: StatusFile): string[] {
     ...status.servicesBelowStrength.map(
       ({ name, declared, running }) => `service ${name}: ${running} of ${declared} tasks run`,
     ),
-    ...(status.unreached ?? []).map(({ what, since }) => `${what}, since ${timeInWords(fromIsoTime(since))}`),
+    ...(status.unreached ?? []).map(({ what, since }) => `${what}, since ${formatUtcTime(fromIsoTime(since))}`),
     ...[...new Set(status.pendingTasks.map(({ service, detail }) => `service ${service} waits: ${detail}`))],
     ...(status.stacks ?? []).flatMap(({ name, state, because }) =>
       state === 'Healthy' ? [] : [`stack ${name} is ${state}: ${because}`],
@@ -96,22 +96,22 @@ function wrong({ status }: StatusFile): string[] {
   ];
 }
 
-const worthKnowing = ({ status }: StatusFile): string[] => [
+const noticeLines = ({ status }: StatusFile): string[] => [
   ...status.warnings,
   ...(status.notices ?? []).map(({ what }) => what),
   ...(status.stacks ?? []).flatMap(({ name, notices = [] }) => notices.map((notice) => `stack ${name}: ${notice}`)),
   ...status.pools.flatMap(({ name, scaling }) => (scaling ? [`${name} has ${scaling}`] : [])),
 ];
 
-const held = ({ status }: StatusFile, { now }: ExplainFacts): string[] =>
+const holdLines = ({ status }: StatusFile, { now }: ExplainFacts): string[] =>
   holdsOf(status).map(
     ({ what, reason, why, since }) =>
       `${what} (${reason}): ${why}; for ${span(Date.parse(since), now)}. See ${holdPage(reason)}`,
   );
 
-function next({ status }: StatusFile): string[] {
+function nextStepLines({ status }: StatusFile): string[] {
   const shown = <S extends { kind: string; why: string }>(all: readonly S[] = []): readonly S[] =>
-    all.filter((s) => !isNote(s));
+    all.filter((s) => !isBookkeepingStep(s));
   const steps = shown(status.plan?.nextBatch).map(({ what, why }) => `${what}: ${why}`);
   const later = shown(status.plan?.road).length - steps.length;
   if (steps.length > 0 && later > 0) steps.push(`then ${later} more (${SKEP.plan()} shows all)`);
@@ -119,7 +119,7 @@ function next({ status }: StatusFile): string[] {
   return estimate ? [...steps, ...describeEstimate({ estimate, isCut: estimate.isCut })] : steps;
 }
 
-function cures({ metadata: { name }, status }: StatusFile, { alive }: ExplainFacts): string[] {
+function remediationLines({ metadata: { name }, status }: StatusFile, { alive }: ExplainFacts): string[] {
   const broken =
     status.complaints.length === 0
       ? []
@@ -129,12 +129,12 @@ function cures({ metadata: { name }, status }: StatusFile, { alive }: ExplainFac
       ...broken,
       ...holdsOf(status).map(({ release }) => release),
       ...(status.unreached ?? []).map(({ answer }) => answer),
-      ...(status.stacks ?? []).flatMap((stack) => cureOf(name, stack)),
+      ...(status.stacks ?? []).flatMap((stack) => stackRemediation(name, stack)),
       ...(status.notices ?? []).map(({ cure }) => cure),
     ]),
   ];
   if (status.deletesAt) list.unshift(`put its document back, or keep it without one: ${SKEP.pause(name)}`);
-  if (status.phase === 'Orphaned' && areTheirs(status.provider))
+  if (status.phase === 'Orphaned' && usesExistingMachines(status.provider))
     list.push(`take the swarm back as it is: ${SKEP.release(name)}`);
   const isBlind = status.conditions.some(({ reason }) => reason === 'LookFailed');
   if (isBlind && status.provider !== null && TRAITS[status.provider].needsOwnEngine)
@@ -149,12 +149,15 @@ function cures({ metadata: { name }, status }: StatusFile, { alive }: ExplainFac
   return list.filter((text) => !isOfNoUse(text));
 }
 
-function cureOf(cluster: string, { name, because, change }: NonNullable<StatusFile['status']['stacks']>[number]) {
+function stackRemediation(
+  cluster: string,
+  { name, because, change }: NonNullable<StatusFile['status']['stacks']>[number],
+) {
   if (change !== undefined) return [`agree to what stack ${name} waits for: ${SKEP.confirm(cluster, change)}`];
   return because.includes(SKEP.retry(cluster)) ? [`try stack ${name} once more: ${SKEP.retry(cluster)}`] : [];
 }
 
-const past = ({ status }: StatusFile, { now }: ExplainFacts): string[] =>
+const historyLines = ({ status }: StatusFile, { now }: ExplainFacts): string[] =>
   status.history.map(({ at, change, result }) => {
     const end = result === 'AsDeclared' ? '' : `: ${result}`;
     return `${ago(Date.parse(at), now)}: ${describeChange(change)}${end}`;

@@ -3,9 +3,9 @@ import type { Forecast, ForecastStep } from '../../model/plan.ts';
 import { nameList, plural } from '../../report/words.ts';
 
 /** Maximum number of disrupted services to name per batch. */
-const NAMED = 4;
+const MAX_SERVICES_NAMED = 4;
 /** Shorter durations are not printed. */
-const SHORT_MS = 2_000;
+const MIN_SHOWN_MS = 2_000;
 
 /**
  * Summarizes a batch in one line: the delay before it, its duration, the manager fault tolerance if that may change,
@@ -19,28 +19,33 @@ export function describeBatch(batch: readonly ForecastStep[]): string {
   const blinks = [...new Set(batch.flatMap(({ note }) => note.blinks))];
   const isMembership = batch.some(({ kind }) => kind === 'promote' || kind === 'demote');
   const parts = [
-    ...(waitMs > 0 ? [`after ${roughly(waitMs)}`] : []),
-    ...(takesMs >= SHORT_MS ? [`takes about ${roughly(takesMs)}`] : []),
+    ...(waitMs > 0 ? [`after ${formatEstimate(waitMs)}`] : []),
+    ...(takesMs >= MIN_SHOWN_MS ? [`takes about ${formatEstimate(takesMs)}`] : []),
     ...(isMembership && marginAfter !== null ? [`margin ${marginAfter} after it`] : []),
-    ...(blinks.length > 0 ? [`${nameList(blinks, NAMED)} ${blinks.length === 1 ? 'blinks' : 'blink'}`] : []),
+    ...(blinks.length > 0
+      ? [`${nameList(blinks, MAX_SERVICES_NAMED)} ${blinks.length === 1 ? 'blinks' : 'blink'}`]
+      : []),
   ];
   return parts.join(', ');
 }
 
 /**
  * The total duration of a forecast, and how much of it has no manager fault tolerance. Empty if the total is below
- * `SHORT_MS`.
+ * `MIN_SHOWN_MS`.
  */
 export function describeEstimate({ estimate, isCut }: Pick<Forecast, 'estimate' | 'isCut'>): readonly string[] {
   const { totalMs, withoutToleranceMs, basis } = estimate;
-  if (totalMs < SHORT_MS) return [];
+  if (totalMs < MIN_SHOWN_MS) return [];
   const by =
     basis === 'seen'
       ? 'estimated from earlier steps in this cluster'
       : 'estimated from defaults: no earlier steps are known';
-  const total = `in all ${isCut ? 'more than' : 'about'} ${roughly(totalMs)}, ${by}`;
+  const total = `in all ${isCut ? 'more than' : 'about'} ${formatEstimate(totalMs)}, ${by}`;
   if (withoutToleranceMs === 0) return [total];
-  return [total, `${roughly(withoutToleranceMs)} of it without tolerance: if a manager fails then, the quorum is lost`];
+  return [
+    total,
+    `${formatEstimate(withoutToleranceMs)} of it without tolerance: if a manager fails then, the quorum is lost`,
+  ];
 }
 
 /** The length of a forecast: `8 batches`, `12 batches and more`. */
@@ -48,7 +53,7 @@ export const describeLength = ({ batches, isCut }: Pick<Forecast, 'batches' | 'i
   `${plural(batches.length, 'batch', 'batches')}${isCut ? ' and more' : ''}`;
 
 /** Formats an estimate with only its two largest units, since it is not more precise than that. */
-function roughly(ms: number): string {
+function formatEstimate(ms: number): string {
   const text = describeDuration(ms < 1_000 ? ms : Math.round(ms / 1_000) * 1_000);
   return (text.match(/\d+[a-z]+/g) ?? []).slice(0, 2).join('');
 }

@@ -2,14 +2,14 @@ import { isSimulated } from '../../model/provider-traits.ts';
 import type { PlanList } from '../../model/status/plan-list.ts';
 import { describeDoing } from '../../model/step.ts';
 import { isPending, type Planned } from '../plan/planned.ts';
-import { addUp, summarise } from './summary.ts';
+import { summarise, sumSummaries } from './summary.ts';
 
 export function planJson(plans: readonly Planned[]): PlanList {
   return {
     apiVersion: 'skep/v1alpha1',
     kind: 'PlanList',
     pending: plans.some(isPending),
-    summary: addUp(plans.map(({ forecast }) => summarise(forecast))),
+    summary: sumSummaries(plans.map(({ forecast }) => summarise(forecast))),
     plans: plans.map((plan) => ({
       name: plan.name,
       provider: plan.provider,

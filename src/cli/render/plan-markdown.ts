@@ -10,12 +10,12 @@ import { dayAndTime } from '../../report/time.ts';
 import { plural } from '../../report/words.ts';
 import type { Planned } from '../plan/planned.ts';
 import { describeBatch, describeEstimate, describeLength } from './forecast-notes.ts';
-import { firstFew, foldSteps } from './plan-text.ts';
+import { foldSteps, truncateLines } from './plan-text.ts';
 import { describeOutcome, NO_CHANGES } from './summary.ts';
 
-const MOST_COMPLAINTS = 20;
+const MAX_ERRORS_SHOWN = 20;
 /** GitHub allows 65,536 characters in a comment. The remainder is reserved for text that a pipeline adds. */
-const MOST = 60_000;
+const MAX_COMMENT_CHARS = 60_000;
 
 /**
  * Renders plans as a pull request comment. Untrusted text is formatted as code, so that it cannot inject markup. If the
@@ -24,7 +24,7 @@ const MOST = 60_000;
  *   is complete
  */
 export function planMarkdown(plans: readonly Planned[], complaints: readonly string[] = []): readonly string[] {
-  const title = [`### skep plan: ${describeOutcome(plans)}`, ...complaintsMarkdown(complaints)];
+  const title = [`### skep plan: ${describeOutcome(plans)}`, ...validationErrorsMarkdown(complaints)];
   const without = (what: string): string[] => [
     ...title,
     '',
@@ -34,33 +34,33 @@ export function planMarkdown(plans: readonly Planned[], complaints: readonly str
   if (fits(whole)) return whole;
   const withoutSteps = [...without('the steps are left out'), ...plans.flatMap((plan) => clusterMarkdown(plan, false))];
   if (fits(withoutSteps)) return withoutSteps;
-  const sums = plans.map((plan) => `* ${headOf(plan)}: ${describeOutcome([plan])}`);
+  const sums = plans.map((plan) => `* ${clusterHeading(plan)}: ${describeOutcome([plan])}`);
   const brief = [...without('each cluster has one line'), '', ...sums];
   return fits(brief) ? brief : [...without('only names are left'), '', plans.map(({ name }) => code(name)).join(', ')];
 }
 
-function complaintsMarkdown(complaints: readonly string[]): string[] {
+function validationErrorsMarkdown(complaints: readonly string[]): string[] {
   if (complaints.length === 0) return [];
-  const more = complaints.length - MOST_COMPLAINTS;
+  const more = complaints.length - MAX_ERRORS_SHOWN;
   return [
     '',
     '**Not in this plan, since it could not be read:**',
     '',
-    ...complaints.slice(0, MOST_COMPLAINTS).map((line) => `* ${code(line)}`),
+    ...complaints.slice(0, MAX_ERRORS_SHOWN).map((line) => `* ${code(line)}`),
     ...(more > 0 ? [`* and ${more} more`] : []),
   ];
 }
 
-const fits = (lines: readonly string[]): boolean => lines.join('\n').length <= MOST;
+const fits = (lines: readonly string[]): boolean => lines.join('\n').length <= MAX_COMMENT_CHARS;
 
-function headOf({ name, provider, place }: Planned): string {
+function clusterHeading({ name, provider, place }: Planned): string {
   const mark = isSimulated(provider) ? ` ${SIMULATED}` : '';
   return `${code(name)}${mark} — ${place === null ? 'its document is gone' : code(place)}`;
 }
 
 function clusterMarkdown(plan: Planned, withForecast: boolean): string[] {
   const forecast = shownForecast(plan.forecast);
-  const lines = ['', `#### ${headOf(plan)}`];
+  const lines = ['', `#### ${clusterHeading(plan)}`];
   for (const what of plan.blind) lines.push('', `**Could not look:** ${code(what)}`);
   for (const warning of plan.warnings) lines.push('', `**Warning:** ${code(warning)}`);
   const diff = forecast.differences.map(({ sign, subject, change }) => `${sign} ${subject}  ${change}`);
@@ -94,7 +94,7 @@ function clusterMarkdown(plan: Planned, withForecast: boolean): string[] {
     );
   }
   if (describeOutcome([plan]) === NO_CHANGES) {
-    const meanwhile = firstFew(plan.forecast.meanwhile);
+    const meanwhile = truncateLines(plan.forecast.meanwhile);
     lines.push('', ...(meanwhile.length > 0 ? meanwhile.map((text) => `* ${code(text)}`) : ['As declared.']));
   }
   return [...lines, '', `Digest ${code(forecast.digest)}, seen ${dayAndTime(plan.observedAt, 0)}.`];

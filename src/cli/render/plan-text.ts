@@ -15,7 +15,7 @@ import { describeOutcome, NO_CHANGES } from './summary.ts';
 
 const SIGN_TONE: Record<Difference['sign'], Tone> = { '+': 'good', '-': 'bad', '~': 'warn', '!': 'bad' };
 /** Maximum number of lines for the steps of a batch that differ only in their subject. */
-const ALIKE_SHOWN = 6;
+const MAX_SIMILAR_SHOWN = 6;
 
 /**
  * The output of `skep plan`: each cluster's diff, forecast, holds and digest, followed by the totals.
@@ -54,7 +54,7 @@ function clusterText(plan: Planned, width: number, paint: Paint): string[] {
   }
   if (forecast.holds.length > 0) lines.push('', '  Held:', ...forecast.holds.flatMap((hold) => holdText(hold, fold)));
   if (describeOutcome([plan]) === NO_CHANGES) {
-    const meanwhile = firstFew(plan.forecast.meanwhile);
+    const meanwhile = truncateLines(plan.forecast.meanwhile);
     lines.push(
       ...(meanwhile.length > 0 ? meanwhile.flatMap((text) => fold('  ! ', text, 'warn')) : ['  As declared.']),
     );
@@ -64,9 +64,9 @@ function clusterText(plan: Planned, width: number, paint: Paint): string[] {
 }
 
 /** Truncates a long list of lines and adds the number omitted. */
-export function firstFew(lines: readonly string[]): readonly string[] {
-  const more = lines.length - ALIKE_SHOWN;
-  return more > 1 ? [...lines.slice(0, ALIKE_SHOWN), `and ${more} more like these`] : lines;
+export function truncateLines(lines: readonly string[]): readonly string[] {
+  const more = lines.length - MAX_SIMILAR_SHOWN;
+  return more > 1 ? [...lines.slice(0, MAX_SIMILAR_SHOWN), `and ${more} more like these`] : lines;
 }
 
 type Fold = (lead: string, text: string, tone?: Tone) => string[];
@@ -86,7 +86,7 @@ export function foldSteps(batch: readonly Step[]): readonly { readonly what: str
     groups.set(key, [...(groups.get(key) ?? []), step]);
   }
   return [...groups.values()].flatMap((alike) => {
-    const shown = alike.length <= ALIKE_SHOWN ? alike : alike.slice(0, ALIKE_SHOWN - 1);
+    const shown = alike.length <= MAX_SIMILAR_SHOWN ? alike : alike.slice(0, MAX_SIMILAR_SHOWN - 1);
     const lines = shown.map((step) => ({ what: describeDoing(step), why: step.why }));
     const [first] = alike;
     const more = alike.length - shown.length;

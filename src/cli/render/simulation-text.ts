@@ -12,7 +12,7 @@ export function simulationText({ clusters }: SimulationReport, width: number, pa
   return clusters.flatMap((cluster, i) => [...(i > 0 ? [''] : []), ...clusterText(cluster, width, paint)]);
 }
 
-const LABEL = 16;
+const LABEL_WIDTH = 16;
 const length = (ms: number): string => span(0, ms) || '0s';
 const times = (n: number, what: string): string => `${n} ${what}${n === 1 ? '' : 's'}`;
 
@@ -21,7 +21,7 @@ function clusterText(cluster: SimulatedCluster, width: number, paint: Paint): st
   const lines = wrap(`${printable(name)}  ${SIMULATED}  ${printable(places.join(', then '))}`, width).slice();
   for (const text of assumptions) lines.push(...fold('  ! ', text, width, paint, 'dim'));
   const fact = (label: string, text: string, tone: Tone = 'plain'): void => {
-    const lead = `  ${label}`.padEnd(LABEL + 2);
+    const lead = `  ${label}`.padEnd(LABEL_WIDTH + 2);
     lines.push(...fold(lead, text, width, paint, 'dim', tone));
   };
   lines.push('');

@@ -95,7 +95,7 @@ function count(step: Step, made: Set<string>, away: Set<string>, touched: Set<st
   }
 }
 
-export function addUp(summaries: readonly Summary[]): Summary {
+export function sumSummaries(summaries: readonly Summary[]): Summary {
   const sum = (of: (summary: Summary) => number) => summaries.reduce((total, summary) => total + of(summary), 0);
   return { make: sum((s) => s.make), change: sum((s) => s.change), takeAway: sum((s) => s.takeAway) };
 }
@@ -107,7 +107,7 @@ export const NO_CHANGES = 'no changes';
 
 /** Summarizes the plans in a few words. */
 export function describeOutcome(plans: readonly Planned[]): string {
-  if (plans.some(isPending)) return describeSummary(addUp(plans.map(({ forecast }) => summarise(forecast))));
+  if (plans.some(isPending)) return describeSummary(sumSummaries(plans.map(({ forecast }) => summarise(forecast))));
   if (plans.some(({ blind }) => blind.length > 0)) return 'not known, since skep could not look at everything';
   if (plans.some(({ forecast }) => forecast.holds.length > 0)) return 'nothing until the holds are released';
   return NO_CHANGES;

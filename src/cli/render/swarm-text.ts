@@ -1,4 +1,4 @@
-import { typedAfterSsh } from '../../model/cluster-spec/ssh-destination.ts';
+import { sshCommandArguments } from '../../model/cluster-spec/ssh-destination.ts';
 import { onManager, SKEP, withName } from '../../model/commands.ts';
 import type { Finding } from '../../model/finding.ts';
 import type { SurveyOptions } from '../../model/hosts/survey.ts';
@@ -8,7 +8,7 @@ import { plural } from '../../report/words.ts';
 import { wrap } from '../../report/wrap.ts';
 import type { ExaminedSwarm } from '../doctor/swarm/examine-swarm.ts';
 import type { SwarmFinding } from '../doctor/swarm/finding.ts';
-import { LOOK, sumOf } from './doctor-text.ts';
+import { LEVEL_STYLE, summarizeFindings } from './doctor-text.ts';
 
 export interface SwarmTextOptions {
   /** How skep connected to the swarm. Null if it used the cluster spec. */
@@ -37,12 +37,13 @@ export function swarmText(
   const typed = (text: string): string => (cluster === null ? onManager(text) : withName(text, cluster));
 
   const block = ({ level, saw, effect, cures = [] }: SwarmFinding): readonly string[] => {
-    const { sign, tone } = LOOK[level];
+    const { sign, tone } = LEVEL_STYLE[level];
     return [
-      ...hang(`${sign} `, printable(saw), width).map((line) => paint(tone, line)),
-      ...(effect === undefined ? [] : hang('    ', printable(effect), width)),
+      ...wrapWithPrefix(`${sign} `, printable(saw), width).map((line) => paint(tone, line)),
+      ...(effect === undefined ? [] : wrapWithPrefix('    ', printable(effect), width)),
       ...cures.flatMap(({ to, type }) => {
-        const said = to === '' ? [] : hang('    → ', printable(typed(`${to}${type === undefined ? '' : ':'}`)), width);
+        const said =
+          to === '' ? [] : wrapWithPrefix('    → ', printable(typed(`${to}${type === undefined ? '' : ':'}`)), width);
         // A command stays on one line, so that it can be copied.
         return type === undefined ? said : [...said, `        ${printable(typed(type))}`];
       }),
@@ -51,13 +52,13 @@ export function swarmText(
   const [bad, good] = [findings.filter(({ level }) => level !== 'ok'), findings.filter(({ level }) => level === 'ok')];
   const isTyped = bad.some(({ cures = [] }) => cures.some(({ type = '' }) => onManager(type) !== type));
   return [
-    ...hang('', printable(head), width),
+    ...wrapWithPrefix('', printable(head), width),
     '',
     ...bad.flatMap((finding) => [...block(finding), '']),
     ...good.flatMap(block),
     '',
-    sumOf(findings),
-    ...(at && isTyped && !isHere ? [`Type commands of docker on a manager:  ssh ${typedAfterSsh(manager)}`] : []),
+    summarizeFindings(findings),
+    ...(at && isTyped && !isHere ? [`Type commands of docker on a manager:  ssh ${sshCommandArguments(manager)}`] : []),
     ...(at && seen.keptBy === null
       ? [`To have skep keep it (it asks first):  ${SKEP.adopt(isHere ? address : manager, 'prod')}`]
       : []),
@@ -65,7 +66,7 @@ export function swarmText(
   ];
 }
 
-function hang(first: string, text: string, width: number): readonly string[] {
+function wrapWithPrefix(first: string, text: string, width: number): readonly string[] {
   return wrap(text, width - first.length).map((part, i) => (i === 0 ? first : ' '.repeat(first.length)) + part);
 }
 

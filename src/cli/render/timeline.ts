@@ -7,7 +7,7 @@ import { columnsOf, cut, wrap } from '../../report/wrap.ts';
 type Row = Timeline['rows'][number];
 
 /** Maximum number of events to list. More would overwhelm the chart. */
-const SHOWN = 26;
+const MAX_EVENTS_SHOWN = 26;
 const LETTERS = 'ABCDEFGHIJKLMNOPQRSTUVWXYZ';
 const NAME_WIDTH = 14;
 
@@ -17,7 +17,7 @@ const NAME_WIDTH = 14;
 export function drawTimeline(timeline: Timeline, isBroken: boolean, width: number, paint: Paint): readonly string[] {
   const { seed, everyMs, rows, happenings } = timeline;
   const slices = Math.min(rows[0]?.values.length ?? 0, width - NAME_WIDTH - 3);
-  const shown = happenings.slice(0, SHOWN);
+  const shown = happenings.slice(0, MAX_EVENTS_SHOWN);
   const legend = `Seed ${seed}, the schedule that ${isBroken ? 'broke an invariant' : 'took longest'}. A column is ${span(0, everyMs)} and shows the lowest in it; - is below 0, + above 9.`;
   return [
     ...wrap(legend, width - 2).map((line) => `  ${line}`),
@@ -32,7 +32,9 @@ export function drawTimeline(timeline: Timeline, isBroken: boolean, width: numbe
         (text, n) => (n === 0 ? lead : ' '.repeat(lead.length)) + text,
       );
     }),
-    ...(happenings.length > SHOWN ? [`  … and ${happenings.length - SHOWN} more: see -o json`] : []),
+    ...(happenings.length > MAX_EVENTS_SHOWN
+      ? [`  … and ${happenings.length - MAX_EVENTS_SHOWN} more: see -o json`]
+      : []),
   ].map((text) => text.trimEnd());
 }
 

@@ -1,6 +1,6 @@
 import { fail, ok, type Result } from '../../base/result.ts';
 import { goodSnapshots, isRestorable, type Snapshot } from '../../model/data/snapshot.ts';
-import { timeInWords } from '../../model/iso-time.ts';
+import { formatUtcTime } from '../../model/iso-time.ts';
 import type { ServiceBackup } from '../backup/service-backup.ts';
 import type { RestoreFlags } from './flags.ts';
 
@@ -34,7 +34,7 @@ export async function chooseSnapshot(
   const good = goodSnapshots(own);
   // Lists show whole seconds, and a time copied from a list must select that backup.
   const snapshot = at === undefined ? good.at(-1) : own.findLast((one) => Math.floor(one.at / 1_000) * 1_000 <= at);
-  if (!snapshot) return fail(`the oldest backup of ${subject} is from ${timeInWords(oldest.at)}`);
+  if (!snapshot) return fail(`the oldest backup of ${subject} is from ${formatUtcTime(oldest.at)}`);
   if (way !== undefined && snapshot.way !== way)
     return fail(`the backup of ${subject} was created with the method ${snapshot.way}, but ${service} uses ${way}`);
   return ok({ snapshot, isSuspect: !good.includes(snapshot) });

@@ -1,6 +1,6 @@
-import { bytesInWords } from '../../model/bytes.ts';
+import { formatByteSize } from '../../model/bytes.ts';
 import { SKEP } from '../../model/commands.ts';
-import { timeInWords } from '../../model/iso-time.ts';
+import { formatUtcTime } from '../../model/iso-time.ts';
 import { ago } from '../../report/time.ts';
 import type { ServiceBackup } from '../backup/service-backup.ts';
 import type { Choice } from './choose-snapshot.ts';
@@ -43,11 +43,11 @@ function stepsOf(
   now: number,
 ): readonly string[] {
   const { service, node, state } = backup;
-  const time = timeInWords(snapshot.at);
+  const time = formatUtcTime(snapshot.at);
   const isForeign = fromCluster !== undefined || fromService !== undefined;
   const source = isForeign ? ` of ${snapshot.service} in cluster ${fromCluster ?? cluster}` : '';
   const suspect = isSuspect ? '. This backup is suspect: it has less than half the size of the previous good one' : '';
-  const restore = `Restore ${service} on ${to} from the backup${source} taken at ${time} (${ago(snapshot.at, now)}, ${bytesInWords(snapshot.bytes)})${suspect}`;
+  const restore = `Restore ${service} on ${to} from the backup${source} taken at ${time} (${ago(snapshot.at, now)}, ${formatByteSize(snapshot.bytes)})${suspect}`;
   const loss = isForeign ? `${service} loses all its current data` : `${service} loses all changes made after ${time}`;
   if (state === 'AwaitingRestore')
     return [restore, `Start ${withSharers(backup)}. Changes made after ${time} are lost`];
@@ -67,7 +67,7 @@ function stepsOf(
 }
 
 export const undoSteps = (backup: ServiceBackup, restoredFrom: number): readonly string[] => [
-  `Undo the restore of ${backup.service} from the backup taken at ${timeInWords(restoredFrom)}`,
+  `Undo the restore of ${backup.service} from the backup taken at ${formatUtcTime(restoredFrom)}`,
   `Stop ${withSharers(backup)}, swap the replaced data back in, and restart. Clients are disconnected`,
   `${backup.service} loses all changes made since that restore. They are kept as replaced data`,
   ...(backup.way === 'files' ? [] : [REPLICAS]),

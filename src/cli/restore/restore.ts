@@ -4,11 +4,11 @@ import type { Snapshot } from '../../model/data/snapshot.ts';
 import type { Paths } from '../../model/paths.ts';
 import type { StatusFile } from '../../model/status/status.ts';
 import { printable } from '../../report/printable.ts';
-import { agree } from '../agree.ts';
 import { listSnapshots } from '../backup/list-snapshots.ts';
-import { type DataAsk, statusForRequest, submitRequests } from '../backup/requests.ts';
+import { type DataRequest, statusForRequest, submitRequests } from '../backup/requests.ts';
 import { activeRestoreOf, findServiceBackup, type ServiceBackup } from '../backup/service-backup.ts';
 import { say } from '../command.ts';
+import { confirmSteps } from '../confirm-steps.ts';
 import type { CliContext } from '../context.ts';
 import { badInput, EXIT, Refusal } from '../exit.ts';
 import { chooseSnapshot } from './choose-snapshot.ts';
@@ -18,7 +18,7 @@ import { covers, selectServices, targetNode, widestFirst } from './select-servic
 
 interface Proposal {
   readonly steps: readonly string[];
-  readonly asks: readonly DataAsk[];
+  readonly asks: readonly DataRequest[];
   /** For each selected service that cannot be restored, the reason. The others are restored, and the command fails. */
   readonly skipped: readonly string[];
 }
@@ -45,7 +45,7 @@ export async function restore(
       : await proposeRestores(file, service, flags, list, context.clock.now());
   if (asks.length === 0) throw new Refusal(skipped.join('\n'), service === undefined ? EXIT.trouble : EXIT.badInput);
   for (const reason of skipped) say(context, printable(reason));
-  await agree({ name, steps, said: flags.yesIKnow }, context);
+  await confirmSteps({ name, steps, said: flags.yesIKnow }, context);
   const code = await submitRequests(name, asks, flags, paths, context);
   return skipped.length > 0 && code === EXIT.asWanted ? EXIT.trouble : code;
 }

@@ -2,25 +2,25 @@ import { dirname, sep } from 'node:path';
 import type { ClusterSpec } from '../../model/cluster-spec/schema.ts';
 import type { CliContext } from '../context.ts';
 
-interface Whole {
+interface InlinedSpec {
   readonly spec: ClusterSpec;
   /** One message for each stack whose files cannot be read. */
   readonly leftOut: readonly string[];
 }
 
 /** Replaces the paths of compose files in the spec with their content, because a simulation reads no files. */
-export async function withComposeFiles(spec: ClusterSpec, document: string, context: CliContext): Promise<Whole> {
+export async function withComposeFiles(spec: ClusterSpec, document: string, context: CliContext): Promise<InlinedSpec> {
   const { stacks = [] } = spec.spec;
   if (stacks.length === 0) return { spec, leftOut: [] };
-  const [{ createRenderer }, { runProgram }, { createUnseal }, { withoutClient }] = await Promise.all([
+  const [{ createRenderer }, { runProgram }, { createSopsDecryptor }, { withoutClient }] = await Promise.all([
     import('../../controller/stacks/render.ts'),
     import('../../base/run-program.ts'),
-    import('../../controller/stacks/sealed-files.ts'),
+    import('../../controller/stacks/sops.ts'),
     import('../../controller/stacks/without-client.ts'),
   ]);
   const { cwd, env, signal } = context;
   const root = document.startsWith(cwd + sep) ? cwd : dirname(document);
-  const renderer = createRenderer(root, withoutClient(runProgram), createUnseal(runProgram, env));
+  const renderer = createRenderer(root, withoutClient(runProgram), createSopsDecryptor(runProgram, env));
   const found = await Promise.all(
     stacks.map(async (stack) => {
       const rendered = await renderer.render(stack.name, stack, document, signal);

@@ -3,7 +3,7 @@ import { SKEP } from '../../model/commands.ts';
 import { CONTEXT_OF_A_CLUSTER } from '../../model/docker-context.ts';
 import type { CliContext } from '../context.ts';
 import { Refusal } from '../exit.ts';
-import { clientTrouble } from './run-docker.ts';
+import { explainSpawnError } from './run-docker.ts';
 
 export const contextName = (cluster: string): string => `skep-${cluster}`;
 
@@ -13,22 +13,23 @@ export const contextName = (cluster: string): string => `skep-${cluster}`;
  */
 export async function createContext(cluster: string, socket: string, context: CliContext): Promise<void> {
   const name = contextName(cluster);
-  const old = await askDocker(['context', 'inspect', name], context);
+  const old = await captureDocker(['context', 'inspect', name], context);
   if (old.code === 0) {
     const { description, host } = describeContext(old.stdout);
     if (description !== CONTEXT_OF_A_CLUSTER)
       throw new Refusal(`The docker context ${name} exists, and skep did not make it: remove it first.`);
-    if (await answers(host)) throw new Refusal(`Another ${SKEP.connect(cluster)} is running: use its context ${name}.`);
+    if (await isListening(host))
+      throw new Refusal(`Another ${SKEP.connect(cluster)} is running: use its context ${name}.`);
     await removeContext(cluster, context);
   }
   const args = ['context', 'create', name, '--description', CONTEXT_OF_A_CLUSTER, '--docker', `host=unix://${socket}`];
-  const made = await askDocker(args, context);
+  const made = await captureDocker(args, context);
   if (made.code !== 0) throw new Refusal(`docker context create: ${made.stderr.trim()}`);
 }
 
 /** Succeeds even if the context does not exist. */
 export async function removeContext(cluster: string, context: CliContext): Promise<void> {
-  await askDocker(['context', 'rm', '--force', contextName(cluster)], context);
+  await captureDocker(['context', 'rm', '--force', contextName(cluster)], context);
 }
 
 function describeContext(text: string): { readonly description: string; readonly host: string } {
@@ -38,7 +39,7 @@ function describeContext(text: string): { readonly description: string; readonly
   return { description: found?.Metadata?.Description ?? '', host: found?.Endpoints?.docker?.Host ?? '' };
 }
 
-function answers(host: string): Promise<boolean> {
+function isListening(host: string): Promise<boolean> {
   const path = host.replace(/^unix:\/\//, '');
   return new Promise((resolve) => {
     const socket = connect(path);
@@ -51,7 +52,7 @@ function answers(host: string): Promise<boolean> {
   });
 }
 
-interface Ran {
+interface DockerOutput {
   readonly code: number;
   readonly stdout: string;
   readonly stderr: string;
@@ -61,7 +62,7 @@ interface Ran {
  * Runs docker and captures its output. Ignores the command's abort signal, because the context must still be removed
  * after that signal.
  */
-export function askDocker(args: readonly string[], { spawn, env }: CliContext): Promise<Ran> {
+export function captureDocker(args: readonly string[], { spawn, env }: CliContext): Promise<DockerOutput> {
   const child = spawn('docker', [...args], { stdio: ['ignore', 'pipe', 'pipe'], env: { ...env } });
   let stdout = '';
   let stderr = '';
@@ -72,7 +73,7 @@ export function askDocker(args: readonly string[], { spawn, env }: CliContext): 
     stderr += text;
   });
   return new Promise((resolve, reject) => {
-    child.on('error', (error: NodeJS.ErrnoException) => reject(clientTrouble(error)));
+    child.on('error', (error: NodeJS.ErrnoException) => reject(explainSpawnError(error)));
     child.on('close', (code) => resolve({ code: code ?? 1, stdout, stderr }));
   });
 }

@@ -1,7 +1,7 @@
 import { constants } from 'node:os';
 import type { Duplex, Readable } from 'node:stream';
 import type { Result } from '../../base/result.ts';
-import { towards } from '../../docker/client-env.ts';
+import { dockerEnvFor } from '../../docker/client-env.ts';
 import { openManagerSocket } from '../../docker/manager-socket.ts';
 import type { Problem } from '../../model/problem.ts';
 import type { CliContext } from '../context.ts';
@@ -64,7 +64,7 @@ function spawnClient(
   prefix: string | undefined,
 ): Promise<number> {
   const stdio = prefix === undefined ? 'inherit' : 'pipe';
-  const child = spawn('docker', [...args], { stdio, env: towards(socket, env) });
+  const child = spawn('docker', [...args], { stdio, env: dockerEnvFor(socket, env) });
   if (prefix !== undefined) {
     copyLines(child.stdout, prefix, stdout.write);
     copyLines(child.stderr, prefix, stderr.write);
@@ -73,7 +73,7 @@ function spawnClient(
   const stop = () => void child.kill('SIGTERM');
   ends.addEventListener('abort', stop, { once: true });
   return new Promise<number>((resolve, reject) => {
-    child.on('error', (error: NodeJS.ErrnoException) => reject(clientTrouble(error)));
+    child.on('error', (error: NodeJS.ErrnoException) => reject(explainSpawnError(error)));
     child.on('close', (code, killedBy) => resolve(code ?? 128 + (killedBy === null ? 0 : constants.signals[killedBy])));
   }).finally(() => ends.removeEventListener('abort', stop));
 }
@@ -90,6 +90,6 @@ function copyLines(from: Readable | null, prefix: string, write: (text: string) 
   from?.on('end', () => rest !== '' && write(`${prefix}${rest}\n`));
 }
 
-export function clientTrouble(error: NodeJS.ErrnoException): Error {
+export function explainSpawnError(error: NodeJS.ErrnoException): Error {
   return error.code === 'ENOENT' ? new Refusal('There is no docker program on the PATH: install docker-cli.') : error;
 }

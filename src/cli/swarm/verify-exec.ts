@@ -1,13 +1,13 @@
 import type { Duplex } from 'node:stream';
 import type { Result } from '../../base/result.ts';
 import { createEngine } from '../../docker/engine.ts';
-import { answer } from '../../docker/problems.ts';
+import { tryEngineCall } from '../../docker/problems.ts';
 import { describeProblem, detailOf, type Problem } from '../../model/problem.ts';
 import type { CliContext } from '../context.ts';
 import { Refusal } from '../exit.ts';
 
 /** Time limit for one request, including a new ssh login. */
-const LIMIT_MS = 20_000;
+const REQUEST_TIMEOUT_MS = 20_000;
 
 /** The ID of the exec instance to which this request attaches, if any. A detached exec does not upgrade its connection. */
 export function attachedExecOf(head: Buffer): readonly string[] {
@@ -27,7 +27,7 @@ export async function verifyExecExited(
   const engine = createEngine({
     clock,
     keep: 1,
-    limitMs: LIMIT_MS,
+    limitMs: REQUEST_TIMEOUT_MS,
     async connect(inner) {
       const stream = await dial(inner);
       if (stream.ok) return stream.value;
@@ -36,7 +36,7 @@ export async function verifyExecExited(
   });
   const inspect = () =>
     engine.call<{ Running: boolean; ExitCode: number | null }>({ method: 'GET', path: `/exec/${id}/json` }, signal);
-  const state = await answer(name, signal, inspect).finally(engine.close);
+  const state = await tryEngineCall(name, signal, inspect).finally(engine.close);
   if (!state.ok) throw new Refusal(`Cannot verify that the command finished: ${describeProblem(state.problem)}.`);
   const { Running, ExitCode } = state.value;
   if (Running || ExitCode !== 0)

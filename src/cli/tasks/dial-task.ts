@@ -7,7 +7,7 @@ import type { OpenCluster } from '../swarm/open-cluster.ts';
 import { dialInside } from './dial-inside.ts';
 import { type FoundTask, findTask } from './find-task.ts';
 import { addressOf, INSIDE } from './task-address.ts';
-import { engineOf, type WantedTask } from './task-containers.ts';
+import { engineOf, type TaskSelector } from './task-containers.ts';
 
 export interface TaskDial {
   /** The task's current location. */
@@ -20,7 +20,7 @@ export interface TaskDial {
 /** Connects to a task, or to its replacement if Docker reschedules it. */
 export function createTaskDial(
   cluster: ClusterName,
-  wanted: WantedTask,
+  wanted: TaskSelector,
   opened: OpenCluster,
   context: CliContext,
 ): TaskDial {

@@ -16,4 +16,4 @@ export function dockerFlags(command: Command, ours: readonly string[]): readonly
 }
 
 /** Collects the values of a repeatable option. */
-export const each = (value: string, before: readonly string[] = []): readonly string[] => [...before, value];
+export const collectRepeated = (value: string, before: readonly string[] = []): readonly string[] => [...before, value];

@@ -7,11 +7,11 @@ import {
   nodesFor,
   serviceOf,
   type TaskContainer,
+  type TaskSelector,
   taskNotFound,
-  type WantedTask,
 } from './task-containers.ts';
 
-export interface WantedLogs extends WantedTask {
+export interface WantedLogs extends TaskSelector {
   /** Only tasks that have exited. */
   readonly previous: boolean;
 }

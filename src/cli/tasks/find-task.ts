@@ -9,18 +9,18 @@ import {
   nodesFor,
   serviceOf,
   type TaskContainer,
+  type TaskSelector,
   taskNotFound,
-  type WantedTask,
 } from './task-containers.ts';
 
 /** After this time, the next node with a task of the service is queried too. */
-const PATIENCE_MS = 2_000;
+const HEDGE_DELAY_MS = 2_000;
 
 export type FoundTask = Pick<TaskContainer, 'machine' | 'container'>;
 
 /** Finds one running task. The status determines which nodes are queried first. */
 export async function findTask(
-  wanted: WantedTask,
+  wanted: TaskSelector,
   opened: OpenCluster,
   { clock, signal }: CliContext,
 ): Promise<FoundTask> {
@@ -37,7 +37,7 @@ export async function findTask(
   // A node that is down may still run a task that has been replaced elsewhere.
   const isLikely = ({ state, services }: NodeStatus): boolean =>
     state !== 'down' && (services?.[serviceOf(wanted)] ?? 0) > 0;
-  const likely = await hedge(clock, nodes.filter(isLikely), PATIENCE_MS, search, signal);
+  const likely = await hedge(clock, nodes.filter(isLikely), HEDGE_DELAY_MS, search, signal);
   if (likely.ok) return likely.value;
   const others = await Promise.all(nodes.filter((node) => !isLikely(node)).map((node) => search(node, signal)));
   for (const other of others) if (other.ok) return other.value;

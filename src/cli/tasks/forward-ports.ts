@@ -59,13 +59,13 @@ export async function forwardPort(
 }
 
 /** The local port is in use or privileged, so another port would work. */
-export class NotFree extends Error {}
+export class PortUnavailableError extends Error {}
 
 function listen(server: Server, port: number): Promise<void> {
   return new Promise((resolve, reject) => {
     server.once('error', ({ code, message }: NodeJS.ErrnoException) => {
       const why = { EADDRINUSE: 'is in use', EACCES: 'is only for root' }[code ?? ''];
-      reject(why ? new NotFree(`port ${port} ${why} here`) : new Error(message));
+      reject(why ? new PortUnavailableError(`port ${port} ${why} here`) : new Error(message));
     });
     server.listen(port, '127.0.0.1', resolve);
   });

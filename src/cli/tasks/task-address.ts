@@ -1,6 +1,6 @@
 import { type Engine, segment } from '../../docker/engine.ts';
 import { isStatus } from '../../docker/problems.ts';
-import { LIMIT_MS } from './task-containers.ts';
+import { NODE_TIMEOUT_MS } from './task-containers.ts';
 
 interface Container {
   readonly Id: string;
@@ -18,7 +18,7 @@ interface Network {
 export const INSIDE = 'inside';
 
 /** The bridge that Docker creates for egress traffic of tasks on overlay networks. */
-const GATEWAY = 'docker_gwbridge';
+const GATEWAY_BRIDGE = 'docker_gwbridge';
 
 /**
  * The address at which a node can reach one of its containers. `INSIDE` if all its networks are internal, so it is
@@ -26,7 +26,8 @@ const GATEWAY = 'docker_gwbridge';
  * reused.
  */
 export async function addressOf(engine: Engine, container: string, signal: AbortSignal): Promise<string | null> {
-  const ask = <T>(path: string): Promise<T> => engine.call<T>({ method: 'GET', path, limitMs: LIMIT_MS }, signal);
+  const ask = <T>(path: string): Promise<T> =>
+    engine.call<T>({ method: 'GET', path, limitMs: NODE_TIMEOUT_MS }, signal);
   const unless404 = (error: unknown): null => {
     if (!isStatus(error, 404)) throw error;
     return null;
@@ -35,7 +36,7 @@ export async function addressOf(engine: Engine, container: string, signal: Abort
   if (!found?.State.Running) return null;
   const { Id, HostConfig, NetworkSettings } = found;
   if (HostConfig.NetworkMode === 'host') return '127.0.0.1';
-  const gateway = await ask<Network>(`/networks/${GATEWAY}`).catch(unless404);
+  const gateway = await ask<Network>(`/networks/${GATEWAY_BRIDGE}`).catch(unless404);
   const outside = gateway?.Containers?.[Id]?.IPv4Address.split('/')[0];
   return outside || NetworkSettings.Networks?.bridge?.IPAddress || INSIDE;
 }

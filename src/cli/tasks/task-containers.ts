@@ -1,7 +1,7 @@
 import type { Clock } from '../../base/clock.ts';
 import { ok, type Result } from '../../base/result.ts';
 import { createEngine, type Engine } from '../../docker/engine.ts';
-import { answer } from '../../docker/problems.ts';
+import { tryEngineCall } from '../../docker/problems.ts';
 import { nearest } from '../../model/cluster-spec/suggest.ts';
 import { SKEP } from '../../model/commands.ts';
 import type { ClusterName, MachineId } from '../../model/ids.ts';
@@ -13,9 +13,9 @@ import { badInput, Refusal } from '../exit.ts';
 import type { OpenCluster } from '../swarm/open-cluster.ts';
 
 /** Time limit for an ssh login and one request. A node that takes longer counts as unreachable. */
-export const LIMIT_MS = 20_000;
+export const NODE_TIMEOUT_MS = 20_000;
 
-export interface WantedTask {
+export interface TaskSelector {
   /** A service, a replica (`shop_web.2`), or a task's full name. */
   readonly task: string;
   /** Only tasks on this node. */
@@ -38,10 +38,10 @@ const STATES: Readonly<Record<string, TaskContainer['state']>> = {
   exited: 'exited',
 };
 
-export const serviceOf = ({ task }: WantedTask): string => task.split('.')[0] ?? '';
+export const serviceOf = ({ task }: TaskSelector): string => task.split('.')[0] ?? '';
 
 /** The nodes on which the wanted task may be. */
-export function nodesFor({ node }: WantedTask, { metadata, status: { nodes } }: StatusFile): readonly NodeStatus[] {
+export function nodesFor({ node }: TaskSelector, { metadata, status: { nodes } }: StatusFile): readonly NodeStatus[] {
   const asked = node === undefined ? nodes : nodes.filter(({ name }) => name === node);
   if (asked.length > 0) return asked;
   if (node === undefined) throw new Refusal(`${metadata.name} has no nodes.`);
@@ -53,7 +53,7 @@ export function nodesFor({ node }: WantedTask, { metadata, status: { nodes } }: 
  * has no leader and on a node that the swarm reports as down.
  */
 export async function listContainers(
-  wanted: WantedTask,
+  wanted: TaskSelector,
   { name }: NodeStatus,
   { provider, file }: OpenCluster,
   { clock, signal }: { readonly clock: Clock; readonly signal: AbortSignal },
@@ -66,7 +66,7 @@ export async function listContainers(
       { method: 'GET', path: '/containers/json', query },
       signal,
     );
-  const rows = await answer(name, signal, list).finally(engine.close);
+  const rows = await tryEngineCall(name, signal, list).finally(engine.close);
   if (!rows.ok) return rows;
   const all = rows.value.map(({ Names: [first = ''], State, Created: created }) => {
     return { machine, container: first.replace(/^\//, ''), state: STATES[State] ?? 'other', created };
@@ -79,7 +79,7 @@ export const engineOf = (provider: Provider, cluster: ClusterName, machine: Mach
   createEngine({
     clock,
     keep: 1,
-    limitMs: LIMIT_MS,
+    limitMs: NODE_TIMEOUT_MS,
     async connect(signal) {
       const stream = await provider.reach(cluster, machine, null, signal);
       if (stream.ok) return stream.value;
@@ -92,7 +92,7 @@ export const engineOf = (provider: Provider, cluster: ClusterName, machine: Mach
  * @param kind of the task that was looked for, such as `running`
  */
 export function taskNotFound(
-  wanted: WantedTask,
+  wanted: TaskSelector,
   kind: string,
   { metadata, status }: StatusFile,
   unreachable: readonly Problem[],

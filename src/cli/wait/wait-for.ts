@@ -8,8 +8,8 @@ import { say } from '../command.ts';
 import type { CliContext } from '../context.ts';
 import { EXIT, Refusal } from '../exit.ts';
 import { expectComplete } from '../files/complete-fleet.ts';
-import { judgeStay, NOT_YET } from './judge-stay.ts';
-import { type Judgement, judgeWait, type WaitTarget } from './judge-wait.ts';
+import { evaluateStability, INITIAL_STABILITY } from './evaluate-stability.ts';
+import { evaluateWait, type WaitResult, type WaitTarget } from './evaluate-wait.ts';
 
 export interface WaitOptions {
   readonly name: string;
@@ -24,7 +24,7 @@ export interface WaitOptions {
 /** Status files change at most a few times a second. */
 const POLL_MS = 250;
 /** Used once the target has been met, since it may have to hold for a day. */
-const CALM_POLL_MS = 5_000;
+const STABLE_POLL_MS = 5_000;
 
 /**
  * Waits until a cluster has met the target for `wellForMs`. Prints one line per change to stderr, and returns the exit
@@ -36,7 +36,7 @@ export async function waitFor(
 ): Promise<number> {
   const { clock, signal } = context;
   let leftMs = timeoutMs;
-  let stay = NOT_YET;
+  let stay = INITIAL_STABILITY;
   let last = '';
   const tell = (text: string): void => {
     const line = `${name}  ${printable(text)}`;
@@ -46,11 +46,11 @@ export async function waitFor(
   for (let looks = 0; ; looks++) {
     const file = await readStatus(statusDir, name);
     const began = clock.monotonic();
-    let judgement: Judgement;
-    if (wellForMs === 0) judgement = judgeWait(file, target);
+    let judgement: WaitResult;
+    if (wellForMs === 0) judgement = evaluateWait(file, target);
     else {
       const isKept = isAlive(await readController(statusDir), clock.now());
-      ({ stay, judgement } = judgeStay(stay, { file, isKept, monotonic: began }, target, wellForMs));
+      ({ stay, judgement } = evaluateStability(stay, { file, isKept, monotonic: began }, target, wellForMs));
     }
     if (judgement.kind === 'done') {
       await (file === null ? expectAbsent(name, statusDir) : warnIfOutdated(statusDir, context));
@@ -66,13 +66,13 @@ export async function waitFor(
     tell(
       `${file ? headlineOf(file.status).label : 'waiting'}  ${judgement.because.replace(/; looks again .*$/, '')}${goal}`,
     );
-    if (looks === 0) await warnIfNobodyActs(statusDir, context);
+    if (looks === 0) await warnIfNoController(statusDir, context);
     if (signal.aborted) return EXIT.trouble;
     if (!isWell && leftMs <= 0) {
       tell(`not ${target.for} after ${describeDuration(timeoutMs)}: ${judgement.because}`);
       return EXIT.trouble;
     }
-    const pollMs = stay.wasWell ? CALM_POLL_MS : POLL_MS;
+    const pollMs = stay.wasWell ? STABLE_POLL_MS : POLL_MS;
     const restMs = Math.min(pollMs, isWell ? wellForMs : leftMs);
     await clock.sleep(restMs, signal).catch(() => {}); // if interrupted, poll once more
     if (!isWell) leftMs -= clock.monotonic() - began;
@@ -99,7 +99,7 @@ async function warnIfOutdated(statusDir: string, context: CliContext): Promise<v
 }
 
 /** Warns if no controller is running. Commands still edit files and queue intents, but nothing acts on them yet. */
-export async function warnIfNobodyActs(statusDir: string, context: CliContext): Promise<void> {
+export async function warnIfNoController(statusDir: string, context: CliContext): Promise<void> {
   if (isAlive(await readController(statusDir), context.clock.now())) return;
   say(context, `No controller is running here, so nothing happens yet. Start one: ${SKEP.run()}`);
 }

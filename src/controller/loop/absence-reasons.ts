@@ -16,7 +16,7 @@ export interface Accepted extends Source {
 }
 
 /** A cluster whose spec is missing, with the evidence that may explain why. */
-export interface Missing {
+export interface MissingSpec {
   readonly accepted: Accepted;
   /** Where the spec was last seen. If this leader never saw it, the path on the record. */
   readonly path: string;
@@ -36,9 +36,9 @@ export interface Missing {
   readonly strayed: () => Promise<string | null>;
 }
 
-type Reason = (missing: Missing) => Suspicion | null | Promise<Suspicion | null>;
+type Reason = (missing: MissingSpec) => Suspicion | null | Promise<Suspicion | null>;
 
-const BACK = 'put the document back';
+const RESTORE_SPEC_ADVICE = 'put the document back';
 
 /**
  * Explanations for a missing spec other than deliberate removal. An absence counts as a removal only if none applies.
@@ -53,14 +53,14 @@ const REASONS: Readonly<Record<string, Reason>> = {
   },
 
   'its place cannot be read': ({ path, accepted, view }) => {
-    const place = [...new Set([...above(path), path, ...above(accepted.path), accepted.path])].find((at) =>
-      view.unread.has(at),
-    );
+    const place = [
+      ...new Set([...ancestorDirectories(path), path, ...ancestorDirectories(accepted.path), accepted.path]),
+    ].find((at) => view.unread.has(at));
     if (place === undefined) return null;
     // A directory may contain other specs, so do not suggest removing it.
     const isItsFile = place === path || place === accepted.path;
     const cure = isItsFile ? `put that right, or remove ${place}` : 'put that right';
-    return { why: `${named(place)}: ${view.unread.get(place)}`, cure, isBlind: true };
+    return { why: `${describeDirectory(place)}: ${view.unread.get(place)}`, cure, isBlind: true };
   },
 
   'another commit is checked out, which does not descend from the one that had it': async ({ strayed }) => {
@@ -69,11 +69,11 @@ const REASONS: Readonly<Record<string, Reason>> = {
   },
 
   'a directory was emptied from which several clusters lived': ({ path, emptied }) => {
-    const folder = above(path).find((at) => (emptied.get(at) ?? 0) > 1);
+    const folder = ancestorDirectories(path).find((at) => (emptied.get(at) ?? 0) > 1);
     if (folder === undefined) return null;
     return {
-      why: `${named(folder)} is empty, and ${emptied.get(folder)} clusters had their documents in it`,
-      cure: BACK,
+      why: `${describeDirectory(folder)} is empty, and ${emptied.get(folder)} clusters had their documents in it`,
+      cure: RESTORE_SPEC_ADVICE,
     };
   },
 
@@ -82,12 +82,12 @@ const REASONS: Readonly<Record<string, Reason>> = {
     // Checking out another commit creates new directories, but never empty ones. If the git directory is gone too, it
     // may have been inside the missing directory.
     const isOther = view.commit !== null && view.commit !== commit && view.commit !== accepted.commit;
-    const folder = above(path).find((at) => {
+    const folder = ancestorDirectories(path).find((at) => {
       const [was, is] = [folders.get(at), view.folders.get(at)];
       return emptied.has(at) && was !== undefined && is !== undefined && was !== is.id && (!isOther || is.isBare);
     });
     if (folder === undefined) return null;
-    const why = `${named(folder)} is empty, and is not the directory that the document was in`;
+    const why = `${describeDirectory(folder)} is empty, and is not the directory that the document was in`;
     return { why, cure: 'bring that directory back (is a mount missing?)' };
   },
 
@@ -96,19 +96,22 @@ const REASONS: Readonly<Record<string, Reason>> = {
     if (!file || file.documents.some(({ kind }) => kind !== 'other')) return null;
     const what =
       file.documents.length > 0 ? 'holds something other than a ClusterSpec' : 'is there and has no document';
-    return { why: `${path} ${what}`, cure: `${BACK}, or remove the file` };
+    return { why: `${path} ${what}`, cure: `${RESTORE_SPEC_ADVICE}, or remove the file` };
   },
 
   'its file still names it': ({ path, accepted, view }) =>
     view.files.get(path)?.mentions?.includes(accepted.name)
-      ? { why: `${path} still names it, in a comment or as something else`, cure: `${BACK}, or remove that too` }
+      ? {
+          why: `${path} still names it, in a comment or as something else`,
+          cure: `${RESTORE_SPEC_ADVICE}, or remove that too`,
+        }
       : null,
 
   'its document was given another name': (missing) => {
     const name = renamedTo(missing);
     if (name === null) return null;
     const why = `a document named ${name} appeared at ${missing.accepted.path}: a cluster cannot be renamed`;
-    return { why, cure: BACK };
+    return { why, cure: RESTORE_SPEC_ADVICE };
   },
 
   'it may be in a file with mistakes': ({ view }) => {
@@ -119,7 +122,7 @@ const REASONS: Readonly<Record<string, Reason>> = {
 };
 
 /** Returns why the absence may not be a deliberate removal, or null if nothing else explains it. */
-export async function reasonOf(missing: Missing): Promise<Suspicion | null> {
+export async function explainAbsence(missing: MissingSpec): Promise<Suspicion | null> {
   for (const ask of Object.values(REASONS)) {
     const suspicion = await ask(missing);
     if (suspicion !== null) return suspicion;
@@ -128,19 +131,19 @@ export async function reasonOf(missing: Missing): Promise<Suspicion | null> {
 }
 
 /** The ancestor directories of a file, outermost first: `.`, `a`, `a/b` for `a/b/c.yaml`. */
-export function above(path: string): readonly string[] {
+export function ancestorDirectories(path: string): readonly string[] {
   const parts = path.split('/').slice(0, -1);
   return ['.', ...parts.map((_, i) => parts.slice(0, i + 1).join('/'))];
 }
 
-const named = (folder: string): string => (folder === '.' ? 'the specs directory' : folder);
+const describeDirectory = (folder: string): string => (folder === '.' ? 'the specs directory' : folder);
 
 /**
  * Returns the new name of a renamed spec: a name that was not in the file when the missing spec was last seen there.
  * A leader that never saw the spec has only the records, and the previous leader may already have accepted the new
  * name. In that case, a spec that starts on the same line counts as the renamed one.
  */
-function renamedTo({ path, beside, accepted, claims, isAccepted }: Missing): ClusterName | null {
+function renamedTo({ path, beside, accepted, claims, isAccepted }: MissingSpec): ClusterName | null {
   const here = claims.filter((claim) => claim.path === path);
   if (beside) return here.find(({ name }) => !beside.has(name))?.name ?? null;
   return here.find(({ name, line }) => !isAccepted(name) || line === accepted.line)?.name ?? null;

@@ -1,15 +1,15 @@
 import { mapLimit } from '../../base/concurrency.ts';
-import type { Complaint } from '../../model/complaint.ts';
 import type { Declared, Suspicion } from '../../model/declared.ts';
 import type { ClusterName } from '../../model/ids.ts';
 import { fromIsoTime, isoTime } from '../../model/iso-time.ts';
 import type { SourceFile } from '../../model/status/fleet-status.ts';
-import { type Accepted, above, type Claim, reasonOf } from './absence-reasons.ts';
+import type { SpecValidationError } from '../../model/validation-error.ts';
+import { type Accepted, ancestorDirectories, type Claim, explainAbsence } from './absence-reasons.ts';
 import type { SourceView } from './source-view.ts';
 
 /** The current leader's state for missing specs, initialized from the `_source.json` of the previous leader. */
 export interface AbsenceTracker {
-  readonly missed: ReadonlyMap<ClusterName, Missed>;
+  readonly missed: ReadonlyMap<ClusterName, TrackedAbsence>;
   /** Where each spec was last seen. */
   readonly seen: ReadonlyMap<ClusterName, LastListing>;
   /**
@@ -31,7 +31,7 @@ interface LastListing {
   readonly beside: ReadonlySet<ClusterName> | null;
 }
 
-interface Missed {
+interface TrackedAbsence {
   /** When the absence entered its current state. */
   readonly firstAt: number;
   readonly firstMono: number;
@@ -43,7 +43,7 @@ interface Missed {
 }
 
 /** The state persisted in `_source.json` for the next leader. */
-type Memory = Pick<SourceFile, 'commit' | 'folders' | 'missing'>;
+type PersistedAbsences = Pick<SourceFile, 'commit' | 'folders' | 'missing'>;
 
 /** An ID that matches no directory. */
 const NONE = 'none';
@@ -54,18 +54,20 @@ const NONE = 'none';
  * @param present the current time on both clocks. If omitted, every absence restarts.
  */
 export function trackerFrom(
-  source: Memory | null,
+  source: PersistedAbsences | null,
   isDirectoryNew = false,
   present: { readonly now: number; readonly monotonic: number } | null = null,
 ): AbsenceTracker {
   const { commit = null, folders = {}, missing = [] } = source ?? {};
   const places = missing.map((one) => [one.name as ClusterName, { ...one, beside: null }] as const);
-  const missed = missing.flatMap(({ name, since, gone = null }): readonly (readonly [ClusterName, Missed])[] => {
-    if (since === undefined || isDirectoryNew || present === null) return [];
-    const firstAt = Math.min(fromIsoTime(since), present.now);
-    const firstMono = present.monotonic - (present.now - firstAt);
-    return [[name as ClusterName, { firstAt, firstMono, suspicion: null, steady: true, commit: gone }]];
-  });
+  const missed = missing.flatMap(
+    ({ name, since, gone = null }): readonly (readonly [ClusterName, TrackedAbsence])[] => {
+      if (since === undefined || isDirectoryNew || present === null) return [];
+      const firstAt = Math.min(fromIsoTime(since), present.now);
+      const firstMono = present.monotonic - (present.now - firstAt);
+      return [[name as ClusterName, { firstAt, firstMono, suspicion: null, steady: true, commit: gone }]];
+    },
+  );
   return {
     missed: new Map(missed),
     seen: new Map(places),
@@ -75,7 +77,7 @@ export function trackerFrom(
   };
 }
 
-export function memoryOf({ missed, seen, folders }: AbsenceTracker): Omit<Memory, 'commit'> {
+export function persistedAbsencesOf({ missed, seen, folders }: AbsenceTracker): Omit<PersistedAbsences, 'commit'> {
   const missing = [...missed].flatMap(([name, { firstAt, suspicion, steady, commit }]) => {
     const last = seen.get(name);
     if (!last) return [];
@@ -90,10 +92,10 @@ export function memoryOf({ missed, seen, folders }: AbsenceTracker): Omit<Memory
  * Returns why the git history does not show the removal of a spec that was accepted at one commit and last seen at
  * another. Null if it does, or git cannot tell.
  */
-export type Strayed = (accepted: string | null, seen: string | null) => Promise<string | null>;
+export type HistoryCheck = (accepted: string | null, seen: string | null) => Promise<string | null>;
 
 /** Maximum number of missing specs for which git is queried concurrently. */
-const ASKED_AT_ONCE = 8;
+const MAX_PARALLEL_GIT_QUERIES = 8;
 
 /**
  * Returns the tracker updated with a new listing. An absence ends when the spec is seen. It restarts when its suspicion
@@ -104,7 +106,7 @@ export async function nextAbsences(
   before: AbsenceTracker,
   view: SourceView,
   accepted: readonly Accepted[],
-  strayed: Strayed,
+  strayed: HistoryCheck,
 ): Promise<AbsenceTracker> {
   const claims = claimsOf(view);
   const claimed = new Set(claims.map(({ name }) => name));
@@ -112,19 +114,19 @@ export async function nextAbsences(
     before.seen.get(name) ?? { path, commit: before.commit ?? commit, beside: null };
   const absent = accepted
     .map((one) => ({ accepted: one, ...lastOf(one) }))
-    .filter((one) => !claimed.has(one.accepted.name) && mistakesAt(one.accepted, one, view).length === 0);
-  const lived = new Set(claims.flatMap(({ path }) => above(path)));
+    .filter((one) => !claimed.has(one.accepted.name) && fileErrorsAt(one.accepted, one, view).length === 0);
+  const lived = new Set(claims.flatMap(({ path }) => ancestorDirectories(path)));
   const folders = new Map(before.folders);
   for (const [path, { id }] of view.folders) if (lived.has(path)) folders.set(path, id);
   const emptied = emptiedBy(absent, lived, before.emptied);
   const names = new Set(accepted.map(({ name }) => name));
   const isAccepted = (name: ClusterName): boolean => names.has(name);
-  const missed = await mapLimit(absent, ASKED_AT_ONCE, async (one) => {
+  const missed = await mapLimit(absent, MAX_PARALLEL_GIT_QUERIES, async (one) => {
     const { name, commit } = one.accepted;
     const strays = () => strayed(commit, one.commit);
-    const suspicion = await reasonOf({ ...one, view, claims, emptied, folders, isAccepted, strayed: strays });
+    const suspicion = await explainAbsence({ ...one, view, claims, emptied, folders, isAccepted, strayed: strays });
     const gone = one.commit !== null && view.commit !== one.commit ? view.commit : null;
-    return [name, nextMissed(before.missed.get(name), view, suspicion, gone)] as const;
+    return [name, nextTrackedAbsence(before.missed.get(name), view, suspicion, gone)] as const;
   });
   const last = absent.map(({ accepted: { name }, path, commit, beside }) => [name, { path, commit, beside }] as const);
   return {
@@ -136,12 +138,12 @@ export async function nextAbsences(
   };
 }
 
-function nextMissed(
-  known: Missed | undefined,
+function nextTrackedAbsence(
+  known: TrackedAbsence | undefined,
   view: SourceView,
   suspicion: Suspicion | null,
   gone: string | null,
-): Missed | undefined {
+): TrackedAbsence | undefined {
   // Files that changed while they were read prove nothing.
   if (!view.steady && suspicion === null) return known;
   const goesOn = known?.steady && view.steady && (known.suspicion === null || suspicion !== null);
@@ -164,7 +166,7 @@ export function declaredFor(
   if (desired) return { kind: 'document', desired };
   const places = view.conflicts.get(name);
   if (places) return { kind: 'conflict', places };
-  const mistakes = accepted ? mistakesAt(accepted, tracker.seen.get(name) ?? accepted, view) : [];
+  const mistakes = accepted ? fileErrorsAt(accepted, tracker.seen.get(name) ?? accepted, view) : [];
   const complaints = view.brokenNames.get(name) ?? mistakes;
   if (complaints.length > 0) return { kind: 'broken', complaints };
   const missed = tracker.missed.get(name);
@@ -181,7 +183,7 @@ export function declaredFor(
 }
 
 /** Time in ms from `view` until the absence's grace period expires. Zero or less if it has expired. */
-export const settlesInMs = ({ firstMono }: Missed, { listedMono }: SourceView, graceMs: number): number =>
+export const settlesInMs = ({ firstMono }: TrackedAbsence, { listedMono }: SourceView, graceMs: number): number =>
   firstMono + graceMs - listedMono;
 
 /**
@@ -194,7 +196,8 @@ function emptiedBy(
   before: ReadonlyMap<string, number>,
 ): ReadonlyMap<string, number> {
   const lost = new Map<string, number>();
-  for (const folder of absent.flatMap(({ path }) => above(path))) lost.set(folder, (lost.get(folder) ?? 0) + 1);
+  for (const folder of absent.flatMap(({ path }) => ancestorDirectories(path)))
+    lost.set(folder, (lost.get(folder) ?? 0) + 1);
   const all = [...new Set([...before.keys(), ...lost.keys()])].filter((folder) => !lived.has(folder));
   return new Map(all.map((folder) => [folder, Math.max(before.get(folder) ?? 0, lost.get(folder) ?? 0)]));
 }
@@ -216,7 +219,11 @@ function claimsOf(view: SourceView): readonly Claim[] {
 }
 
 /** Returns the errors in the files where the spec was accepted and last seen. These errors may hide the spec. */
-const mistakesAt = (accepted: Accepted, { path }: { readonly path: string }, view: SourceView): readonly Complaint[] =>
+const fileErrorsAt = (
+  accepted: Accepted,
+  { path }: { readonly path: string },
+  view: SourceView,
+): readonly SpecValidationError[] =>
   [...new Set([path, accepted.path])]
     .filter((at) => view.hiding.has(at) && !view.unread.has(at))
     .flatMap((at) => view.fileComplaints.get(at) ?? []);

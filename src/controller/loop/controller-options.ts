@@ -1,16 +1,16 @@
 import type { Clock } from '../../base/clock.ts';
 import type { EventSink } from '../../base/events.ts';
 import type { Random } from '../../base/random.ts';
-import type { Complaint } from '../../model/complaint.ts';
 import type { ClusterName } from '../../model/ids.ts';
 import type { Lease, PlacedLease } from '../../model/lease.ts';
-import type { PassContext } from '../pass.ts';
+import type { SpecValidationError } from '../../model/validation-error.ts';
+import type { ReconcileContext } from '../reconcile-context.ts';
 import type { Inbox } from '../store/inbox.ts';
 import type { StatusStore } from '../store/status-files.ts';
-import type { KnowledgeOptions, RecordsView } from './knowledge.ts';
+import type { LeaderCacheOptions, RecordsView } from './leader-cache.ts';
 import type { LeaseTimes } from './lease-times.ts';
+import type { SettledCluster } from './settled-tracker.ts';
 import type { Source } from './source.ts';
-import type { RestedCluster } from './until-rest.ts';
 import type { WatchFiles } from './watch-files.ts';
 import type { QueueDepth } from './work-queue.ts';
 import type { Outcome } from './workers.ts';
@@ -33,9 +33,9 @@ export interface ControllerOptions {
   readonly lease: PlacedLease;
   readonly leaseTimes?: LeaseTimes;
   readonly records: (signal: AbortSignal) => Promise<RecordsView>;
-  readonly changedStacks?: NonNullable<KnowledgeOptions['changedStacks']>;
+  readonly changedStacks?: NonNullable<LeaderCacheOptions['changedStacks']>;
   /** Runs one reconciliation. Must return soon after `stopping` aborts, and throws only on a bug. */
-  readonly reconcile: (cluster: ClusterName, context: PassContext) => Promise<Outcome>;
+  readonly reconcile: (cluster: ClusterName, context: ReconcileContext) => Promise<Outcome>;
   /** Forwards change hints from all providers until the signal aborts. */
   readonly hints: (onHint: (cluster: ClusterName) => void, signal: AbortSignal) => void;
   readonly onStandby?: (lease: Lease) => void;
@@ -54,12 +54,12 @@ export interface ControllerOptions {
   readonly sink: EventSink;
 }
 
-export type ControllerEnd =
+export type ControllerExit =
   | { readonly kind: 'stopped' }
   /** For `--once`: the final state of each cluster, and the errors in the specs directory. */
   | {
       readonly kind: 'rested';
-      readonly clusters: readonly RestedCluster[];
-      readonly complaints: readonly Complaint[];
+      readonly clusters: readonly SettledCluster[];
+      readonly complaints: readonly SpecValidationError[];
       readonly vanished: boolean;
     };

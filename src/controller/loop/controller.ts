@@ -1,24 +1,24 @@
 import { describeError } from '../../base/events.ts';
 import type { ControllerFile } from '../../model/status/fleet-status.ts';
-import type { ControllerEnd, ControllerOptions } from './controller-options.ts';
+import type { ControllerExit, ControllerOptions } from './controller-options.ts';
 import { type Leadership, runLeader } from './lease.ts';
 import { LEASE_TIMES } from './lease-times.ts';
 import { runTerm } from './term.ts';
-import type { KeptClusters } from './term-watch.ts';
+import type { ManagedClusterLeases } from './term-watch.ts';
 
-export type { ControllerEnd, ControllerOptions } from './controller-options.ts';
+export type { ControllerExit as ControllerEnd, ControllerOptions } from './controller-options.ts';
 
-const BEAT_MS = 5_000;
+const HEARTBEAT_INTERVAL_MS = 5_000;
 
 /**
  * Manages the clusters while this controller holds the lease, and stands by otherwise. Returns within 5 s after
  * `signal` aborts, or on its own with `once`. Never rejects because of provider or file errors.
  */
-export async function runController(options: ControllerOptions, signal: AbortSignal): Promise<ControllerEnd> {
+export async function runController(options: ControllerOptions, signal: AbortSignal): Promise<ControllerExit> {
   const { lease, clock, random, sink, id, leaseTimes = LEASE_TIMES } = options;
   const startedAt = clock.now();
-  let result: ControllerEnd = { kind: 'stopped' };
-  const kept: KeptClusters = new Map();
+  let result: ControllerExit = { kind: 'stopped' };
+  const kept: ManagedClusterLeases = new Map();
   sink.emit('SKP407', { id, owner: options.owner });
   await runLeader(
     {
@@ -55,7 +55,7 @@ export async function runController(options: ControllerOptions, signal: AbortSig
   async function beat(leadership: Leadership, ended: AbortSignal): Promise<void> {
     while (!ended.aborted) {
       if (!leadership.signal.aborted) await writeBeat('leading', leadership.term);
-      await clock.sleep(BEAT_MS, ended).catch(() => {});
+      await clock.sleep(HEARTBEAT_INTERVAL_MS, ended).catch(() => {});
     }
   }
 

@@ -1,12 +1,12 @@
 import type { Clock } from '../../base/clock.ts';
 import { describeError, type EventSink } from '../../base/events.ts';
-import { describeComplaint } from '../../model/complaint.ts';
 import type { ClusterName } from '../../model/ids.ts';
 import type { IndexFile, SourceFile } from '../../model/status/fleet-status.ts';
 import { indexRowOf } from '../../model/status/index-row.ts';
 import type { StatusFile } from '../../model/status/status.ts';
+import { formatValidationError } from '../../model/validation-error.ts';
 import type { StatusStore } from '../store/status-files.ts';
-import type { Knowledge } from './knowledge.ts';
+import type { LeaderCache } from './leader-cache.ts';
 import { createNudge } from './nudge.ts';
 import type { SourceView } from './source-view.ts';
 
@@ -27,7 +27,7 @@ const HELD = 'DeletionHeld';
 export function createFleetFiles(
   directory: string,
   statuses: StatusStore,
-  { view, memory }: Pick<Knowledge, 'view' | 'memory'>,
+  { view, memory }: Pick<LeaderCache, 'view' | 'memory'>,
   { clock, sink }: { readonly clock: Clock; readonly sink: EventSink },
 ): FleetFiles {
   const fleet = new Map<ClusterName, Member>();
@@ -87,7 +87,7 @@ function sourceOf(directory: string, view: SourceView, heldDeletions: SourceFile
     complete: view.complete,
     vanished: view.vanished,
     documents: view.documents.size,
-    complaints: [...view.fileComplaints.values()].flat().map(describeComplaint),
+    complaints: [...view.fileComplaints.values()].flat().map(formatValidationError),
     conflicts: [...view.conflicts].map(([name, places]) => ({
       name,
       places: places.map(({ path, line }) => `${path}:${line}`),

@@ -3,7 +3,7 @@ import { relative } from 'node:path';
 import type { Authorship } from '../../model/authorship.ts';
 import { MAX_FILE_BYTES } from '../../model/cluster-spec/text.ts';
 import type { FileAccess } from './file-access.ts';
-import { git } from './git-age.ts';
+import { git } from './git-ancestry.ts';
 import type { Checkout } from './git-commit.ts';
 
 /** Returns the author of the file at the absolute `path`, or null if git cannot tell. Never rejects. */

@@ -1,7 +1,7 @@
 import type { EventSink } from '../../base/events.ts';
 import type { Declared } from '../../model/declared.ts';
 import type { ClusterRecord } from '../../model/record.ts';
-import type { Age } from './git-age.ts';
+import type { Ancestry } from './git-ancestry.ts';
 import type { Source } from './source.ts';
 
 /** Guards against a checkout that was rewound, has diverged, or is older than another controller's. */
@@ -19,9 +19,9 @@ export interface LaggingGuard {
 
 export function createLaggingGuard(source: Pick<Source, 'ageOf'>, sink: EventSink): LaggingGuard {
   /** Cached results by commit pair, while `commit` is checked out. History is immutable, so they stay valid. */
-  let answers = { commit: '', ages: new Map<string, Age>() };
+  let answers = { commit: '', ages: new Map<string, Ancestry>() };
 
-  async function ageOf(commit: string, other: string, one = commit): Promise<Age> {
+  async function ageOf(commit: string, other: string, one = commit): Promise<Ancestry> {
     if (answers.commit !== commit) answers = { commit, ages: new Map() };
     const { ages } = answers;
     const pair = `${one} ${other}`;
@@ -41,7 +41,7 @@ export function createLaggingGuard(source: Pick<Source, 'ageOf'>, sink: EventSin
    * descends from that. A controller that crashed right after accepting a spec did not persist the commit.
    */
   async function lastWith(commit: string, accepted: string | null, seen: string): Promise<string> {
-    if (accepted === null || !isAstray(await ageOf(commit, accepted))) return seen;
+    if (accepted === null || !hasDiverged(await ageOf(commit, accepted))) return seen;
     const { kind } = await ageOf(commit, seen, accepted);
     // While git is not responding, treat the spec as hidden, not removed.
     return kind === 'newer' || kind === 'silent' ? accepted : seen;
@@ -62,16 +62,16 @@ export function createLaggingGuard(source: Pick<Source, 'ageOf'>, sink: EventSin
       if (seen === null || seen === commit) return null;
       const last = await lastWith(commit, accepted, seen);
       const age = await ageOf(commit, last);
-      if (!isAstray(age)) return whyOlder(age, commit, last);
+      if (!hasDiverged(age)) return whyOlder(age, commit, last);
       return `the checkout is at commit ${short(commit)}, which does not descend from ${short(last)}, where the document was last`;
     },
   };
 }
 
 /** Whether a commit definitely does not descend from the other. */
-const isAstray = (age: Age): boolean => (age.kind === 'beside' || age.kind === 'unknown') && age.isWhole;
+const hasDiverged = (age: Ancestry): boolean => (age.kind === 'beside' || age.kind === 'unknown') && age.isWhole;
 
-function whyOlder(age: Age, commit: string, accepted: string): string | null {
+function whyOlder(age: Ancestry, commit: string, accepted: string): string | null {
   const [one, other] = [short(commit), short(accepted)];
   if (age.kind === 'older') return `the checkout is at commit ${one}, which is older than ${other}, accepted before`;
   if (age.kind === 'silent') return `whether commit ${one} is older than ${other} is not known: ${age.because}`;

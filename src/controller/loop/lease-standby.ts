@@ -2,7 +2,13 @@ import type { Clock } from '../../base/clock.ts';
 import { describeError, type EventSink } from '../../base/events.ts';
 import type { Random } from '../../base/random.ts';
 import type { Lease, LeaseStore } from '../../model/lease.ts';
-import { isSameLease, type LeaseTimes, NOBODY, rest, withLimit } from './lease-times.ts';
+import {
+  callWithTimeout,
+  isSameLease,
+  type LeaseTimes,
+  PLACEHOLDER_HOLDER_PREFIX,
+  sleepUnlessAborted,
+} from './lease-times.ts';
 
 export interface StandbyOptions {
   readonly store: LeaseStore;
@@ -17,7 +23,7 @@ export interface StandbyOptions {
   readonly onStandby: (lease: Lease) => void;
 }
 
-export interface TakenLease {
+export interface AcquiredLease {
   readonly lease: Lease;
   /** True if the store had no previous holder. Null if this controller was the previous holder. */
   readonly isFirst: boolean | null;
@@ -29,19 +35,19 @@ export interface TakenLease {
  * Polls until the lease is free and this controller acquires it. Returns null once `signal` aborts. Store errors do not
  * end the wait.
  */
-export async function waitForLease(options: StandbyOptions, signal: AbortSignal): Promise<TakenLease | null> {
+export async function waitForLease(options: StandbyOptions, signal: AbortSignal): Promise<AcquiredLease | null> {
   const { store, clock, random, sink, times, onStandby } = options;
-  let watched: Watched | null = null;
+  let watched: ObservedLease | null = null;
   let isFirst = true;
   while (!signal.aborted) {
     let freeInMs = Number.POSITIVE_INFINITY;
     try {
-      const lease = await withLimit(clock, times.callMs, (limit) => store.read(limit));
+      const lease = await callWithTimeout(clock, times.callMs, (limit) => store.read(limit));
       if (!watched || !isSameLease(watched.lease, lease)) watched = await watch(lease, watched, isFirst, options);
       isFirst = false;
       if (watched) freeInMs = watched.since + watched.waitMs - clock.monotonic();
       if (freeInMs <= 0) {
-        const taken = await take(lease, options);
+        const taken = await tryAcquireLease(lease, options);
         if (taken) return taken;
         watched = null;
       } else if (lease) onStandby(lease);
@@ -49,12 +55,12 @@ export async function waitForLease(options: StandbyOptions, signal: AbortSignal)
       sink.emit('SKP404', { what: describeError(error) });
     }
     const look = times.lookMs * (1 + times.lookJitter * random.next());
-    await rest(clock, freeInMs > 0 ? Math.min(look, freeInMs) : look, signal);
+    await sleepUnlessAborted(clock, freeInMs > 0 ? Math.min(look, freeInMs) : look, signal);
   }
   return null;
 }
 
-interface Watched {
+interface ObservedLease {
   readonly lease: Lease | null;
   /** Monotonic time at which this controller first saw this version of the lease. */
   readonly since: number;
@@ -64,10 +70,10 @@ interface Watched {
 
 async function watch(
   lease: Lease | null,
-  before: Watched | null,
+  before: ObservedLease | null,
   isFirst: boolean,
   options: StandbyOptions,
-): Promise<Watched | null> {
+): Promise<ObservedLease | null> {
   const { id, clock, times, sink, highestTerm } = options;
   const since = clock.monotonic();
   if (lease) {
@@ -77,7 +83,7 @@ async function watch(
   }
   if (isFirst && (await highestTerm()) === 0) return { lease, since, waitMs: 0 };
   sink.emit('SKP417', { what: `for ${times.leaseMs / 1000} s` });
-  return vacate(options);
+  return writePlaceholderLease(options);
 }
 
 /**
@@ -86,22 +92,33 @@ async function watch(
  * owns, and lets it expire. Just waiting would be unsafe: a missing lease does not show whether another controller
  * acquired and lost one in between.
  */
-async function vacate({ store, id, clock, times, highestTerm }: StandbyOptions): Promise<Watched | null> {
+async function writePlaceholderLease({
+  store,
+  id,
+  clock,
+  times,
+  highestTerm,
+}: StandbyOptions): Promise<ObservedLease | null> {
   const term = (await highestTerm()) ?? 0;
-  const lease = { holder: `${NOBODY}${id}`, term, renewals: Math.floor(clock.monotonic()), released: false };
-  const swapped = await withLimit(clock, times.callMs, (limit) => store.swap(null, lease, limit));
+  const lease = {
+    holder: `${PLACEHOLDER_HOLDER_PREFIX}${id}`,
+    term,
+    renewals: Math.floor(clock.monotonic()),
+    released: false,
+  };
+  const swapped = await callWithTimeout(clock, times.callMs, (limit) => store.swap(null, lease, limit));
   // If another controller wrote a lease first, return null to read it again.
   return swapped ? { lease, since: clock.monotonic(), waitMs: times.leaseMs } : null;
 }
 
-async function take(seen: Lease | null, options: StandbyOptions): Promise<TakenLease | null> {
+async function tryAcquireLease(seen: Lease | null, options: StandbyOptions): Promise<AcquiredLease | null> {
   const { store, id, clock, times, highestTerm } = options;
   const term = Math.max(seen?.term ?? 0, (await highestTerm()) ?? 0) + 1;
   const since = clock.monotonic();
   // After the store is lost, the same holder may get the same term again, and standbys must still see a different
   // lease. One holder's monotonic clock never repeats, so it distinguishes the two.
   const lease = { holder: id, term, renewals: Math.floor(since), released: false };
-  const swapped = await withLimit(clock, times.callMs, (limit) => store.swap(seen, lease, limit));
-  const isFirst = seen?.holder === id ? null : seen === null || seen.holder.startsWith(NOBODY);
+  const swapped = await callWithTimeout(clock, times.callMs, (limit) => store.swap(seen, lease, limit));
+  const isFirst = seen?.holder === id ? null : seen === null || seen.holder.startsWith(PLACEHOLDER_HOLDER_PREFIX);
   return swapped ? { lease, isFirst, since } : null;
 }

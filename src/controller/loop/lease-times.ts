@@ -1,4 +1,4 @@
-import { type Clock, NO_LONGER } from '../../base/clock.ts';
+import { type Clock, SLEEP_CANCELLED } from '../../base/clock.ts';
 import type { Lease } from '../../model/lease.ts';
 
 /** All times are in ms, on the monotonic clock. */
@@ -32,7 +32,7 @@ export const LEASE_TIMES: LeaseTimes = {
 };
 
 /** Holder prefix of a placeholder lease that no controller owns. The ID of the controller that wrote it follows. */
-export const NOBODY = 'nobody, says ';
+export const PLACEHOLDER_HOLDER_PREFIX = 'nobody, says ';
 
 export function isSameLease(a: Lease | null, b: Lease | null): boolean {
   if (!a || !b) return a === b;
@@ -40,7 +40,11 @@ export function isSameLease(a: Lease | null, b: Lease | null): boolean {
 }
 
 /** Returns the result of `call`. After `ms`, rejects and aborts the call's signal. */
-export async function withLimit<T>(clock: Clock, ms: number, call: (signal: AbortSignal) => Promise<T>): Promise<T> {
+export async function callWithTimeout<T>(
+  clock: Clock,
+  ms: number,
+  call: (signal: AbortSignal) => Promise<T>,
+): Promise<T> {
   const over = new AbortController();
   const answered = new AbortController();
   const limit = clock.sleep(ms, answered.signal).then((): never => {
@@ -50,11 +54,11 @@ export async function withLimit<T>(clock: Clock, ms: number, call: (signal: Abor
   try {
     return await Promise.race([call(over.signal), limit]);
   } finally {
-    answered.abort(NO_LONGER);
+    answered.abort(SLEEP_CANCELLED);
   }
 }
 
 /** Sleeps. An abort ends the sleep early without an error. */
-export async function rest(clock: Clock, ms: number, signal: AbortSignal): Promise<void> {
+export async function sleepUnlessAborted(clock: Clock, ms: number, signal: AbortSignal): Promise<void> {
   await clock.sleep(Math.max(0, ms), signal).catch(() => {});
 }

@@ -1,6 +1,6 @@
 import { describeError } from '../../base/events.ts';
-import { type StandbyOptions, type TakenLease, waitForLease } from './lease-standby.ts';
-import { rest, withLimit } from './lease-times.ts';
+import { type AcquiredLease, type StandbyOptions, waitForLease } from './lease-standby.ts';
+import { callWithTimeout, sleepUnlessAborted } from './lease-times.ts';
 
 /** A controller's handle on the lease while it is the leader. */
 export interface Leadership {
@@ -50,7 +50,7 @@ export async function runLeader(options: LeaderOptions, signal: AbortSignal): Pr
 /** Returns true if the work finished on its own. */
 async function lead(
   options: LeaderOptions,
-  taken: TakenLease & { readonly isFirst: boolean },
+  taken: AcquiredLease & { readonly isFirst: boolean },
   signal: AbortSignal,
 ): Promise<boolean> {
   const { store, id, clock, sink, times, isInPlace, onLeading } = options;
@@ -73,7 +73,7 @@ async function lead(
     // nothing after a long suspension.
     const restMs = Math.min(graceMs, renewedAt + times.leaseMs - clock.monotonic());
     if (restMs <= 0) over.abort();
-    else void rest(clock, restMs, ended.signal).then(() => over.abort());
+    else void sleepUnlessAborted(clock, restMs, ended.signal).then(() => over.abort());
   }
   const leftMs = (): number => renewedAt + times.giveUpMs - clock.monotonic();
   function mayBegin(): boolean {
@@ -87,7 +87,7 @@ async function lead(
     const limitMs = Math.max(1, Math.min(times.callMs, leftMs()));
     const swap = (): Promise<boolean> => {
       const next = { ...current, renewals: current.renewals + 1 };
-      return withLimit(clock, limitMs, async (limit) => {
+      return callWithTimeout(clock, limitMs, async (limit) => {
         const swapped = await store.swap(current, next, limit);
         if (swapped) current = next;
         return swapped;
@@ -104,7 +104,7 @@ async function lead(
    * higher renewal count.
    */
   async function adopt(): Promise<boolean> {
-    const stored = await withLimit(clock, times.callMs, (limit) => store.read(limit));
+    const stored = await callWithTimeout(clock, times.callMs, (limit) => store.read(limit));
     if (stored?.holder !== id || stored.term !== term) return false;
     current = stored;
     return true;
@@ -130,13 +130,13 @@ async function lead(
     .catch(async (error) => {
       sink.emit('SKP412', { what: describeError(error), stack: error instanceof Error ? error.stack : undefined });
       leading.abort();
-      await rest(clock, times.lookMs, signal);
+      await sleepUnlessAborted(clock, times.lookMs, signal);
       return false;
     })
     .finally(() => ended.abort());
 
   while (!ended.signal.aborted && !isLost) {
-    await rest(clock, Math.min(times.renewMs, leftMs()), ended.signal);
+    await sleepUnlessAborted(clock, Math.min(times.renewMs, leftMs()), ended.signal);
     if (ended.signal.aborted) break;
     if (leftMs() <= 0 || !isInPlace()) mayBegin();
     else await renew().catch((error) => sink.emit('SKP404', { term, what: describeError(error) }));
@@ -148,7 +148,7 @@ async function lead(
 
   async function release(): Promise<void> {
     const next = { ...current, renewals: current.renewals + 1, released: true };
-    const swapped = await withLimit(clock, times.callMs, (limit) => store.swap(current, next, limit)).catch(
+    const swapped = await callWithTimeout(clock, times.callMs, (limit) => store.swap(current, next, limit)).catch(
       () => false,
     );
     if (swapped) sink.emit('SKP405', { term });

@@ -36,9 +36,9 @@ export interface ParserOptions {
 }
 
 /** A file is aborted after this multiple of its timeout, even if the process got little CPU time. */
-const LONGEST = 10;
+const MAX_TIMEOUT_FACTOR = 10;
 /** Minimum interval between two checks of the CPU time. */
-const SHORTEST_MS = 10;
+const MIN_CPU_POLL_MS = 10;
 
 const CLOSED = 'is not parsed: the parser is closed';
 
@@ -67,20 +67,20 @@ export function createParser({ startThread = fromDist, ...options }: ParserOptio
   }
 
   async function parseNow(job: ParseJob): Promise<Parsed> {
-    if (closed) return refused(job.path, CLOSED);
+    if (closed) return abortedParse(job.path, CLOSED);
     const worker = thread ?? (await openThread());
-    if (typeof worker === 'string') return refused(job.path, closed ? CLOSED : worker);
+    if (typeof worker === 'string') return abortedParse(job.path, closed ? CLOSED : worker);
     worker.ref(); // an idle thread does not keep the process alive, a busy one does
     const over = new AbortController();
     const answer = nextAnswer(worker, over.signal);
     worker.postMessage(job);
-    const outcome = await Promise.race([answer, tooSlow(options, over.signal)]);
+    const outcome = await Promise.race([answer, waitForParseTimeout(options, over.signal)]);
     over.abort();
     worker.unref();
     if (typeof outcome !== 'string') return outcome.parsed;
     thread = null;
     await worker.terminate();
-    return refused(job.path, closed ? CLOSED : outcome);
+    return abortedParse(job.path, closed ? CLOSED : outcome);
   }
 
   return {
@@ -123,15 +123,19 @@ async function nextAnswer(worker: Worker, signal?: AbortSignal): Promise<ParseAn
  * time, so the process must also have used that much CPU time. Node 20 does not report CPU time per thread.
  * The result is ignored if the wait is aborted.
  */
-async function tooSlow(
-  { timeoutMs, clock = systemClock, processorMs = ownProcessorMs }: Omit<ParserOptions, 'startThread'>,
+async function waitForParseTimeout(
+  { timeoutMs, clock = systemClock, processorMs = processCpuMs }: Omit<ParserOptions, 'startThread'>,
   signal: AbortSignal,
 ): Promise<string> {
   const endMs = processorMs() + timeoutMs;
   let waitedMs = 0;
   try {
-    for (let restMs = timeoutMs; restMs > 0 && waitedMs < LONGEST * timeoutMs; restMs = endMs - processorMs()) {
-      const pauseMs = Math.max(restMs, SHORTEST_MS);
+    for (
+      let restMs = timeoutMs;
+      restMs > 0 && waitedMs < MAX_TIMEOUT_FACTOR * timeoutMs;
+      restMs = endMs - processorMs()
+    ) {
+      const pauseMs = Math.max(restMs, MIN_CPU_POLL_MS);
       await clock.sleep(pauseMs, signal);
       waitedMs += pauseMs;
     }
@@ -142,12 +146,12 @@ async function tooSlow(
   return `takes longer than ${timeoutMs / 1_000} s to parse`;
 }
 
-function ownProcessorMs(): number {
+function processCpuMs(): number {
   const { user, system } = process.cpuUsage();
   return (user + system) / 1_000;
 }
 
-export function refused(path: string, message: string): Parsed {
+export function abortedParse(path: string, message: string): Parsed {
   return {
     documents: [],
     complaints: [{ path, line: 1, column: 1, message: `the file ${message}; skep tries it again` }],

@@ -1,6 +1,6 @@
 import type { EventSink } from '../../base/events.ts';
-import { describeComplaint } from '../../model/complaint.ts';
 import type { ClusterName } from '../../model/ids.ts';
+import { formatValidationError } from '../../model/validation-error.ts';
 import type { SourceView } from './source-view.ts';
 
 /** Emits an event for each difference from the previous listing. `before` is null for the first listing of a term. */
@@ -9,8 +9,8 @@ export function emitSourceChanges(before: SourceView | null, view: SourceView, s
   if (!view.vanished && before?.vanished) sink.emit('SKP108');
   if (!view.vanished && !view.complete && view.fileComplaints.size === 0) sink.emit('SKP109');
   for (const [path, complaints] of view.fileComplaints) {
-    const texts = complaints.map(describeComplaint);
-    const known = before?.fileComplaints.get(path)?.map(describeComplaint);
+    const texts = complaints.map(formatValidationError);
+    const known = before?.fileComplaints.get(path)?.map(formatValidationError);
     if (known?.join('\n') === texts.join('\n')) continue;
     const more = texts.length > 1 ? ` (and ${texts.length - 1} more)` : '';
     sink.emit('SKP101', { what: `${texts[0]}${more}`, path, complaints: texts });

@@ -1,20 +1,20 @@
 import { withoutComposeFiles } from '../../model/cluster-spec/compose-files.ts';
 import type { ParsedFile } from '../../model/cluster-spec/parse.ts';
-import type { Complaint } from '../../model/complaint.ts';
 import { type Desired, expand } from '../../model/desired.ts';
 import type { ClusterName } from '../../model/ids.ts';
 import type { Source } from '../../model/record.ts';
+import type { SpecValidationError } from '../../model/validation-error.ts';
 import type { Folder } from './walk-tree.ts';
 
 /** One listing of the specs directory. A name is in at most one of the first three maps. */
 export interface SourceView {
   readonly documents: ReadonlyMap<ClusterName, Desired>;
   /** Invalid specs whose name could be read. */
-  readonly brokenNames: ReadonlyMap<ClusterName, readonly Complaint[]>;
+  readonly brokenNames: ReadonlyMap<ClusterName, readonly SpecValidationError[]>;
   /** Names declared by more than one spec. */
   readonly conflicts: ReadonlyMap<ClusterName, readonly Source[]>;
   /** All validation errors, by file or directory. Paths are relative; `.` is the specs directory itself. */
-  readonly fileComplaints: ReadonlyMap<string, readonly Complaint[]>;
+  readonly fileComplaints: ReadonlyMap<string, readonly SpecValidationError[]>;
   /** File or directory → why it could not be read. All of these are in `fileComplaints` too. */
   readonly unread: ReadonlyMap<string, string>;
   /** Files and directories whose errors may hide a spec. Excludes files that are clearly something else. */
@@ -56,7 +56,7 @@ interface Claim {
 export function foldListing(given: Listing): SourceView {
   const listing = { ...given, files: withoutCompose(given.files) };
   const claims = new Map<ClusterName, Claim[]>();
-  const fileComplaints = new Map<string, readonly Complaint[]>();
+  const fileComplaints = new Map<string, readonly SpecValidationError[]>();
   for (const [path, message] of listing.troubles) fileComplaints.set(path, [{ path, line: 1, column: 1, message }]);
   const hiding = new Set(listing.troubles.keys());
   for (const { path, parsed } of listing.files) {
@@ -70,7 +70,7 @@ export function foldListing(given: Listing): SourceView {
     }
   }
   const documents = new Map<ClusterName, Desired>();
-  const brokenNames = new Map<ClusterName, readonly Complaint[]>();
+  const brokenNames = new Map<ClusterName, readonly SpecValidationError[]>();
   const conflicts = new Map<ClusterName, readonly Source[]>();
   for (const [name, [claim, ...others]] of claims) {
     if (!claim) continue;

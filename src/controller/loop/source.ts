@@ -6,10 +6,10 @@ import { describeError } from '../../base/events.ts';
 import type { Authorship } from '../../model/authorship.ts';
 import { MAX_FILE_BYTES, tooLarge } from '../../model/cluster-spec/text.ts';
 import type { FileAccess } from './file-access.ts';
-import type { Age, AgeOf } from './git-age.ts';
+import type { Ancestry, AncestryOf } from './git-ancestry.ts';
 import type { AuthorOf } from './git-author.ts';
 import { type Checkout, readCheckout } from './git-commit.ts';
-import { type Parsed, refused } from './parse-worker.ts';
+import { abortedParse, type Parsed } from './parse-worker.ts';
 import { foldListing, type ListedFile, type SourceView } from './source-view.ts';
 import { type Walk, type WalkedFile, walkTree } from './walk-tree.ts';
 
@@ -27,7 +27,7 @@ export interface Source {
    */
   watchPaths(): Promise<readonly string[]>;
   /** The ancestry of `commit` relative to `other` in the last listed checkout. Never rejects. */
-  ageOf(commit: string, other: string): Promise<Age>;
+  ageOf(commit: string, other: string): Promise<Ancestry>;
   /** The author of a spec, by its relative path. Null if git cannot tell. Never rejects. */
   authorOf(path: string): Promise<Authorship | null>;
 }
@@ -37,7 +37,7 @@ export interface SourceOptions {
   readonly directory: string;
   readonly files: FileAccess;
   readonly parser: Parser;
-  readonly ageOf: AgeOf;
+  readonly ageOf: AncestryOf;
   /** Omitted if authorship is not needed. */
   readonly authorOf?: AuthorOf;
   readonly clock: Clock;
@@ -47,15 +47,15 @@ export interface SourceOptions {
  * Maximum attempts to read a changing directory. A swap is brief; a directory that keeps changing is listed as
  * incomplete.
  */
-const TRIES = 4;
+const MAX_LIST_ATTEMPTS = 4;
 /** Maximum attempts while git holds its lock. Checking out a large repository takes about 2 s. */
-const LOCKED_TRIES = 120;
-const BETWEEN_TRIES_MS = 15;
-const PARSED_AT_ONCE = 4;
+const MAX_LOCKED_LIST_ATTEMPTS = 120;
+const LIST_RETRY_MS = 15;
+const MAX_PARALLEL_PARSES = 4;
 /**
  * Backoff before retrying a file whose parse was aborted. Starts at the listing interval and grows with each failure.
  */
-const GIVEN_UP_MS = { atFirst: 10_000, atMost: 300_000 } as const;
+const PARSE_BACKOFF_MS = { atFirst: 10_000, atMost: 300_000 } as const;
 
 /** While git holds its lock, the files may be from either commit, so none is used. */
 const LOCKED = {
@@ -111,8 +111,9 @@ export function createSource({ directory, files, parser, ageOf, authorOf, clock 
       checkout = await readCheckout(files, walk.root);
       const isLocked = checkout?.isLocked === true;
       if (walk.steady && !walk.isLoose && !isLocked) return walk;
-      if (tries >= (isLocked ? LOCKED_TRIES : TRIES)) return isLocked ? { ...walk, ...LOCKED } : walk;
-      await clock.sleep(BETWEEN_TRIES_MS);
+      if (tries >= (isLocked ? MAX_LOCKED_LIST_ATTEMPTS : MAX_LIST_ATTEMPTS))
+        return isLocked ? { ...walk, ...LOCKED } : walk;
+      await clock.sleep(LIST_RETRY_MS);
     }
   }
 
@@ -122,35 +123,39 @@ export function createSource({ directory, files, parser, ageOf, authorOf, clock 
 
   async function parseAll(walked: readonly WalkedFile[]): Promise<readonly ListedFile[]> {
     const next: typeof cache = new Map();
-    const files = await mapLimit(walked, PARSED_AT_ONCE, async ({ path, size, stamp, bytes }): Promise<ListedFile> => {
-      const known = cache.get(path);
-      if (!bytes) {
-        // The file was not read, because it is too large or already cached.
-        if (!known || size > MAX_FILE_BYTES)
-          return { path, parsed: { documents: [], complaints: [tooLarge(path, size)] } };
-        next.set(path, known);
-        return { path, parsed: known.parsed };
-      }
-      const hash = createHash('sha256').update(bytes).digest('hex');
-      const isSame = known?.hash === hash;
-      if (isSame && !isDue(known)) {
-        next.set(path, { ...known, stamp, times: known.stamp === stamp ? known.times + 1 : 1 });
-        return { path, parsed: known.parsed };
-      }
-      const parsed = await parser
-        .parse(path, bytes)
-        .catch((error) => refused(path, `breaks the parser: ${describeError(error)}`));
-      const givenUp = parsed.isRefused ? giveUp(isSame ? known : undefined) : null;
-      next.set(path, { hash, parsed, stamp, times: 1, givenUp });
-      return { path, parsed };
-    });
+    const files = await mapLimit(
+      walked,
+      MAX_PARALLEL_PARSES,
+      async ({ path, size, stamp, bytes }): Promise<ListedFile> => {
+        const known = cache.get(path);
+        if (!bytes) {
+          // The file was not read, because it is too large or already cached.
+          if (!known || size > MAX_FILE_BYTES)
+            return { path, parsed: { documents: [], complaints: [tooLarge(path, size)] } };
+          next.set(path, known);
+          return { path, parsed: known.parsed };
+        }
+        const hash = createHash('sha256').update(bytes).digest('hex');
+        const isSame = known?.hash === hash;
+        if (isSame && !isDue(known)) {
+          next.set(path, { ...known, stamp, times: known.stamp === stamp ? known.times + 1 : 1 });
+          return { path, parsed: known.parsed };
+        }
+        const parsed = await parser
+          .parse(path, bytes)
+          .catch((error) => abortedParse(path, `breaks the parser: ${describeError(error)}`));
+        const givenUp = parsed.isRefused ? giveUp(isSame ? known : undefined) : null;
+        next.set(path, { hash, parsed, stamp, times: 1, givenUp });
+        return { path, parsed };
+      },
+    );
     cache = next;
     return files;
   }
 
   function giveUp(known: CachedFile | undefined): CachedFile['givenUp'] {
     const times = (known?.givenUp?.times ?? 0) + 1;
-    const pauseMs = Math.min(GIVEN_UP_MS.atFirst * 2 ** (times - 1), GIVEN_UP_MS.atMost);
+    const pauseMs = Math.min(PARSE_BACKOFF_MS.atFirst * 2 ** (times - 1), PARSE_BACKOFF_MS.atMost);
     return { times, until: clock.monotonic() + pauseMs };
   }
 

@@ -4,7 +4,7 @@ import { isElsewhere } from '../plan/lifecycle/other-writer.ts';
 import type { Leadership } from './lease.ts';
 
 /** The clusters that this process has managed, each with the location of the lease it held. */
-export type KeptClusters = Map<ClusterName, string>;
+export type ManagedClusterLeases = Map<ClusterName, string>;
 
 /**
  * Distinguishes a record left by a former controller from one written by a running controller. This controller takes
@@ -23,7 +23,7 @@ export type KeptClusters = Map<ClusterName, string>;
 export function createTermWatch(
   { term, isFirst }: Pick<Leadership, 'term' | 'isFirst'>,
   here: NonNullable<ClusterRecord['keeper']>,
-  kept: KeptClusters,
+  kept: ManagedClusterLeases,
 ) {
   /** Clusters that this controller has managed during this term. Their records may carry the current term. */
   const keptNow = new Set<ClusterName>();

@@ -1,37 +1,37 @@
 import { describeError, withFacts } from '../../base/events.ts';
 import type { ClusterName } from '../../model/ids.ts';
 import type { ClusterRecord } from '../../model/record.ts';
-import { createDeletionLedger, type DeletionLedger, deletionTold } from '../deletion-ledger.ts';
-import type { PassContext } from '../pass.ts';
+import { createDeletionLedger, type DeletionLedger, deletionInStatus } from '../deletion-ledger.ts';
+import type { ReconcileContext } from '../reconcile-context.ts';
 import { spread } from './backoff.ts';
-import type { ControllerEnd, ControllerOptions } from './controller-options.ts';
+import type { ControllerExit, ControllerOptions } from './controller-options.ts';
 import { createFleetFiles } from './fleet-files.ts';
-import { createLooking } from './keep-looking.ts';
-import { createKnowledge } from './knowledge.ts';
+import { createLeaderCache } from './leader-cache.ts';
 import type { Leadership } from './lease.ts';
-import { rest } from './lease-times.ts';
-import { createTermWatch, type KeptClusters } from './term-watch.ts';
-import { createRestTracker } from './until-rest.ts';
-import { createWorkQueue, type Taken } from './work-queue.ts';
+import { sleepUnlessAborted } from './lease-times.ts';
+import { createRefresher } from './refresher.ts';
+import { createSettledTracker } from './settled-tracker.ts';
+import { createTermWatch, type ManagedClusterLeases } from './term-watch.ts';
+import { createWorkQueue, type WorkItem } from './work-queue.ts';
 import { type Outcome, runWorkers } from './workers.ts';
 
 /** Debounce delay for provider hints, which arrive in bursts, including for skep's own changes. */
-const HINT_MS = 100;
+const HINT_DEBOUNCE_MS = 100;
 /**
  * How long side effects may continue at shutdown. The rest of the 5 s shutdown budget is for writing statuses and
  * releasing the lease.
  */
-const WIND_DOWN_MS = 4_000;
+const SHUTDOWN_GRACE_MS = 4_000;
 /** How long the rest of the loop may take to stop. A provider call that is still pending is abandoned. */
-const LEAVE_MS = 300;
+const ABANDON_AFTER_MS = 300;
 /** With `--once`: delay before the reconciliation that confirms a settled cluster. */
-const SECOND_LOOK_MS = 250;
+const CONFIRM_SETTLED_MS = 250;
 const RESYNC_SPREAD = 0.1;
 /**
  * Resyncs are grouped into this many slots per period, one per second by default. Waking up separately for each of
  * 1,000 clusters costs a sixth of their CPU time.
  */
-const STEPS = 60;
+const RESYNC_SLOTS = 60;
 
 /**
  * Runs as the leader for one term. Returns null if the term ended before the work was done.
@@ -40,8 +40,8 @@ const STEPS = 60;
 export async function runTerm(
   options: ControllerOptions,
   leadership: Leadership,
-  kept: KeptClusters,
-): Promise<ControllerEnd | null> {
+  kept: ManagedClusterLeases,
+): Promise<ControllerExit | null> {
   const { clock, random, statuses, inbox, once } = options;
   const sink = withFacts(options.sink, { term: leadership.term });
   const leadsSince = clock.now();
@@ -50,8 +50,8 @@ export async function runTerm(
   leadership.signal.addEventListener('abort', end, { once: true });
   if (leadership.signal.aborted) end();
   const queue = createWorkQueue<ClusterName>(clock, stop.signal);
-  const rests = createRestTracker();
-  const knowledge = createKnowledge({
+  const rests = createSettledTracker();
+  const knowledge = createLeaderCache({
     ...options,
     sink,
     enqueue(cluster, priority) {
@@ -60,7 +60,7 @@ export async function runTerm(
     },
   });
   const fleet = createFleetFiles(options.specsDirectory, statuses, knowledge, { clock, sink });
-  const looking = createLooking({
+  const looking = createRefresher({
     ...options,
     sink,
     knowledge,
@@ -85,7 +85,7 @@ export async function runTerm(
     const source = await statuses.readSource();
     knowledge.begin(source?.directory === options.specsDirectory ? source : null, options.isDirectoryNew);
     options.hints((cluster) => {
-      if (knowledge.knows(cluster)) queue.addAfter(cluster, HINT_MS, 'operation');
+      if (knowledge.knows(cluster)) queue.addAfter(cluster, HINT_DEBOUNCE_MS, 'operation');
     }, stop.signal);
     const [told] = await Promise.all([readStatuses(), looking.look(stop.signal)]);
     const ledger = createDeletionLedger(told, knowledge.records());
@@ -102,7 +102,7 @@ export async function runTerm(
   return { kind: 'rested', clusters: rests.results(knowledge.clusters()), complaints, vanished };
 
   async function runParts(ledger: DeletionLedger): Promise<void> {
-    const visitIn = (taken: Taken<ClusterName>, retryMs: number) => visit(ledger, taken, retryMs);
+    const visitIn = (taken: WorkItem<ClusterName>, retryMs: number) => visit(ledger, taken, retryMs);
     const work = { count: options.workers, queue, visit: visitIn, resyncMs, onOutcome, clock, random, sink };
     const parts = [
       looking.keepLooking(stop.signal),
@@ -129,9 +129,9 @@ export async function runTerm(
   /** Cancels in-flight work after the shutdown grace period. Resolves even if some work does not stop. */
   async function windDown(): Promise<void> {
     if (!stop.signal.aborted) await new Promise((go) => stop.signal.addEventListener('abort', go, { once: true }));
-    await rest(clock, WIND_DOWN_MS, AbortSignal.any([workersEnded.signal, cutOff]));
+    await sleepUnlessAborted(clock, SHUTDOWN_GRACE_MS, AbortSignal.any([workersEnded.signal, cutOff]));
     cut.abort();
-    await rest(clock, LEAVE_MS, allEnded.signal);
+    await sleepUnlessAborted(clock, ABANDON_AFTER_MS, allEnded.signal);
   }
 
   /**
@@ -145,7 +145,7 @@ export async function runTerm(
       // A leader may have crashed between deleting a cluster and writing its status. Then only the status file has the
       // name.
       if (phase !== 'Deleted') queue.add(file.metadata.name as ClusterName, phase === 'Ready' ? 'resync' : 'operation');
-      return deletionTold(file);
+      return deletionInStatus(file);
     });
     return new Map(deletions.flat(1));
   }
@@ -160,9 +160,9 @@ export async function runTerm(
     if (former !== null) leadership.stepDown(`a record carries term ${former}`);
   }
 
-  function visit(ledger: DeletionLedger, { key, priority }: Taken<ClusterName>, retryMs: number): Promise<Outcome> {
+  function visit(ledger: DeletionLedger, { key, priority }: WorkItem<ClusterName>, retryMs: number): Promise<Outcome> {
     const pass = random.id(8);
-    const context: PassContext = {
+    const context: ReconcileContext = {
       pass,
       term: leadership.term,
       keeper,
@@ -190,12 +190,12 @@ export async function runTerm(
       authorOf: options.source.authorOf,
       sink: withFacts(sink, { cluster: key, pass }),
     };
-    return orCutOff(options.reconcile(key, context), context);
+    return abandonOnAbort(options.reconcile(key, context), context);
   }
 
   function resync(): number {
     const due = clock.monotonic() + spread(options.resyncMs, RESYNC_SPREAD, random.next());
-    const step = options.resyncMs / STEPS;
+    const step = options.resyncMs / RESYNC_SLOTS;
     return Math.floor(due / step) * step - clock.monotonic();
   }
 
@@ -204,7 +204,7 @@ export async function runTerm(
   }
 
   function onOutcome(cluster: ClusterName, outcome: Outcome): void {
-    if (once && rests.note(cluster, outcome)) queue.addAfter(cluster, SECOND_LOOK_MS, 'operation');
+    if (once && rests.note(cluster, outcome)) queue.addAfter(cluster, CONFIRM_SETTLED_MS, 'operation');
     checkRest();
   }
 
@@ -218,7 +218,7 @@ export async function runTerm(
  * Returns the outcome of `pass`, or abandons it when its signal aborts, so that a call that ignores the signal cannot
  * delay shutdown.
  */
-function orCutOff(pass: Promise<Outcome>, { signal, sink }: PassContext): Promise<Outcome> {
+function abandonOnAbort(pass: Promise<Outcome>, { signal, sink }: ReconcileContext): Promise<Outcome> {
   return new Promise((resolve, reject) => {
     const leave = (): void => {
       sink.emit('SKP410');

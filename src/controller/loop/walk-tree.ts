@@ -50,9 +50,9 @@ const MAX_FILES = 10_000;
  * Maximum concurrent stat calls. Node runs only four at a time, but the rest then wait in its thread pool instead of
  * waiting for a busy event loop. With a limit of 64, 1,000 files took about 16 event loop turns.
  */
-const LOOKED_AT_ONCE = 1_024;
+const MAX_PARALLEL_STATS = 1_024;
 /** Maximum concurrent reads. Each holds a file descriptor, and the default limit is 1,024 (`ulimit -n`). */
-const READ_AT_ONCE = 64;
+const MAX_PARALLEL_READS = 64;
 
 /**
  * Reads every `*.yaml` and `*.yml` (case-insensitive) under `directory`. Follows symlinks and skips dotfiles. A file or
@@ -97,12 +97,12 @@ export async function walkTree(
     folders.set(path || '.', { real, id, isBare: all.every(({ name }) => name === 'lost+found') });
     const entries = all.filter(({ name }) => !name.startsWith('.'));
     entries.sort((a, b) => (a.name < b.name ? -1 : 1));
-    const looks = await mapLimit(entries, LOOKED_AT_ONCE, async ({ name, kind }) => {
+    const looks = await mapLimit(entries, MAX_PARALLEL_STATS, async ({ name, kind }) => {
       const below = path === '' ? name : `${path}/${name}`;
       const looked = await look(below, join(real, name), kind).catch((error) => trouble(below, error));
       return { below, looked };
     });
-    const found = await mapLimit(looks, READ_AT_ONCE, async ({ below, looked }) => {
+    const found = await mapLimit(looks, MAX_PARALLEL_READS, async ({ below, looked }) => {
       if (looked?.is !== 'file') return { below, looked };
       const file = await read(below, looked).catch((error) => trouble(below, error));
       return { below, looked: file ? { ...looked, file } : null };
@@ -168,8 +168,8 @@ export async function walkTree(
   }
   await enter('', root, 0).catch((error) => trouble('.', error));
   if (files.size > MAX_FILES) troubles.set('.', `${files.size} files (allowed: ${MAX_FILES})`);
-  const same = await mapLimit(checks, LOOKED_AT_ONCE, (check) => check.same());
-  await mapLimit([...files], LOOKED_AT_ONCE, async ([real, { path, stamp }]) => {
+  const same = await mapLimit(checks, MAX_PARALLEL_STATS, (check) => check.same());
+  await mapLimit([...files], MAX_PARALLEL_STATS, async ([real, { path, stamp }]) => {
     if ((await stampOf(real).catch(() => '')) === stamp) return;
     steady = false;
     files.delete(real);

@@ -1,13 +1,13 @@
-import { type Clock, NO_LONGER } from '../../base/clock.ts';
+import { type Clock, SLEEP_CANCELLED } from '../../base/clock.ts';
 import { createAlarmHeap } from './alarm-heap.ts';
 import { createFifoSet, type FifoSet } from './fifo-set.ts';
-import { createRightOfWay } from './right-of-way.ts';
+import { createResyncGate } from './resync-gate.ts';
 
 /** Highest first: a changed spec or an intent, an operation in progress, a periodic resync. */
 export const PRIORITIES = ['spec', 'operation', 'resync'] as const;
 export type Priority = (typeof PRIORITIES)[number];
 
-export interface Taken<K> {
+export interface WorkItem<K> {
   readonly key: K;
   readonly priority: Priority;
 }
@@ -21,7 +21,7 @@ export interface WorkQueue<K extends string> {
   add(key: K, priority: Priority): void;
   addAfter(key: K, ms: number, priority: Priority): void;
   /** Returns the next key, FIFO within a priority, or null once `signal` aborts. Call `done` after processing it. */
-  take(signal: AbortSignal): Promise<Taken<K> | null>;
+  take(signal: AbortSignal): Promise<WorkItem<K> | null>;
   /** Marks the key as processed. A request made in the meantime is now scheduled. */
   done(key: K): void;
   /**
@@ -47,7 +47,7 @@ export interface QueueDepth {
   readonly out: number;
 }
 
-interface VisitRequest {
+interface QueueRequest {
   /** When the key is due, on the monotonic clock in ms. */
   readonly at: number;
   readonly priority: Priority;
@@ -63,13 +63,13 @@ export function createWorkQueue<K extends string>(clock: Clock, signal: AbortSig
   /** When each key became ready (monotonic ms), oldest first. */
   const readySince = new Map<K, number>();
   /** Requests that are not due yet, or whose key is being processed. */
-  const later = new Map<K, VisitRequest>();
+  const later = new Map<K, QueueRequest>();
   /** The due times of those requests. An alarm is stale if its key was rescheduled earlier or is being processed. */
   const alarms = createAlarmHeap<K>();
   const out = new Set<K>();
   const troubles = new Map<K, { readonly failures: number; readonly notBefore: number }>();
-  const takers = new Set<(taken: Taken<K> | null) => void>();
-  const way = createRightOfWay(clock, signal, () => serve());
+  const takers = new Set<(taken: WorkItem<K> | null) => void>();
+  const way = createResyncGate(clock, signal, () => serve());
   /** Keys being processed for a changed spec, each with the function that ends its pause of resyncs. */
   const awaited = new Map<K, () => void>();
   let alarm: { readonly at: number; readonly cancel: AbortController } | null = null;
@@ -116,7 +116,7 @@ export function createWorkQueue<K extends string>(clock: Clock, signal: AbortSig
     }
   }
 
-  function next(): Taken<K> | null {
+  function next(): WorkItem<K> | null {
     for (const priority of PRIORITIES) {
       if (priority === 'resync' && way.isTaken()) continue;
       const key = ready[priority].shift();
@@ -131,7 +131,7 @@ export function createWorkQueue<K extends string>(clock: Clock, signal: AbortSig
 
   function setAlarm(at: number): void {
     if (signal.aborted || (alarm && alarm.at <= at)) return;
-    alarm?.cancel.abort(NO_LONGER);
+    alarm?.cancel.abort(SLEEP_CANCELLED);
     const cancel = new AbortController();
     alarm = { at, cancel };
     void clock.sleep(Math.max(0, at - clock.monotonic()), cancel.signal).then(ring, () => {});
@@ -150,7 +150,7 @@ export function createWorkQueue<K extends string>(clock: Clock, signal: AbortSig
   }
 
   const stop = (): void => {
-    alarm?.cancel.abort(NO_LONGER);
+    alarm?.cancel.abort(SLEEP_CANCELLED);
     for (const taker of takers) taker(null);
     takers.clear();
   };
@@ -165,7 +165,7 @@ export function createWorkQueue<K extends string>(clock: Clock, signal: AbortSig
       if (taken) return Promise.resolve(taken);
       return new Promise((resolve) => {
         const leave = (): void => taker(null);
-        const taker = (given: Taken<K> | null): void => {
+        const taker = (given: WorkItem<K> | null): void => {
           takers.delete(taker);
           stopTaking.removeEventListener('abort', leave);
           resolve(given);
@@ -202,7 +202,7 @@ export function createWorkQueue<K extends string>(clock: Clock, signal: AbortSig
 
 const isHigher = (a: Priority, b: Priority): boolean => PRIORITIES.indexOf(a) < PRIORITIES.indexOf(b);
 
-const merge = (a: VisitRequest, b: VisitRequest): VisitRequest => ({
+const merge = (a: QueueRequest, b: QueueRequest): QueueRequest => ({
   at: Math.min(a.at, b.at),
   priority: isHigher(a.priority, b.priority) ? a.priority : b.priority,
 });

@@ -3,7 +3,7 @@ import type { Clock } from '../../base/clock.ts';
 import { describeError, type EventSink } from '../../base/events.ts';
 import type { Random } from '../../base/random.ts';
 import { backoffMs } from './backoff.ts';
-import type { Taken, WorkQueue } from './work-queue.ts';
+import type { WorkItem, WorkQueue } from './work-queue.ts';
 
 /** The result of a reconciliation. */
 export interface Outcome {
@@ -17,7 +17,7 @@ export interface Outcome {
    * For `--once`. Null while the cluster is changing. Otherwise it is settled: `ok` if in the desired state, else held
    * or stalled, with the reason.
    */
-  readonly rest: Rest | null;
+  readonly rest: SettledState | null;
 }
 
 /**
@@ -27,7 +27,7 @@ export function delayOf({ nextMs, failed, isExact }: Outcome, retryMs: number): 
   return failed && !isExact ? Math.max(retryMs, nextMs ?? 0) : nextMs;
 }
 
-export interface Rest {
+export interface SettledState {
   readonly ok: boolean;
   readonly because: string;
 }
@@ -36,7 +36,7 @@ export interface WorkersOptions<K extends string> {
   readonly count: number;
   readonly queue: WorkQueue<K>;
   /** Runs one reconciliation, and throws only on a bug. `retryMs` is the backoff if it fails. */
-  readonly visit: (taken: Taken<K>, retryMs: number) => Promise<Outcome>;
+  readonly visit: (taken: WorkItem<K>, retryMs: number) => Promise<Outcome>;
   /** Maximum delay in ms until the key is reconciled again. Null if the cluster is no longer known. */
   readonly resyncMs: (key: K) => number | null;
   readonly onOutcome: (key: K, outcome: Outcome) => void;
@@ -57,15 +57,15 @@ async function runWorker<K extends string>(options: WorkersOptions<K>, signal: A
     const taken = await queue.take(signal);
     if (!taken) return;
     const retryMs = backoffMs(queue.failures(taken.key) + 1, options.random.next());
-    const outcome = await visitSafely(taken, retryMs, options, signal);
+    const outcome = await reconcileSafely(taken, retryMs, options, signal);
     requeue(taken.key, outcome, retryMs, options);
     options.onOutcome(taken.key, outcome);
     queue.done(taken.key);
   }
 }
 
-async function visitSafely<K extends string>(
-  taken: Taken<K>,
+async function reconcileSafely<K extends string>(
+  taken: WorkItem<K>,
   retryMs: number,
   { visit, sink }: WorkersOptions<K>,
   signal: AbortSignal,

@@ -1,9 +1,9 @@
 import type { ClusterSpec } from '../../model/cluster-spec/schema.ts';
-import { CURES } from '../../model/commands.ts';
+import { REMEDIATION_COMMANDS } from '../../model/commands.ts';
 import type { DesiredPool } from '../../model/desired.ts';
-import { tellSilent } from '../../model/hosts/silence.ts';
+import { describeUnreachableServers } from '../../model/hosts/unreachable-cause.ts';
 import type { InfrastructureView, Machine } from '../../model/observed.ts';
-import { areTheirs, traitsOf } from '../../model/provider-traits.ts';
+import { traitsOf, usesExistingMachines } from '../../model/provider-traits.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
 import type { Member, SwarmView } from '../../model/swarm/swarm-view.ts';
 
@@ -19,7 +19,7 @@ export const intentOf = (member: Member): string | null => member.labels[LABEL.i
 export const isJoining = (member: Member): boolean => member.labels[LABEL.pool] === undefined;
 
 /** The value of `skep.hold=<reason>`, with which an operator stops skep from changing the node. */
-export const keptByLabel = (member: Member | null): string | null => member?.labels[LABEL.hold] ?? null;
+export const holdLabelOf = (member: Member | null): string | null => member?.labels[LABEL.hold] ?? null;
 
 /**
  * The desired labels of an admitted node. Labels from skep and the spec override foreign labels with the same key.
@@ -91,7 +91,7 @@ const MEMBER_STAGES = [
     ({ member }) => member.role === 'manager' && member.manager?.reachability !== 'reachable',
   ],
   ['demoted', 'it was a manager and is out of raft', ({ member, pool }) => pool?.role === 'manager' && !member.manager],
-  ['leaving', 'skep drains it, and then it goes', ({ member }) => isGoing(member)],
+  ['leaving', 'skep drains it, and then it goes', ({ member }) => hasRemovalIntent(member)],
   [
     'apart',
     'its engine says that it takes no part in the swarm, which has not noticed yet',
@@ -120,7 +120,7 @@ function stageOf(machine: Machine, member: Member | null, pool: DesiredPool | nu
   return MEMBER_STAGES.find(([, , fits]) => fits({ machine, member, pool }))?.[0] ?? 'serving';
 }
 
-const isGoing = (member: Member): boolean => ['remove', 'replace'].includes(intentOf(member) ?? '');
+const hasRemovalIntent = (member: Member): boolean => ['remove', 'replace'].includes(intentOf(member) ?? '');
 
 /** The pool's `drain` availability has not been applied to the node yet, or another skep wrote its intent label. */
 const isUnsettled = ({ member, pool }: Joined): boolean =>
@@ -132,7 +132,7 @@ export const isAvailable = ({ stage }: Node): boolean => stage === 'serving' || 
 export const isAdmitted = ({ member }: Node): boolean => member !== null && !isJoining(member);
 
 /** skep has started draining the node, regardless of its current stage. */
-export const isLeaving = ({ member }: Pick<Node, 'member'>): boolean => member !== null && isGoing(member);
+export const isLeaving = ({ member }: Pick<Node, 'member'>): boolean => member !== null && hasRemovalIntent(member);
 
 /**
  * The machine is being upgraded in place, so its engine may be stopped for any length of time. An unreachable machine
@@ -155,7 +155,7 @@ export function nodesOf(
     .sort((a, b) => (a.id < b.id ? -1 : 1))
     .map((machine) => {
       const said = machine.engine?.nodeId;
-      const member = said ? (byId.get(said) ?? null) : byHint(machine, members, claimed);
+      const member = said ? (byId.get(said) ?? null) : matchByHostname(machine, members, claimed);
       const pool = byName.get(machine.pool) ?? null;
       return { machine, member, pool, stage: stageOf(machine, member, pool) };
     });
@@ -165,8 +165,8 @@ export function nodesOf(
  * Matches by hostname when the engine cannot report its node ID, provided that exactly one unclaimed member has that
  * name.
  */
-function byHint(machine: Machine, members: readonly Member[], claimed: ReadonlySet<string>): Member | null {
-  if (!isMute(machine)) return null;
+function matchByHostname(machine: Machine, members: readonly Member[], claimed: ReadonlySet<string>): Member | null {
+  if (!isNodeIdUnknown(machine)) return null;
   const named = members.filter((m) => m.hostname === machine.id && !claimed.has(m.id));
   return named.length === 1 ? (named[0] ?? null) : null;
 }
@@ -175,7 +175,7 @@ function byHint(machine: Machine, members: readonly Member[], claimed: ReadonlyS
  * The engine is unreachable or cannot report its node ID: it is locked, is still joining, or has an error such as an
  * expired certificate.
  */
-export const isMute = ({ engine }: Machine): boolean =>
+export const isNodeIdUnknown = ({ engine }: Machine): boolean =>
   engine === null || (engine.nodeId === null && engine.swarm !== 'inactive' && engine.swarm !== 'active');
 
 /**
@@ -192,7 +192,7 @@ export const isExpired = ({ engine }: Machine): boolean =>
  */
 export function membersWithoutMachine(nodes: readonly Node[], swarm: SwarmView): readonly Member[] {
   const owned = new Set(nodes.map((n) => n.member?.id));
-  const mute = new Set<string>(nodes.flatMap(({ machine }) => (isMute(machine) ? machine.id : [])));
+  const mute = new Set<string>(nodes.flatMap(({ machine }) => (isNodeIdUnknown(machine) ? machine.id : [])));
   return swarm.members.filter((m) => !owned.has(m.id) && !mute.has(m.hostname));
 }
 
@@ -200,7 +200,7 @@ export function membersWithoutMachine(nodes: readonly Node[], swarm: SwarmView):
  * Whether skep created this member: it has skep's labels, or is still joining under a hostname that skep assigns. All
  * other members are unmanaged.
  */
-export function isOurs(member: Member, spec: ClusterSpec): boolean {
+export function isManagedMember(member: Member, spec: ClusterSpec): boolean {
   if (!isJoining(member) || intentOf(member) !== null) return true;
   return member.availability === 'pause' && traitsOf(spec).isHostname(member.hostname, spec);
 }
@@ -208,13 +208,13 @@ export function isOurs(member: Member, spec: ClusterSpec): boolean {
 /**
  * The reason for removing a member that has no machine. A user-provided server still exists and is only out of service.
  */
-export const whyGone = ({ spec }: ClusterSpec): string =>
-  areTheirs(spec.provider) ? 'it is out of service' : 'its machine is gone';
+export const memberRemovalReason = ({ spec }: ClusterSpec): string =>
+  usesExistingMachines(spec.provider) ? 'it is out of service' : 'its machine is gone';
 
 /** Describes a running machine whose engine is unreachable. */
-export function describeSilence(machine: Machine): string {
+export function describeUnreachableEngine(machine: Machine): string {
   const { id, detail, isPaused, silence } = machine;
-  if (isPaused) return `${id} is paused, and ${CURES.unpause(id)} ends that`;
-  if (silence) return tellSilent([machine], '').why;
+  if (isPaused) return `${id} is paused, and ${REMEDIATION_COMMANDS.unpause(id)} ends that`;
+  if (silence) return describeUnreachableServers([machine], '').why;
   return `the engine of ${id} does not answer${detail ? ` (${detail})` : ''}`;
 }

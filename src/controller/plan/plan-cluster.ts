@@ -2,29 +2,29 @@ import type { Declared } from '../../model/declared.ts';
 import type { Observed } from '../../model/observed.ts';
 import type { Plan, Wait } from '../../model/plan.ts';
 import { describeProblem } from '../../model/problem.ts';
-import { areTheirs } from '../../model/provider-traits.ts';
+import { usesExistingMachines } from '../../model/provider-traits.ts';
 import type { ClusterRecord } from '../../model/record.ts';
 import type { Step } from '../../model/step.ts';
 import { planStoppedServices } from './backups/paused.ts';
 import { planDeletion } from './lifecycle/deletion.ts';
-import { judgeDeletion } from './lifecycle/may-be-deleted.ts';
-import { otherWriter, unreadableRecord } from './lifecycle/other-writer.ts';
 import {
   brokenHold,
   conflictHold,
   differencesOf,
+  effectiveSpec,
   harmfulEngineHold,
   pauseHold,
-  specInForce,
   specPause,
-} from './lifecycle/spec-in-force.ts';
-import { planLife } from './plan-life.ts';
-import { ACCEPTED, firstRecord, nextRecord, recordStep, stamp, whyWritten, withoutSpent } from './record.ts';
+} from './lifecycle/effective-spec.ts';
+import { evaluateDeletion } from './lifecycle/may-be-deleted.ts';
+import { otherWriter, unreadableRecord } from './lifecycle/other-writer.ts';
+import { planActiveCluster } from './plan-active-cluster.ts';
+import { ACCEPTED, firstRecord, nextRecord, pruneIntents, recordStep, recordWriteReason, stamp } from './record.ts';
 import { planBackupStop } from './recovery/backup-stop.ts';
-import { withOldsOff, withoutThose } from './recovery/old-managers.ts';
+import { holdOldManagersStopped, withoutRemovedManagers } from './recovery/old-managers.ts';
 import { planRecovery } from './recovery/recovery.ts';
 import { planReturned } from './recovery/returned.ts';
-import { inOrder, type PlanFacts, situationOf } from './situation.ts';
+import { type PlanFacts, situationOf, sortObserved } from './situation.ts';
 import { withNames } from './with-names.ts';
 
 /**
@@ -68,17 +68,17 @@ import { withNames } from './with-names.ts';
  */
 export function planCluster(declared: Declared, observed: Observed, facts: PlanFacts): Plan {
   const record = observed.record.ok ? observed.record.value : null;
-  const named = withNames(planInOrder(declared, inOrder(observed), facts), observed.cluster);
-  const plan = record && areTheirs(record.spec.spec.provider) ? withTheirs(named) : named;
+  const named = withNames(planInOrder(declared, sortObserved(observed), facts), observed.cluster);
+  const plan = record && usesExistingMachines(record.spec.spec.provider) ? markUserProvidedMachines(named) : named;
   // A spec that is present invalidates earlier deletion confirmations, even if the plan is otherwise blocked.
   if (record === null || record.deletion !== null || declared.kind === 'absent' || otherWriter(record, facts))
     return plan;
   if (plan.batch.some((s) => s.kind === 'write-record')) return plan;
-  const intents = withoutSpent(record, facts, {
+  const intents = pruneIntents(record, facts, {
     now: observed.now,
     shared: observed.infrastructure.ok ? observed.infrastructure.value.shared : null,
   });
-  const takesOver = isToTake(record, facts);
+  const takesOver = isTakeover(record, facts);
   if (intents === record.intents && !takesOver) return plan;
   const why = takesOver
     ? 'this controller keeps it from now on'
@@ -91,11 +91,11 @@ export function planCluster(declared: Declared, observed: Observed, facts: PlanF
  * Whether this controller is taking over from another one. If the other is still running, it detects the takeover from
  * the next write.
  */
-const isToTake = ({ keeper, term }: ClusterRecord, facts: PlanFacts): boolean =>
+const isTakeover = ({ keeper, term }: ClusterRecord, facts: PlanFacts): boolean =>
   facts.takesOver === true && (keeper ? keeper.place !== facts.keeper?.place : term > 0);
 
 /** Marks steps on user-provided servers, so that their descriptions do not claim to create or delete a machine. */
-function withTheirs(plan: Plan): Plan {
+function markUserProvidedMachines(plan: Plan): Plan {
   const batch = plan.batch.map((step): Step => {
     if (step.kind === 'grow-pool') return { ...step, areTheirs: true };
     return step.kind === 'remove-machine' ? { ...step, isTheirs: true } : step;
@@ -109,7 +109,7 @@ function planInOrder(declared: Declared, observed: Observed, facts: PlanFacts): 
   }
   if (!observed.record.ok) return waiting(`its record cannot be read: ${describeProblem(observed.record.problem)}`);
   const record = observed.record.value;
-  if (record === null) return planBirth(declared, observed, facts);
+  if (record === null) return planCreation(declared, observed, facts);
   const foreign = otherWriter(record, facts);
   if (foreign) return { ...EMPTY, holds: [foreign] };
   if (!observed.infrastructure.ok) {
@@ -118,7 +118,7 @@ function planInOrder(declared: Declared, observed: Observed, facts: PlanFacts): 
   const infrastructure = observed.infrastructure.value;
   if (record.deletion !== null) return { ...EMPTY, ...planDeletion(record, record.deletion.because, infrastructure) };
 
-  const force = specInForce(declared, record);
+  const force = effectiveSpec(declared, record);
   const isDocumented = declared.kind !== 'absent';
   const at = situationOf(force.desired, record, infrastructure, observed, facts, isDocumented);
   const differences = differencesOf(force.desired, infrastructure, at, observed.stacks);
@@ -127,14 +127,14 @@ function planInOrder(declared: Declared, observed: Observed, facts: PlanFacts): 
    */
   const accepting = (): readonly Step[] => {
     const next = nextRecord(at, { ready: false });
-    return next ? [recordStep(next, whyWritten(record, next))] : [];
+    return next ? [recordStep(next, recordWriteReason(record, next))] : [];
   };
   /** A plan that changes nothing, except for resuming services that were stopped for a data operation. */
   const only = (otherwise: readonly Step[], holds: Plan['holds']): Plan => {
     const still = planStoppedServices(at);
     if (still === null) return { ...EMPTY, batch: otherwise, differences, holds };
     const next = nextRecord(at, { ready: false, backups: still.note });
-    const noted = next ? [recordStep(next, whyWritten(record, next))] : [];
+    const noted = next ? [recordStep(next, recordWriteReason(record, next))] : [];
     return { ...EMPTY, batch: [...noted, ...still.steps], waits: [still.wait], differences, holds };
   };
   const pause = pauseHold(declared, force.desired, record, { facts, now: observed.now });
@@ -148,16 +148,18 @@ function planInOrder(declared: Declared, observed: Observed, facts: PlanFacts): 
     const batch = record.specHash === force.desired.specHash ? exception.batch : accepting();
     return { ...exception, batch, holds: [...exception.holds, ...force.holds], differences };
   }
-  const rest = withoutThose(infrastructure, record);
+  const rest = withoutRemovedManagers(infrastructure, record);
   const life = () =>
-    withOldsOff(
-      planLife(rest === infrastructure ? at : situationOf(force.desired, record, rest, observed, facts, isDocumented)),
+    holdOldManagersStopped(
+      planActiveCluster(
+        rest === infrastructure ? at : situationOf(force.desired, record, rest, observed, facts, isDocumented),
+      ),
       at,
     );
 
   if (declared.kind === 'conflict') return only([], force.holds);
   if (declared.kind === 'absent') {
-    const verdict = judgeDeletion(record, declared.absence, facts, observed.now);
+    const verdict = evaluateDeletion(record, declared.absence, facts, observed.now);
     if (verdict.kind === 'retained') return { ...EMPTY, differences };
     if (verdict.kind === 'allowed') {
       const deletion = { markedAt: observed.now, because: verdict.because };
@@ -197,7 +199,7 @@ const EMPTY: Plan = { batch: [], holds: [], waits: [], asDeclared: false, differ
 const RETRY_MS = 2_000;
 const waiting = (what: string): Plan => ({ ...EMPTY, waits: [{ what, recheckMs: RETRY_MS }] satisfies Wait[] });
 
-function planBirth(declared: Declared, observed: Observed, facts: PlanFacts): Plan {
+function planCreation(declared: Declared, observed: Observed, facts: PlanFacts): Plan {
   if (declared.kind === 'conflict')
     return { ...EMPTY, holds: [conflictHold(declared.places.map((p) => `${p.path}:${p.line}`))] };
   if (declared.kind === 'broken') return { ...EMPTY, holds: [brokenHold(declared.complaints)] };

@@ -1,22 +1,22 @@
-import type { BackupsNote } from '../../model/data/backups.ts';
+import type { BackupsRecord } from '../../model/data/backups.ts';
 import { pendingRequests } from '../../model/data/requests.ts';
 import type { Desired } from '../../model/desired.ts';
-import type { HealthNote } from '../../model/health-note.ts';
+import type { HealthMarker } from '../../model/health-note.ts';
 import { MANAGERS, type MachineId } from '../../model/ids.ts';
 import type { SharedInfrastructure } from '../../model/observed.ts';
 import { durationsAfter, type Sample } from '../../model/policy/durations.ts';
 import type { PoolSizes } from '../../model/policy/pool-size.ts';
 import { labelKeys } from '../../model/read-record.ts';
-import type { Applied, ClusterRecord, Intent, Rebalance, Renewal, Rollout } from '../../model/record.ts';
-import { isBegun } from '../../model/recovery.ts';
+import type { Applied, ClusterRecord, Intent, Rebalance, Rollout, ServiceRestart } from '../../model/record.ts';
+import { isRecoveryStarted } from '../../model/recovery.ts';
 import type { Restart } from '../../model/restart.ts';
 import { isSameJson } from '../../model/same-json.ts';
-import { LEARNT, type Step } from '../../model/step.ts';
+import { OBSERVATION_ONLY_REASON, type Step } from '../../model/step.ts';
 import type { SwarmView } from '../../model/swarm/swarm-view.ts';
 import { activePauses } from './lifecycle/deletion-due.ts';
 import { correctionsAfter } from './members/upkeep.ts';
 import { founderName } from './pools/machines.ts';
-import { isSpentIntent } from './rollout/pace.ts';
+import { isRolloutIntentDone } from './rollout/pace.ts';
 import type { PlanFacts, Situation } from './situation.ts';
 
 /** The latest intent of a kind, which supersedes earlier ones, or null. */
@@ -25,7 +25,7 @@ export const latestIntent = ({ intents }: ClusterRecord, kind: Intent['kind']): 
 
 /** The recovery intents that are still relevant: the latest one, and all that forced a new cluster on a manager. */
 export const recoveriesIn = (record: ClusterRecord): readonly Intent[] =>
-  record.intents.filter((i) => i === latestIntent(record, 'recover') || isBegun(i.recovery));
+  record.intents.filter((i) => i === latestIntent(record, 'recover') || isRecoveryStarted(i.recovery));
 
 /** Whether the intent still sets a minimum size for its pool. The latest intent for a pool wins. */
 export const isScaling = (intent: Intent, { intents }: ClusterRecord, now: number): boolean =>
@@ -34,14 +34,14 @@ export const isScaling = (intent: Intent, { intents }: ClusterRecord, now: numbe
   intent === intents.findLast(({ kind, size }) => kind === 'scale' && size?.pool === intent.size?.pool);
 
 /** Whether any server in a reboot request has yet to reboot. `skep abort` cancels the request. */
-function isRebootAwaited({ at, until, machines = [] }: Intent, { restarts = [], intents }: ClusterRecord, now: number) {
+function isRebootPending({ at, until, machines = [] }: Intent, { restarts = [], intents }: ClusterRecord, now: number) {
   const isDone = (id: MachineId): boolean => restarts.some((r) => r.machine === id && r.state === 'over' && r.at >= at);
   const isCalledOff = intents.some((intent) => intent.kind === 'abort' && intent.at > at);
   return !isCalledOff && (until === null || now < until) && !machines.every(isDone);
 }
 
 /** The planner fails an expired request, but does not run while the cluster is paused, hence this second time limit. */
-const isDataAwaited = (intent: Intent, record: ClusterRecord, now: number): boolean =>
+const isDataRequestPending = (intent: Intent, record: ClusterRecord, now: number): boolean =>
   now - intent.at < 2 * DAY_MS && pendingRequests(record).some((request) => request.intent === intent);
 
 const DAY_MS = 86_400_000;
@@ -61,7 +61,7 @@ interface After {
  * Drops intents that no longer apply. A deletion confirmation is dropped once a later listing finds the spec. Pauses
  * expire, and only the latest retry is retained.
  */
-export function withoutSpent(
+export function pruneIntents(
   record: ClusterRecord,
   facts: PlanFacts,
   { now, shared }: { readonly now: number; readonly shared: SharedInfrastructure | null },
@@ -69,7 +69,7 @@ export function withoutSpent(
 ): ClusterRecord['intents'] {
   const pauses = activePauses(record, now);
   const lastRetry = record.intents.filter((i) => i.kind === 'retry').at(-1);
-  const awaited = shared && awaitedIn(shared);
+  const awaited = shared && confirmableDigestsOf(shared);
   const kept = record.intents.filter((intent) => {
     if (intent.kind === 'confirm') return intent.at >= facts.listedAt;
     if (intent.takeovers) return now < (intent.until ?? 0);
@@ -79,11 +79,11 @@ export function withoutSpent(
     // These are retained until the plan that they trigger completes them.
     if (intent.kind === 'recover') return recoveriesIn(record).includes(intent);
     if (intent.kind === 'backup') return intent === latestIntent(record, intent.kind);
-    if (intent.kind === 'abort' || intent.kind === 'rollout') return !isSpentIntent(intent, record, after);
+    if (intent.kind === 'abort' || intent.kind === 'rollout') return !isRolloutIntentDone(intent, record, after);
     if (intent.kind === 'scale') return isScaling(intent, record, now);
-    if (intent.kind === 'save' || intent.kind === 'restore') return isDataAwaited(intent, record, now);
+    if (intent.kind === 'save' || intent.kind === 'restore') return isDataRequestPending(intent, record, now);
     if (intent.kind === 'move') return now - intent.at < DAY_MS && intent.at > (record.backups?.move?.asked ?? 0);
-    if (intent.kind === 'reboot') return isRebootAwaited(intent, record, now);
+    if (intent.kind === 'reboot') return isRebootPending(intent, record, now);
     return pauses.includes(intent);
   });
   if (kept.length === record.intents.length) return record.intents;
@@ -95,7 +95,7 @@ export function withoutSpent(
 /**
  * Digests of the held changes that an operator can still confirm. Null if unknown, e.g. while a change is in progress.
  */
-const awaitedIn = ({ underWay, held = [] }: SharedInfrastructure): ReadonlySet<string> | null =>
+const confirmableDigestsOf = ({ underWay, held = [] }: SharedInfrastructure): ReadonlySet<string> | null =>
   underWay ? null : new Set(held.map(({ digest }) => digest));
 
 export const ACCEPTED = 'its document was accepted';
@@ -130,14 +130,14 @@ export function firstRecord(desired: Desired, facts: PlanFacts): ClusterRecord {
   };
 }
 
-export interface Learnt {
+export interface RecordUpdates {
   readonly ready: boolean;
   /** True if labels, availability and options all match the spec. */
   readonly applied?: boolean;
   /** The subjects that this batch corrects. */
   readonly corrected?: readonly string[];
   /** Unchanged if omitted. */
-  readonly health?: readonly HealthNote[];
+  readonly health?: readonly HealthMarker[];
   /** Unchanged if omitted. */
   readonly rollout?: Rollout | null;
   /** Unchanged if omitted. */
@@ -149,7 +149,7 @@ export interface Learnt {
   /** Unchanged if omitted. */
   readonly volumes?: ClusterRecord['volumes'];
   /** Null if the spec has no backups. Unchanged if omitted. */
-  readonly backups?: BackupsNote | null;
+  readonly backups?: BackupsRecord | null;
   /** Unchanged if omitted. */
   readonly jobs?: ClusterRecord['jobs'] | undefined;
   /** Duration samples that complete with this batch. */
@@ -157,7 +157,7 @@ export interface Learnt {
   /** Unchanged if omitted. */
   readonly restarts?: readonly Restart[];
   /** Unchanged if omitted. */
-  readonly renewals?: readonly Renewal[];
+  readonly renewals?: readonly ServiceRestart[];
   /** Unchanged if omitted. */
   readonly sizes?: PoolSizes | undefined;
 }
@@ -166,7 +166,7 @@ export interface Learnt {
  * Returns the record with the accepted spec and the updates applied, and finished intents removed. Null if nothing
  * changed.
  */
-export function nextRecord(at: Situation, learnt: Learnt): ClusterRecord | null {
+export function nextRecord(at: Situation, learnt: RecordUpdates): ClusterRecord | null {
   const { record, desired, swarm, now, facts } = at;
   const { machines, shared } = at.infrastructure;
   const swarmId = swarm?.id ?? null;
@@ -216,7 +216,7 @@ export function nextRecord(at: Situation, learnt: Learnt): ClusterRecord | null 
       ...hashInputsOf(desired),
     },
     intents: at.isDocumented
-      ? withoutSpent(
+      ? pruneIntents(
           record,
           facts,
           { now, shared },
@@ -271,8 +271,8 @@ export function stamp(record: ClusterRecord, facts: Writer): ClusterRecord {
 }
 
 /** The user-facing reason for a record write. The first record and every spec change count as accepting a spec. */
-export function whyWritten(record: ClusterRecord, next: ClusterRecord): string {
-  return record.specHash === next.specHash ? LEARNT : ACCEPTED;
+export function recordWriteReason(record: ClusterRecord, next: ClusterRecord): string {
+  return record.specHash === next.specHash ? OBSERVATION_ONLY_REASON : ACCEPTED;
 }
 
 export function recordStep(next: ClusterRecord, why: string): Step {

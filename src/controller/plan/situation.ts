@@ -1,4 +1,4 @@
-import { CURES } from '../../model/commands.ts';
+import { REMEDIATION_COMMANDS } from '../../model/commands.ts';
 import type { ObservedData } from '../../model/data/data-work.ts';
 import { withDisplacements } from '../../model/data/volume-locations.ts';
 import type { Desired } from '../../model/desired.ts';
@@ -6,7 +6,7 @@ import type { Hold } from '../../model/hold.ts';
 import type { InfrastructureView, Observed } from '../../model/observed.ts';
 import type { Wait } from '../../model/plan.ts';
 import type { Problem } from '../../model/problem.ts';
-import type { ClusterRecord, Keeper } from '../../model/record.ts';
+import type { ClusterRecord, ManagingController } from '../../model/record.ts';
 import type { ObservedStack } from '../../model/stack.ts';
 import type { Step } from '../../model/step.ts';
 import type { Member, SwarmView } from '../../model/swarm/swarm-view.ts';
@@ -19,7 +19,7 @@ export interface PlanFacts {
   /** The lease term under which this reconciliation runs. */
   readonly term: number;
   /** This controller. Undefined when a CLI command runs the planner. */
-  readonly keeper?: Keeper;
+  readonly keeper?: ManagingController;
   /** True if this controller may take over from one that uses a different lease location. */
   readonly takesOver?: boolean;
   /** Minor version of this skep, e.g. `0.1`. */
@@ -37,11 +37,11 @@ export interface PlanFacts {
   /** True for a forecast, which starts no jobs. */
   readonly isForecast?: true;
   /** The grace period of an unconfirmed deletion. Undefined if there is none, as in a forecast. */
-  readonly announced?: Announced;
+  readonly announced?: DeletionAnnouncement;
 }
 
 /** A pending deletion must be announced in the status for the whole grace period. */
-interface Announced {
+interface DeletionAnnouncement {
   readonly graceMs: number;
   /** The deletion time announced in the status, in ms since the epoch, or null. */
   readonly deletesAt: number | null;
@@ -53,7 +53,7 @@ export interface Situation {
   readonly desired: Desired;
   readonly record: ClusterRecord;
   readonly infrastructure: InfrastructureView;
-  /** The swarm view, corrected by `believed`. Null if there is no swarm or it is unreachable. */
+  /** The swarm view, corrected by `correctSwarmView`. Null if there is no swarm or it is unreachable. */
   readonly swarm: SwarmView | null;
   /** Why the swarm is unreachable. Null if it responded. */
   readonly silence: Problem | null;
@@ -95,7 +95,7 @@ export function situationOf(
     desired,
     record,
     infrastructure,
-    swarm: listed && withDisplacements(believed(listed, nodes, left), record.volumes),
+    swarm: listed && withDisplacements(correctSwarmView(listed, nodes, left), record.volumes),
     silence: look.ok ? null : look.problem,
     nodes,
     left,
@@ -104,12 +104,12 @@ export function situationOf(
     data,
     facts,
     isDocumented,
-    mayShrink: isDocumented && isCarried(desired, infrastructure),
+    mayShrink: isDocumented && isInfrastructureSettled(desired, infrastructure),
   };
 }
 
 /** True once the provider has finished changing machines, so that skep can evaluate and remove them. */
-export const isCarried = ({ namedBy }: Desired, { shared }: InfrastructureView): boolean =>
+export const isInfrastructureSettled = ({ namedBy }: Desired, { shared }: InfrastructureView): boolean =>
   namedBy !== 'provider' || shared.state === 'ready';
 
 /**
@@ -117,7 +117,7 @@ export const isCarried = ({ namedBy }: Desired, { shared }: InfrastructureView):
  * unreachable, so that no manager change relies on it. A worker whose machine is gone counts as down even while a new
  * leader still lists it as unknown, so that nothing waits for it.
  */
-function believed(swarm: SwarmView, nodes: readonly Node[], left: readonly Member[]): SwarmView {
+function correctSwarmView(swarm: SwarmView, nodes: readonly Node[], left: readonly Member[]): SwarmView {
   const gone = new Set(left);
   const absent = new Set([...left, ...nodes.flatMap((n) => (n.machine.state === 'stopped' ? (n.member ?? []) : []))]);
   if (absent.size === 0) return swarm;
@@ -129,7 +129,7 @@ function believed(swarm: SwarmView, nodes: readonly Node[], left: readonly Membe
 }
 
 /** Sorts machines, members and services by ID, so that plans do not depend on listing order. */
-export function inOrder(observed: Observed): Observed {
+export function sortObserved(observed: Observed): Observed {
   const { infrastructure, swarm } = observed;
   return {
     ...observed,
@@ -194,7 +194,7 @@ export const labelHold = (what: string, hostname: string, why: string): Hold => 
   reason: 'Paused',
   what,
   why: `the node carries skep.hold=${why}`,
-  release: CURES.takeHoldOff(hostname),
+  release: REMEDIATION_COMMANDS.takeHoldOff(hostname),
 });
 
 /** Polling interval for fast-changing state. Hints provide low latency, and polling provides reliability. */

@@ -1,4 +1,4 @@
-import { unless } from '../../docker/containers.ts';
+import { ignoreStatus } from '../../docker/containers.ts';
 import { type Engine, EngineError, segment } from '../../docker/engine.ts';
 import { STACK_LABEL } from '../../model/stack.ts';
 
@@ -34,7 +34,7 @@ export async function removeUnused(
   declared: ReadonlySet<string>,
   signal: AbortSignal,
 ): Promise<readonly string[]> {
-  const listed = await Promise.all(KINDS.map((kind) => listOf<Named>(engine, kind, stack, signal)));
+  const listed = await Promise.all(KINDS.map((kind) => listStackResources<Named>(engine, kind, stack, signal)));
   // List services last, because a service created in the meantime may reference any of these.
   const services = await allServices(engine, signal);
   const inUse = JSON.stringify(services.map(({ Spec, PreviousSpec }) => [Spec, PreviousSpec]));
@@ -57,7 +57,7 @@ export async function removeUnused(
 export async function usedByOthers(engine: Engine, stack: string, signal: AbortSignal): Promise<string | null> {
   const [services, ...listed] = await Promise.all([
     allServices(engine, signal),
-    ...KINDS.map((kind) => listOf<Named>(engine, kind, stack, signal)),
+    ...KINDS.map((kind) => listStackResources<Named>(engine, kind, stack, signal)),
   ]);
   const reasons = listed.flatMap((all, i) =>
     (all as readonly Named[]).flatMap((one) => {
@@ -74,7 +74,7 @@ export async function usedByOthers(engine: Engine, stack: string, signal: AbortS
 const nameOf = ({ Name, Spec }: Named): string => Name ?? Spec?.Name ?? '';
 
 /** Lists a stack's resources of one kind. */
-export async function listOf<T>(
+export async function listStackResources<T>(
   engine: Engine,
   kind: 'configs' | 'secrets' | 'networks' | 'services',
   stack: string,
@@ -88,4 +88,4 @@ export const allServices = <T = Service>(engine: Engine, signal: AbortSignal): P
   engine.call({ method: 'GET', path: '/services' }, signal);
 
 const remove = (engine: Engine, path: string, signal: AbortSignal): Promise<void> =>
-  engine.call<void>({ method: 'DELETE', path }, signal).catch(unless(404));
+  engine.call<void>({ method: 'DELETE', path }, signal).catch(ignoreStatus(404));

@@ -40,7 +40,7 @@ interface Variable {
 type Values = Readonly<Record<string, string>>;
 
 /** Service options that `docker stack` rejects, with the alternative for each. */
-const REFUSED: Values = {
+const UNSUPPORTED_OPTIONS: Values = {
   extends: 'write its options into the service, or name several files under compose',
   volume_driver: 'name the driver under the top-level volumes',
   volumes_from: 'share a volume of the top-level volumes',
@@ -75,7 +75,7 @@ export function readCompose(text: string, path: string): ComposeText {
   for (const { key: name, value: service } of isMap(services) ? services.items : [])
     for (const { key } of isMap(service) ? service.items : []) {
       const option = isScalar(key) ? String(key.value) : '';
-      const cure = Object.hasOwn(REFUSED, option) ? REFUSED[option] : undefined;
+      const cure = Object.hasOwn(UNSUPPORTED_OPTIONS, option) ? UNSUPPORTED_OPTIONS[option] : undefined;
       if (cure)
         mistakes.push(`${path}:${lineOf(key as Node)}: service ${name} has ${option}, which a swarm refuses: ${cure}`);
     }
@@ -98,7 +98,7 @@ export function readCompose(text: string, path: string): ComposeText {
 
   function written(): Readonly<Record<string, WrittenService>> {
     if (!isMap(services)) return {};
-    const all = services.toJS(document, { maxAliasCount: MOST_ALIASES }) as Readonly<
+    const all = services.toJS(document, { maxAliasCount: MAX_YAML_ALIASES }) as Readonly<
       Record<string, WrittenService | null>
     >;
     return Object.fromEntries(Object.entries(all).flatMap(([key, service]) => (service ? [[key, service]] : [])));
@@ -129,18 +129,18 @@ export function readCompose(text: string, path: string): ComposeText {
 }
 
 /** The limit can be high, because Docker has already parsed the file. */
-const MOST_ALIASES = 10_000;
+const MAX_YAML_ALIASES = 10_000;
 
-type Documented = ReturnType<typeof parseDocument>;
+type YamlDocument = ReturnType<typeof parseDocument>;
 
-const resolved = (node: unknown, document: Documented): Node | null =>
+const resolved = (node: unknown, document: YamlDocument): Node | null =>
   isAlias(node) ? (node.resolve(document) ?? null) : isNode(node) ? node : null;
 
 /** Finds an entry in a map, including maps merged into it with `<<`. */
 function pairIn(
   map: Node | null,
   key: string,
-  document: Documented,
+  document: YamlDocument,
 ): { readonly key: Node; readonly value: unknown } | null {
   if (!isMap(map)) return null;
   for (const { key: name, value } of map.items)
@@ -176,7 +176,7 @@ export function placeIn(
 const REFERENCE = /\$(?:\$|([_a-z][_a-z0-9]*(?::?[-?][^}]*)?)|\{([^}]*)\})/gi;
 
 /** Reports required variables that have no value. `env` is the env file as named in the cluster spec. */
-export const missingIn = (
+export const missingVariableErrors = (
   { variables }: ComposeText,
   path: string,
   values: Values,
@@ -186,14 +186,14 @@ export const missingIn = (
     const value = values[name];
     if (demand === null || (value !== undefined && (demand.mayBeEmpty || value !== ''))) return [];
     const words = demand.why === '' ? '' : ` (${demand.why})`;
-    return `${path}:${line}: ${name} needs a value${words}: ${whereTo(env)}`;
+    return `${path}:${line}: ${name} needs a value${words}: ${missingVariableAdvice(env)}`;
   });
 
-const whereTo = (env: string | null): string =>
+const missingVariableAdvice = (env: string | null): string =>
   env === null ? 'name a file that has it under env of the stack' : `write it into ${env}`;
 
 /** Lists the unset variables with their locations. */
-export const emptyIn = ({ variables }: ComposeText, path: string, values: Values): readonly string[] =>
+export const unsetVariables = ({ variables }: ComposeText, path: string, values: Values): readonly string[] =>
   variables.flatMap(({ name, line, demand, hasDefault }) =>
     demand !== null || hasDefault || values[name] !== undefined ? [] : `${name} (${path}:${line})`,
   );

@@ -68,7 +68,7 @@ export function* envAssignments(bytes: Buffer, file: string): Generator<EnvAssig
   }
   const here = (): Position => ({ line, column: at - lineStart + 1 });
   let quoted = { name: '', line: 0 };
-  for (take(NOTHING); at < text.length; take(NOTHING)) {
+  for (take(BLANKS_AND_COMMENTS); at < text.length; take(BLANKS_AND_COMMENTS)) {
     const nameAt = here();
     take(EXPORT);
     const name = take(NAME)?.[1];
@@ -105,13 +105,13 @@ export function composeValue(
     mistake: (why) => new EnvFileError(file, valueAt, why),
     remark: (why) => remark(`${file}:${valueAt.line}: ${why}`),
   };
-  return filled(quote ? unescaped(written) : (written.split(' #')[0] ?? '').trimEnd(), context);
+  return interpolateValue(quote ? unescaped(written) : (written.split(' #')[0] ?? '').trimEnd(), context);
 }
 
 const lineAt = (text: string, at: number): number => text.slice(0, at).split('\n').length;
 
 /** Empty lines and comments. */
-const NOTHING = /(?:\s|#[^\n]*)*/y;
+const BLANKS_AND_COMMENTS = /(?:\s|#[^\n]*)*/y;
 const EXPORT = /export\s+/y;
 const NAME = /([\p{L}\p{N}_.[\]-]+)[^\S\n]*[=:][^\S\n]*/uy;
 const QUOTE = /["']/y;
@@ -147,7 +147,7 @@ interface Context {
 }
 
 /** Substitutes `$NAME` and `${NAME}`. */
-function filled(value: string, context: Context): string {
+function interpolateValue(value: string, context: Context): string {
   const { name, values, mistake, remark } = context;
   let done = '';
   let rest = value;
@@ -157,7 +157,7 @@ function filled(value: string, context: Context): string {
     if (what === '{') {
       const end = endOfBraces(rest, at + 1);
       if (end === null) throw mistake(noVariable(name));
-      done += inBraces(rest.slice(at + 2, end), context);
+      done += expandBracedReference(rest.slice(at + 2, end), context);
       rest = rest.slice(end + 1);
       continue;
     }
@@ -192,15 +192,15 @@ function endOfBraces(text: string, from: number): number | null {
  * Evaluates `NAME`, optionally with a modifier for when it is set (`+`) or unset (`-`, `?`). With a colon, an empty
  * value counts as unset.
  */
-function inBraces(inner: string, context: Context): string {
+function expandBracedReference(inner: string, context: Context): string {
   const { name, values, mistake, remark } = context;
   const [, key, colon, sign, word = ''] = /^([_a-z][_a-z0-9]*)(?:(:?)([-+?])(.*))?$/is.exec(inner) ?? [];
   if (key === undefined) throw mistake(noVariable(name));
   const known = values[key];
   const isThere = known !== undefined && (!colon || known !== '');
-  if (sign === '+') return isThere ? filled(word, context) : (known ?? '');
+  if (sign === '+') return isThere ? interpolateValue(word, context) : (known ?? '');
   if (isThere) return known;
-  if (sign === '-') return filled(word, context);
+  if (sign === '-') return interpolateValue(word, context);
   if (sign === '?') throw mistake(`the value of ${name} needs ${key}, which has none further up in this file`);
   remark(`the value of ${name} names a variable that is not further up in this file, and gets nothing in its place`);
   return '';

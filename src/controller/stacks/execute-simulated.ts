@@ -2,15 +2,15 @@ import { describeProblem } from '../../model/problem.ts';
 import type { StackStep } from '../../model/step.ts';
 import type { ClusterRef } from '../../providers/provider.ts';
 import type { Stacks } from '../../providers/stacks.ts';
-import type { CarryOutOptions } from './execute.ts';
+import type { StackStepExecutorOptions } from './execute.ts';
 import { stackServices } from './stack-services.ts';
 
 /** Executes a stack step in a simulated swarm. Returns the error message, or null on success. */
-export async function carryOutSimulated(
+export async function executeSimulatedStackStep(
   ref: ClusterRef,
   stacks: Stacks,
   step: StackStep,
-  render: CarryOutOptions['render'],
+  render: StackStepExecutorOptions['render'],
   signal: AbortSignal,
 ): Promise<string | null> {
   const { cluster } = ref;

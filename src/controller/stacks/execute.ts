@@ -12,42 +12,42 @@ import type { DesiredService, WorkResult } from '../../model/stack.ts';
 import type { StackStep } from '../../model/step.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
 import type { ClusterRef, Provider } from '../../providers/provider.ts';
-import { allServices, listOf, removeServices, removeUnused, usedByOthers } from './clean.ts';
+import { allServices, listStackResources, removeServices, removeUnused, usedByOthers } from './clean.ts';
 import { detachFlag } from './detach-flag.ts';
-import { complaintOf } from './docker-words.ts';
-import { remarksIn } from './notices.ts';
+import { describeDockerError } from './docker-errors.ts';
+import { describeImmutableChanges, type ExistingConfigOrSecret, type ExistingNetwork } from './immutable-changes.ts';
+import { dockerWarningsIn } from './notices.ts';
 import { pinBeforeUpdate, unpinServices } from './pin-services.ts';
-import { type LivingService, runningDigests, withoutDigest } from './registry/images.ts';
+import { missingDigestWarnings, type RunningService, runningDigests } from './registry/images.ts';
 import { createLogins } from './registry/registry-logins.ts';
 import type { Rendered } from './render.ts';
 import { restoreStackLabels } from './restore-stack-labels.ts';
-import { isSealed, type Unseal } from './sealed-files.ts';
 import { takenPort } from './shared-ports.ts';
+import { type DecryptFile, isSopsEncrypted } from './sops.ts';
 import { fileToDeploy, namesIn, type StackFile, withFiles } from './stack-file.ts';
-import { type LivingFile, type LivingNetwork, unchangeable } from './unchangeable.ts';
 
-export type CarryOut = (
+export type StackStepExecutor = (
   ref: ClusterRef,
   provider: Pick<Provider, 'dial'>,
   step: StackStep,
   signal: AbortSignal,
 ) => Promise<WorkResult>;
 
-export interface CarryOutOptions {
+export interface StackStepExecutorOptions {
   readonly run: RunProgram;
   readonly env: Readonly<Record<string, string | undefined>>;
-  readonly unseal: Unseal;
+  readonly unseal: DecryptFile;
   /** Renders a stack. Returns null if the cluster spec no longer declares it. */
   readonly render: (ref: ClusterRef, stack: string, signal: AbortSignal) => Promise<Result<Rendered, string> | null>;
 }
 
 /** Updating a service takes 0.1 s, and an unresponsive registry adds a few seconds per image. */
-const LIMIT_MS = 10 * 60_000;
+const DOCKER_CLI_TIMEOUT_MS = 10 * 60_000;
 
 /** Timeout for one request to a manager. On AWS, reaching the manager alone takes a few seconds. */
-const ENGINE_LIMIT_MS = 60_000;
+const ENGINE_TIMEOUT_MS = 60_000;
 /** Number of concurrent requests: one per resource kind. */
-const AT_ONCE = 4;
+const ENGINE_CONNECTIONS = 4;
 
 interface Client {
   /** A manager's engine. */
@@ -65,7 +65,7 @@ interface Client {
 }
 
 /** Executes a stack step with the Docker CLI. */
-export function createCarryOut({ run, env, unseal, render }: CarryOutOptions): CarryOut {
+export function createStackStepExecutor({ run, env, unseal, render }: StackStepExecutorOptions): StackStepExecutor {
   const findLogins = createLogins(run, env);
 
   async function deploy(
@@ -88,15 +88,15 @@ export function createCarryOut({ run, env, unseal, render }: CarryOutOptions): C
       rendered.value.desired.services.filter(({ name }) => step.missing?.includes(name)),
       signal,
     );
-    const there = <T>(kind: Parameters<typeof listOf>[1], known: object = {}): Promise<readonly T[]> =>
-      Object.keys(known).length === 0 ? Promise.resolve([]) : listOf<T>(engine, kind, stack, signal);
+    const there = <T>(kind: Parameters<typeof listStackResources>[1], known: object = {}): Promise<readonly T[]> =>
+      Object.keys(known).length === 0 ? Promise.resolve([]) : listStackResources<T>(engine, kind, stack, signal);
     const [networks, configs, secrets, services] = await Promise.all([
-      there<LivingNetwork>('networks', file.networks),
-      there<LivingFile>('configs', file.configs),
-      there<LivingFile>('secrets', file.secrets),
-      there<LivingService>('services', kept),
+      there<ExistingNetwork>('networks', file.networks),
+      there<ExistingConfigOrSecret>('configs', file.configs),
+      there<ExistingConfigOrSecret>('secrets', file.secrets),
+      there<RunningService>('services', kept),
     ]);
-    const obstacle = unchangeable(stack, file, { networks, configs, secrets });
+    const obstacle = describeImmutableChanges(stack, file, { networks, configs, secrets });
     if (obstacle !== null) return failed(obstacle);
     const { services: desired } = rendered.value.desired;
     const ports = desired.flatMap((one) => one.ports);
@@ -122,7 +122,7 @@ export function createCarryOut({ run, env, unseal, render }: CarryOutOptions): C
     const text = fileToDeploy(stack, file, kept, names, images, rendered.value.written);
     const { problem, stderr } = await docker(args, text, rendered.value.values);
     if (problem !== null) {
-      const left = await leftOut(
+      const left = await describeUndeployed(
         engine,
         stack,
         desired.filter(({ name }) => names.includes(name)),
@@ -130,8 +130,8 @@ export function createCarryOut({ run, env, unseal, render }: CarryOutOptions): C
       );
       return failed(`${problem}${left}`);
     }
-    const after = await listOf<LivingService>(engine, 'services', stack, signal);
-    return { problem, notices: [...withoutDigest(after), ...remarksIn(stderr, file)] };
+    const after = await listStackResources<RunningService>(engine, 'services', stack, signal);
+    return { problem, notices: [...missingDigestWarnings(after), ...dockerWarningsIn(stderr, file)] };
   }
 
   /** The Docker CLI reads configs and secrets from files. Creates decrypted copies that only skep can read. */
@@ -140,14 +140,14 @@ export function createCarryOut({ run, env, unseal, render }: CarryOutOptions): C
     return withFiles(file, async (path) => {
       const copy = join(folder, String(count++));
       const bytes = await readFile(path);
-      await writeFile(copy, isSealed(bytes) ? await unseal(path, signal) : bytes, { mode: 0o600 });
+      await writeFile(copy, isSopsEncrypted(bytes) ? await unseal(path, signal) : bytes, { mode: 0o600 });
       return copy;
     });
   }
 
   async function renewLogins(services: readonly string[], { engine, docker, logIn }: Client, signal: AbortSignal) {
     for (const name of services) {
-      const service = await engine.call<LivingService>({ method: 'GET', path: `/services/${segment(name)}` }, signal);
+      const service = await engine.call<RunningService>({ method: 'GET', path: `/services/${segment(name)}` }, signal);
       await logIn([service.Spec.TaskTemplate.ContainerSpec?.Image ?? []].flat());
       const { problem } = await docker(['service', 'update', '--detach=true', '--with-registry-auth', name]);
       if (problem !== null) return failed(problem);
@@ -163,12 +163,12 @@ export function createCarryOut({ run, env, unseal, render }: CarryOutOptions): C
   }
 
   return async (ref, provider, step, signal) => {
-    const folder = await mkdtemp(join(await memory(), 'skep-'));
+    const folder = await mkdtemp(join(await inMemoryTempRoot(), 'skep-'));
     const socket = await openManagerSocket((inner) => provider.dial(ref.cluster, inner), signal);
     const engine = createEngine({
       clock: systemClock,
-      keep: AT_ONCE,
-      limitMs: ENGINE_LIMIT_MS,
+      keep: ENGINE_CONNECTIONS,
+      limitMs: ENGINE_TIMEOUT_MS,
       async connect(inner) {
         const dialled = await provider.dial(ref.cluster, inner);
         if (dialled.ok) return dialled.value;
@@ -180,8 +180,9 @@ export function createCarryOut({ run, env, unseal, render }: CarryOutOptions): C
       folder,
       async docker(args, input = '', values = {}) {
         const all = [...clientArgs(socket.path, folder), ...args];
-        const ran = await run('docker', all, { env: {}, input, limitMs: LIMIT_MS }, signal);
-        const problem = ran.code === 0 ? null : complaintOf(ran, values) || 'the docker client did not end in time';
+        const ran = await run('docker', all, { env: {}, input, limitMs: DOCKER_CLI_TIMEOUT_MS }, signal);
+        const problem =
+          ran.code === 0 ? null : describeDockerError(ran, values) || 'the docker client did not end in time';
         return { problem, stderr: ran.stderr ?? '' };
       },
       async logIn(images) {
@@ -193,7 +194,7 @@ export function createCarryOut({ run, env, unseal, render }: CarryOutOptions): C
       switch (step.kind) {
         case 'deploy':
           await removeServices(engine, step.first, signal);
-          return await beginAnew(await deploy(ref, step, client, signal), step.anew, client);
+          return await forceUpdateServices(await deploy(ref, step, client, signal), step.anew, client);
         case 'clean-deployment':
           await removeServices(engine, step.services, signal);
           return await clean(ref, step.stack, engine, signal);
@@ -220,7 +221,7 @@ const failed = (problem: string): WorkResult => ({ problem });
  * Force-updates these services, because redeploying an unchanged service starts no tasks. They retain the registry
  * credentials from the deployment.
  */
-async function beginAnew(
+async function forceUpdateServices(
   deployed: WorkResult,
   services: readonly string[] = [],
   { docker }: Client,
@@ -236,13 +237,13 @@ async function beginAnew(
  * Docker stops at the first service that it rejects. Lists the services that were not deployed, if there is more than
  * one.
  */
-async function leftOut(
+async function describeUndeployed(
   engine: Engine,
   stack: string,
   desired: readonly DesiredService[],
   signal: AbortSignal,
 ): Promise<string> {
-  const there = await listOf<LivingService>(engine, 'services', stack, signal).catch(() => null);
+  const there = await listStackResources<RunningService>(engine, 'services', stack, signal).catch(() => null);
   const left = desired.filter(
     ({ name, hash }) => !there?.some(({ Spec }) => Spec.Name === name && Spec.Labels?.[LABEL.deployed] === hash),
   );
@@ -255,7 +256,7 @@ async function remove(stack: string, { engine, docker }: Client, signal: AbortSi
 }
 
 /** An in-memory directory if available, so that decrypted secrets never reach a disk. */
-const memory = (): Promise<string> =>
+const inMemoryTempRoot = (): Promise<string> =>
   access('/dev/shm').then(
     () => '/dev/shm',
     () => tmpdir(),

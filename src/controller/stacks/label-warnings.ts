@@ -1,4 +1,4 @@
-import { withoutValues } from '../../docker/without-values.ts';
+import { redactVariableValues } from '../../docker/redact-values.ts';
 import { cronWarnings } from '../../model/cluster-spec/cron-syntax.ts';
 import { nearest } from '../../model/cluster-spec/suggest.ts';
 import { CRONJOB, isScheduled, scheduleFault, scheduleOf } from '../../model/jobs/schedule.ts';
@@ -30,7 +30,7 @@ export function labelWarnings(
   sources: readonly { readonly shown: string; readonly text: string }[],
   values: Readonly<Record<string, string>> = {},
 ): readonly string[] {
-  const redact: Redact = (text) => withoutValues(text, values);
+  const redact: Redact = (text) => redactVariableValues(text, values);
   const found = sectionsOf(file).flatMap((section) => {
     const service = section.place === 'service' ? file.services[section.path[1] ?? ''] : undefined;
     return Object.entries(section.labels).flatMap(([name, value]) => {

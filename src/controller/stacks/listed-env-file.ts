@@ -7,24 +7,24 @@ import { isUtf8 } from 'node:buffer';
  */
 
 /** The line limit of Go's scanner (bufio.MaxScanTokenSize). */
-const LONGEST_LINE = 65_536;
+const MAX_LINE_BYTES = 65_536;
 
 /** Describes what the CLI rejects in the file, without any value. `file` is the name to show. */
-export function mistakeIn(bytes: Buffer, file: string): string {
+export function describeEnvFileError(bytes: Buffer, file: string): string {
   let line = 0;
   for (let from = 0; from < bytes.length; line += 1) {
     const end = bytes.indexOf('\n', from);
     const till = end === -1 ? bytes.length : end;
-    const why = mistakeOf(bytes.subarray(from, till));
+    const why = envLineError(bytes.subarray(from, till));
     if (why !== null) return `${file}:${line + 1}${why}`;
     from = till + 1;
   }
   return `docker cannot read ${file}`;
 }
 
-function mistakeOf(line: Buffer): string | null {
+function envLineError(line: Buffer): string | null {
   if (!isUtf8(line)) return ' is no UTF-8 text';
-  if (line.length >= LONGEST_LINE) return ' is longer than 64 kB';
+  if (line.length >= MAX_LINE_BYTES) return ' is longer than 64 kB';
   const text = line.toString().trimStart();
   const [name = ''] = text.split('=');
   if (text === '' || text.startsWith('#') || (name !== '' && !/\s/.test(name))) return null;

@@ -25,7 +25,7 @@ const IGNORED = new Set([
 ]);
 
 /** One warning that lists all ignored options. */
-export function ignoredIn({ services }: StackFile): readonly string[] {
+export function ignoredOptionWarnings({ services }: StackFile): readonly string[] {
   const users = new Map<string, string[]>();
   for (const [name, service] of Object.entries(services))
     for (const option of Object.keys(service).filter((key) => IGNORED.has(key)))
@@ -38,12 +38,12 @@ export function ignoredIn({ services }: StackFile): readonly string[] {
 /** Filtered out, because missing digests are reported from the deployed services. */
 const NO_DIGEST =
   /image \S+ could not be accessed on a registry to record\s+its digest\.[\s\S]*?versions of the image\./g;
-/** Filtered out, because `ignoredIn` reports these with their services. */
+/** Filtered out, because `ignoredOptionWarnings` reports these with their services. */
 const UNSUPPORTED = /^Ignoring (unsupported|deprecated) options:.*$/gm;
 const ADDRESS = /^ignoring IP-address \((.+):(\d+):\d+\/\w+\)/;
 
 /** Extracts the warnings from the stderr of a successful Docker command. */
-export function remarksIn(stderr: string, { services }: StackFile): readonly string[] {
+export function dockerWarningsIn(stderr: string, { services }: StackFile): readonly string[] {
   const lines = stderr
     .replace(NO_DIGEST, '')
     .replace(UNSUPPORTED, (line) =>

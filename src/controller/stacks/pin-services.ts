@@ -1,7 +1,7 @@
 import { type Engine, segment } from '../../docker/engine.ts';
 import { pinOf, withPin } from '../../model/policy/pin.ts';
 import type { StackStep } from '../../model/step.ts';
-import { listOf } from './clean.ts';
+import { listStackResources } from './clean.ts';
 
 interface Service {
   readonly ID: string;
@@ -20,7 +20,7 @@ export async function pinBeforeUpdate(
   signal: AbortSignal,
 ): Promise<void> {
   if (pinFirst.length === 0) return;
-  for (const service of await listOf<Service>(engine, 'services', stack, signal)) {
+  for (const service of await listStackResources<Service>(engine, 'services', stack, signal)) {
     const { Name } = service.Spec;
     if (pinFirst.includes(Name)) await setPin(engine, service, pinOf(kept[Name]?.labels ?? {}), signal);
   }
@@ -32,7 +32,7 @@ export async function unpinServices(
   { stack, versions }: Extract<StackStep, { readonly kind: 'unpin-services' }>,
   signal: AbortSignal,
 ): Promise<void> {
-  for (const service of await listOf<Service>(engine, 'services', stack, signal))
+  for (const service of await listStackResources<Service>(engine, 'services', stack, signal))
     if (versions[service.Spec.Name] === service.Version.Index) await setPin(engine, service, [], signal);
 }
 

@@ -5,17 +5,17 @@ import { promisify } from 'node:util';
 import { fail, ok, type Result } from '../../base/result.ts';
 import { isNoClient, NO_CLIENT, type RunProgram } from '../../base/run-program.ts';
 import { decodeText, isText } from '../../base/text-file.ts';
-import { withoutValues } from '../../docker/without-values.ts';
+import { redactVariableValues } from '../../docker/redact-values.ts';
 import type { StackDeclaration } from '../../model/cluster-spec/stacks-schema.ts';
 import { canonicalJson } from '../../model/hash.ts';
-import { type DeclaredSpec, type DeclaredStack, NO_VALUES } from '../../model/stack.ts';
+import { type DeclaredSpec, type DeclaredStack, MISSING_ENV_PREFIX } from '../../model/stack.ts';
 import { declaredSpecsOf } from './declared-spec.ts';
 import { readEnvFile } from './env-file.ts';
 import { labelWarnings } from './label-warnings.ts';
-import { ignoredIn, remarksIn } from './notices.ts';
+import { dockerWarningsIn, ignoredOptionWarnings } from './notices.ts';
 import { describeRefusals, refusalsOf } from './refusals/refusals.ts';
-import { isSealed, type Unseal } from './sealed-files.ts';
-import { PASSING, stackConfig } from './stack-config.ts';
+import { type DecryptFile, isSopsEncrypted } from './sops.ts';
+import { stackConfig, TRANSIENT_ERRORS } from './stack-config.ts';
 import { desiredFrom, filesIn, type StackFile, type Written, withDigests } from './stack-file.ts';
 import { updateGapsIn } from './update-gaps.ts';
 
@@ -61,7 +61,7 @@ interface CachedStack {
  * @param specs the specs directory. Stacks may only use files under it, so that a spec cannot read other files on this
  *   host.
  */
-export function createRenderer(specs: string, run: RunProgram, unseal: Unseal): Renderer {
+export function createRenderer(specs: string, run: RunProgram, unseal: DecryptFile): Renderer {
   const known = new Map<string, CachedStack>();
 
   async function renderAnew(
@@ -107,18 +107,18 @@ export function createRenderer(specs: string, run: RunProgram, unseal: Unseal): 
         return null;
       });
       if (bytes) digests.set(path, await digestOf(bytes, secrets.has(path)));
-      if (!bytes || !isSealed(bytes)) sizes.set(path, bytes?.length ?? null);
+      if (!bytes || !isSopsEncrypted(bytes)) sizes.set(path, bytes?.length ?? null);
     }
     const named = withDigests(stack.name, file, digests);
     const sent: unknown[] = [];
     const refusals = await refusalsOf(stack.name, named, sizes, run, signal, (spec) => sent.push(spec));
-    if (refusals.length > 0) return fail(withoutValues(describeRefusals(refusals, files), values));
+    if (refusals.length > 0) return fail(redactVariableValues(describeRefusals(refusals, files), values));
     const notices = [
       ...remarks,
       ...config.value.notices,
-      ...ignoredIn(file),
+      ...ignoredOptionWarnings(file),
       ...labelWarnings(file, files, values),
-      ...remarksIn(config.value.stderr, file),
+      ...dockerWarningsIn(config.value.stderr, file),
     ];
     const { written } = config.value;
     return ok({
@@ -134,9 +134,11 @@ export function createRenderer(specs: string, run: RunProgram, unseal: Unseal): 
     async function readEnv(path: string): Promise<Readonly<Record<string, string>>> {
       const bytes = await read(path).catch((error: NodeJS.ErrnoException) => {
         if (error.code !== 'ENOENT') throw error;
-        throw new Error(`${NO_VALUES}there is no file ${path}`);
+        throw new Error(`${MISSING_ENV_PREFIX}there is no file ${path}`);
       });
-      return readEnvFile(isSealed(bytes) ? await unseal(path, signal) : bytes, path, (text) => remarks.push(text));
+      return readEnvFile(isSopsEncrypted(bytes) ? await unseal(path, signal) : bytes, path, (text) =>
+        remarks.push(text),
+      );
     }
   }
 
@@ -144,11 +146,11 @@ export function createRenderer(specs: string, run: RunProgram, unseal: Unseal): 
     async render(key, stack, document, signal) {
       const asked = canonicalJson([stack, document]);
       const last = known.get(key);
-      const isOver = last?.result.ok === false && PASSING.includes(last.result.problem);
+      const isOver = last?.result.ok === false && TRANSIENT_ERRORS.includes(last.result.problem);
       if (last?.asked === asked && !isOver && (await isUnchanged(last))) return last.result;
       const stamps = new Map<string, string>();
       const result = await renderAnew(stack, dirname(document), stamps, signal).catch((error) =>
-        fail(describeTrouble(error)),
+        fail(describeStackError(error)),
       );
       if (signal.aborted) return fail('skep stops');
       known.set(key, { asked, stamps, result });
@@ -176,19 +178,19 @@ async function stampOf(path: string): Promise<string> {
 export const envFilesIn = ({ services }: StackFile): readonly string[] =>
   Object.values(services).flatMap(({ env_file: files }) => (Array.isArray(files) ? files : []));
 
-const slowly = promisify<string | Buffer, string, number, object, Buffer>(scrypt);
+const scryptAsync = promisify<string | Buffer, string, number, object, Buffer>(scrypt);
 
 /**
  * The digest becomes part of a visible name. Secrets use a slow hash (about 10 ms), so that a short secret cannot be
  * brute-forced. An encrypted file does not need that.
  */
 async function digestOf(bytes: Buffer, isSecret: boolean): Promise<string> {
-  if (!isSecret || isSealed(bytes)) return createHash('sha256').update(bytes).digest('hex').slice(0, 10);
-  return (await slowly(bytes, 'skep', 5, { N: 4_096 })).toString('hex');
+  if (!isSecret || isSopsEncrypted(bytes)) return createHash('sha256').update(bytes).digest('hex').slice(0, 10);
+  return (await scryptAsync(bytes, 'skep', 5, { N: 4_096 })).toString('hex');
 }
 
 /** Hides the messages of Node's argument checks, which quote their input. An abort error has a numeric code. */
-export function describeTrouble(error: unknown): string {
+export function describeStackError(error: unknown): string {
   if (isNoClient(error)) return NO_CLIENT;
   const { code, path, message } = error as NodeJS.ErrnoException;
   if (typeof code === 'string' && code.startsWith('ERR_')) return `node refused a name or a value (${code})`;

@@ -1,4 +1,4 @@
-import { unless } from '../../docker/containers.ts';
+import { ignoreStatus } from '../../docker/containers.ts';
 import { type Engine, segment } from '../../docker/engine.ts';
 import { type DesiredService, STACK_LABEL } from '../../model/stack.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
@@ -20,7 +20,7 @@ export async function restoreStackLabels(
 ): Promise<void> {
   for (const { name, hash } of missing) {
     const path = `/services/${segment(name)}`;
-    const service = await engine.call<Service>({ method: 'GET', path }, signal).catch(unless(404));
+    const service = await engine.call<Service>({ method: 'GET', path }, signal).catch(ignoreStatus(404));
     const labels = service?.Spec.Labels ?? {};
     if (!service || labels[LABEL.deployed] !== hash || labels[STACK_LABEL] === stack) continue;
     const query = { version: service.Version.Index, registryAuthFrom: 'spec' };

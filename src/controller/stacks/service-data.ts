@@ -1,7 +1,7 @@
 import { declaredMethod } from '../../model/data/backup-method.ts';
 import type { DeclaredData } from '../../model/stack.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
-import { isDiscarded, isLocalFolder, isLocalVolume, OWN_DRIVER } from '../../model/swarm/local-thing.ts';
+import { isDiscarded, isLocalFolder, isLocalVolume, LOCAL_VOLUME_DRIVER } from '../../model/swarm/local-data-item.ts';
 
 /** Determines from a stack's files which data its services store on their nodes. Pure. */
 
@@ -56,9 +56,14 @@ export function mountsOf(stack: string, service: Service, declared: Volumes = {}
       found.nameless.push(target);
       continue;
     }
-    const { name = `${stack}_${source}`, driver = OWN_DRIVER, driver_opts: options, labels } = declared[source] ?? {};
+    const {
+      name = `${stack}_${source}`,
+      driver = LOCAL_VOLUME_DRIVER,
+      driver_opts: options,
+      labels,
+    } = declared[source] ?? {};
     if (isDiscarded(labels)) continue;
-    if (driver !== OWN_DRIVER) found.pluginData.push(name);
+    if (driver !== LOCAL_VOLUME_DRIVER) found.pluginData.push(name);
     else if (isLocalVolume(driver, options)) found.volumes.push(name);
   }
   return found;

@@ -1,6 +1,6 @@
 import { fail } from '../../base/result.ts';
 import { type ObservedStack, STACK_LABEL } from '../../model/stack.ts';
-import type { LivingService } from './registry/images.ts';
+import type { RunningService } from './registry/images.ts';
 
 /** Detects conflicts over routing mesh ports, each of which belongs to one service in the swarm. Pure. */
 
@@ -27,7 +27,7 @@ export function withoutSharedPorts(looks: readonly ObservedStack[]): readonly Ob
 }
 
 /** Returns an error message if a service outside the stack uses one of these ports, or else null. */
-export function takenPort(stack: string, ports: readonly string[], living: readonly LivingService[]): string | null {
+export function takenPort(stack: string, ports: readonly string[], living: readonly RunningService[]): string | null {
   for (const { Spec } of living) {
     if (Spec.Labels?.[STACK_LABEL] === stack) continue;
     const taken = (Spec.EndpointSpec?.Ports ?? []).map(

@@ -1,11 +1,11 @@
 import { relative } from 'node:path';
 import { fail, ok, type Result } from '../../base/result.ts';
 import { isNoClient, NO_CLIENT, type RunProgram } from '../../base/run-program.ts';
-import { clientArgs, isOfTheLoader, only } from '../../docker/client-env.ts';
-import { emptyIn, missingIn, placeIn, readCompose } from './compose-text.ts';
-import { complaintOf } from './docker-words.ts';
-import { mistakeIn } from './listed-env-file.ts';
-import { firstChanged } from './printed.ts';
+import { clientArgs, filterEnv, isLoaderVariable } from '../../docker/client-env.ts';
+import { missingVariableErrors, placeIn, readCompose, unsetVariables } from './compose-text.ts';
+import { firstChanged } from './config-output.ts';
+import { describeDockerError } from './docker-errors.ts';
+import { describeEnvFileError } from './listed-env-file.ts';
 import { parseStackFile, type StackFile, textOf, type Written } from './stack-file.ts';
 
 /** The result of `docker stack config`: one merged and interpolated file. */
@@ -34,16 +34,16 @@ export interface ComposeFiles {
 }
 
 /** `docker stack config` takes about 20 ms and does not contact an engine. */
-const LIMIT_MS = 20_000;
-const LATE = 'docker stack config did not end in time';
+const CONFIG_TIMEOUT_MS = 20_000;
+const TIMEOUT_MESSAGE = 'docker stack config did not end in time';
 /** Transient errors, which are not caused by the files. */
-export const PASSING: readonly string[] = [LATE, NO_CLIENT];
+export const TRANSIENT_ERRORS: readonly string[] = [TIMEOUT_MESSAGE, NO_CLIENT];
 /** The command needs neither an engine nor credentials. */
 const NOWHERE = '/nonexistent';
 /**
  * Matches an error about an `env_file`, which the CLI reads itself. The rest of the message may quote the file in full.
  */
-const LISTED = /^(?:invalid env file \((.*?)\): |open (.*): no such file)/;
+const ENV_FILE_ERROR = /^(?:invalid env file \((.*?)\): |open (.*): no such file)/;
 
 const PATH = /\b((?:services|networks|volumes|configs|secrets)(?:\.[\w-]+)*) (?:Additional property (\S+))?/;
 
@@ -58,40 +58,42 @@ export async function stackConfig(
 ): Promise<Result<StackConfig, string>> {
   const ask = (paths: readonly string[], input?: string) => {
     const args = [...clientArgs(NOWHERE, NOWHERE), 'stack', 'config', ...paths.flatMap((path) => ['-c', path])];
-    const given = input === undefined ? { env: only(values, (name) => !isOfTheLoader(name)) } : { env: {}, input };
-    return run('docker', args, { ...given, limitMs: LIMIT_MS }, signal);
+    const given =
+      input === undefined ? { env: filterEnv(values, (name) => !isLoaderVariable(name)) } : { env: {}, input };
+    return run('docker', args, { ...given, limitMs: CONFIG_TIMEOUT_MS }, signal);
   };
   const texts = files.map(({ text, shown }) => ({ shown, read: readCompose(text, shown) }));
   const wrong = [
     ...texts.flatMap(({ read }) => read.mistakes),
-    ...texts.flatMap(({ read, shown }) => missingIn(read, shown, values, env)),
+    ...texts.flatMap(({ read, shown }) => missingVariableErrors(read, shown, values, env)),
   ];
   const ran = await ask(files.map(({ path }) => path)).catch((error) => {
     if (isNoClient(error)) return null;
     throw error;
   });
   if (ran === null) return fail(wrong.length > 0 ? wrong.join('; ') : NO_CLIENT);
-  if (ran.code === null) return fail(LATE);
+  if (ran.code === null) return fail(TIMEOUT_MESSAGE);
   if (ran.code !== 0) {
-    const [, invalid, missing] = LISTED.exec(ran.stderr ?? ran.said) ?? [];
+    const [, invalid, missing] = ENV_FILE_ERROR.exec(ran.stderr ?? ran.said) ?? [];
     const listed = invalid ?? missing;
-    if (listed !== undefined) wrong.push(mistakeIn(await read(listed), relative(folder, listed)));
+    if (listed !== undefined) wrong.push(describeEnvFileError(await read(listed), relative(folder, listed)));
     return fail(
-      wrong.length > 0 ? wrong.join('; ') : `${await blamed(ran.said)}: ${described(complaintOf(ran, values))}`,
+      wrong.length > 0 ? wrong.join('; ') : `${await blamed(ran.said)}: ${described(describeDockerError(ran, values))}`,
     );
   }
   const printed = ran.stdout.toString();
   const begun = Object.values(values).flatMap((value) => (value.startsWith('\n ') ? `${value}$` : []));
   const file = parseStackFile(printed, [...begun, ...texts.flatMap(({ read: { begun: some } }) => some)]);
   const again = await ask(['-'], textOf(file));
-  if (again.code === null) return fail(LATE);
+  if (again.code === null) return fail(TIMEOUT_MESSAGE);
   const changed = firstChanged(printed, again.code === 0 ? again.stdout.toString() : printed);
   if (changed !== null) {
     const place = placeIn(texts, changed.split('.'));
     return fail(`${place}: docker does not get ${changed} as it stands there: pass it on in a config or a secret`);
   }
-  if (again.code !== 0) return fail(`docker refuses what it made of these files itself: ${complaintOf(again, values)}`);
-  const empty = texts.flatMap(({ read, shown }) => emptyIn(read, shown, values));
+  if (again.code !== 0)
+    return fail(`docker refuses what it made of these files itself: ${describeDockerError(again, values)}`);
+  const empty = texts.flatMap(({ read, shown }) => unsetVariables(read, shown, values));
   const notices = empty.length === 0 ? [] : [`variables without a value are empty: ${empty.join(', ')}`];
   const services = texts.map(({ read }) => read.services());
   const written = Object.fromEntries(

@@ -2,9 +2,9 @@ import { canonicalJson, sha256 } from '../../model/hash.ts';
 import { scheduleOf } from '../../model/jobs/schedule.ts';
 import type { DeclaredStack, DesiredService, LiveSettings } from '../../model/stack.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
-import { readPrinted } from './printed.ts';
+import { parseConfigOutput } from './config-output.ts';
+import { scheduledJobDeploy } from './scheduled-job.ts';
 import { type ComposeVolume, dataOf } from './service-data.ts';
-import { waitingJob } from './waiting-job.ts';
 import { contentOf, fieldsOf, type WrittenService } from './written-fields.ts';
 
 /** The fields of the `docker stack config` output that skep reads. All others are passed through unchanged. Pure. */
@@ -74,14 +74,14 @@ export interface ComposeNetwork {
 export type Written = Readonly<Record<string, readonly WrittenService[]>>;
 
 /** Docker allows 64 characters in the name of a config. */
-const LONGEST_NAME = 64;
+const MAX_CONFIG_NAME_LENGTH = 64;
 
 /**
  * Drops the format version, because older versions do not support the names that skep gives to configs. Restores
  * ulimits of zero, which `docker stack config` omits but `docker stack deploy` needs.
  */
 export const parseStackFile = (printed: string, begun?: readonly string[]): StackFile => {
-  const read = readPrinted(printed, begun) as Partial<StackFile> & { readonly version?: string };
+  const read = parseConfigOutput(printed, begun) as Partial<StackFile> & { readonly version?: string };
   const { services = {}, version: _, ...rest } = read;
   const whole = mapValues(services, ({ ulimits, ...service }) => ({
     ...service,
@@ -126,7 +126,7 @@ export function withDigests(stack: string, file: StackFile, digests: ReadonlyMap
       const content = one.file === undefined ? undefined : digests.get(one.file);
       if (content === undefined) return one;
       if (one.name !== undefined) return { ...one, labels: { ...one.labels, [LABEL.content]: content } };
-      return { ...one, name: `${`${stack}_${key}`.slice(0, LONGEST_NAME - content.length - 1)}-${content}` };
+      return { ...one, name: `${`${stack}_${key}`.slice(0, MAX_CONFIG_NAME_LENGTH - content.length - 1)}-${content}` };
     });
   return { ...file, configs: named(file.configs), secrets: named(file.secrets) };
 }
@@ -201,7 +201,7 @@ export function fileToDeploy(
   const services = mapValues(Object.fromEntries(wanted), (service, key) => {
     const name = `${stack}_${key}`;
     const { replicas, constraints = [], labels = {} } = kept[name] ?? {};
-    const deploy = waitingJob(service.deploy ?? {});
+    const deploy = scheduledJobDeploy(service.deploy ?? {});
     const image = images[name];
     const placement = { ...deploy.placement, constraints: [...(deploy.placement?.constraints ?? []), ...constraints] };
     const { hash, fields } = desired.services.find((one) => one.name === name) ?? {};
@@ -231,17 +231,17 @@ export function fileToDeploy(
  */
 export function textOf(file: StackFile): string {
   const services = mapValues(file.services, ({ env_file: _, ...service }) => service);
-  return JSON.stringify(doubled({ ...file, services })).replace(ESCAPED_IN_YAML, escaped);
+  return JSON.stringify(escapeDollars({ ...file, services })).replace(ESCAPED_IN_YAML, escaped);
 }
 
 /** JSON leaves these characters unescaped, but YAML rejects them or treats them as line breaks. */
 const ESCAPED_IN_YAML = /[\x7f-\x9f\u2028\u2029\ufeff\ufffe\uffff]/g;
 const escaped = (char: string): string => `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`;
 
-function doubled(value: unknown): unknown {
+function escapeDollars(value: unknown): unknown {
   if (typeof value === 'string') return value.replaceAll('$', '$$$$');
-  if (Array.isArray(value)) return value.map(doubled);
-  return value !== null && typeof value === 'object' ? mapValues({ ...value }, doubled) : value;
+  if (Array.isArray(value)) return value.map(escapeDollars);
+  return value !== null && typeof value === 'object' ? mapValues({ ...value }, escapeDollars) : value;
 }
 
 const mapValues = <T, U>(all: Readonly<Record<string, T>>, change: (one: T, key: string) => U): Record<string, U> =>

@@ -2,7 +2,7 @@ import { STACK_LABEL } from '../../model/stack.ts';
 import type { StackStep } from '../../model/step.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
 import type { StackService } from '../../providers/stacks.ts';
-import { bytesIn } from './bytes.ts';
+import { parseDockerSize } from './bytes.ts';
 import { mountsOf } from './service-data.ts';
 import { type ComposeService, fileToDeploy, type StackFile, type Written } from './stack-file.ts';
 
@@ -61,7 +61,7 @@ export function stackServices(
       localData: [...named, ...folders, ...nameless].sort(),
       constraints: placement.constraints ?? [],
       maxReplicasPerNode: placement.max_replicas_per_node ?? 0,
-      reservations: { nanoCpus: Math.round(Number(cpus) * 1e9), memoryBytes: bytesIn(String(memory)) },
+      reservations: { nanoCpus: Math.round(Number(cpus) * 1e9), memoryBytes: parseDockerSize(String(memory)) },
       hostPorts: portsOf(true),
       ports: portsOf(false),
       restart: (['none', 'on-failure'] as const).find((one) => one === restart.condition) ?? 'any',

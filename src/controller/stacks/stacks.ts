@@ -9,14 +9,14 @@ import { isSimulated } from '../../model/provider-traits.ts';
 import type { ObservedStack, StackRecord, StackWork, WorkResult } from '../../model/stack.ts';
 import type { StackStep } from '../../model/step.ts';
 import type { ClusterRef, Provider } from '../../providers/provider.ts';
-import type { CarryOut, CarryOutOptions } from './execute.ts';
-import { carryOutSimulated } from './execute-simulated.ts';
+import type { StackStepExecutor, StackStepExecutorOptions } from './execute.ts';
+import { executeSimulatedStackStep } from './execute-simulated.ts';
 import type { FollowedImages } from './registry/followed-images.ts';
 import { tagsIn, withDigestsOf } from './registry/images.ts';
 import { insecureRegistries } from './registry/insecure-registries.ts';
-import { createRenderer, describeTrouble, type Rendered, type Renderer } from './render.ts';
-import { createUnseal } from './sealed-files.ts';
+import { createRenderer, describeStackError, type Rendered, type Renderer } from './render.ts';
 import { withoutSharedPorts } from './shared-ports.ts';
+import { createSopsDecryptor } from './sops.ts';
 import { desiredFrom } from './stack-file.ts';
 import { withoutClient } from './without-client.ts';
 
@@ -57,25 +57,25 @@ export interface StacksOptions {
 }
 
 /** Maximum concurrent renders per cluster. */
-const RENDERED_AT_ONCE = 4;
+const MAX_PARALLEL_RENDERS = 4;
 /** Maximum concurrent Docker CLI operations across all clusters. */
-const AT_ONCE = 4;
+const MAX_PARALLEL_STACK_STEPS = 4;
 
-interface UnderWay {
+interface RunningStackWork {
   readonly work: StackWork;
   readonly stop: AbortController;
   readonly over: Promise<void>;
 }
 
 export function createStacks({ specs, env, run, renderer, followed }: StacksOptions): Stacks {
-  const unseal = createUnseal(run, env);
+  const unseal = createSopsDecryptor(run, env);
   const real = renderer ?? createRenderer(specs, run, unseal);
   const simulated = renderer ?? createRenderer(specs, withoutClient(run), unseal);
   const rendererOf = ({ spec }: ClusterRef['spec']): Renderer => (isSimulated(spec.provider) ? simulated : real);
   const hints = createHints<ClusterName>();
-  const underWay = new Map<string, UnderWay>();
+  const underWay = new Map<string, RunningStackWork>();
   const results = new Map<string, NonNullable<ObservedStack['last']>>();
-  const gate = createGate(AT_ONCE);
+  const gate = createGate(MAX_PARALLEL_STACK_STEPS);
   const keyOf = (cluster: ClusterName, stack: string): string => `${cluster} ${stack}`;
 
   /** Returns null if the spec does not declare the stack. */
@@ -109,12 +109,12 @@ export function createStacks({ specs, env, run, renderer, followed }: StacksOpti
     return ok({ ...rendered.value, file, desired, notices: [...rendered.value.notices, ...notices] });
   }
 
-  const renderNow: CarryOutOptions['render'] = (ref, name, signal) => render(ref, name, {}, signal);
-  let client: Promise<CarryOut> | null = null;
+  const renderNow: StackStepExecutorOptions['render'] = (ref, name, signal) => render(ref, name, {}, signal);
+  let client: Promise<StackStepExecutor> | null = null;
   /** Loaded lazily, because only deployments need the Docker client. */
-  async function loadClient(): Promise<CarryOut> {
-    const { createCarryOut } = await import('./execute.ts');
-    return createCarryOut({ run, env, unseal, render: renderNow });
+  async function loadClient(): Promise<StackStepExecutor> {
+    const { createStackStepExecutor } = await import('./execute.ts');
+    return createStackStepExecutor({ run, env, unseal, render: renderNow });
   }
   async function carryOut(
     ref: ClusterRef,
@@ -122,7 +122,8 @@ export function createStacks({ specs, env, run, renderer, followed }: StacksOpti
     step: StackStep,
     signal: AbortSignal,
   ): Promise<WorkResult> {
-    if (provider.stacks) return { problem: await carryOutSimulated(ref, provider.stacks, step, renderNow, signal) };
+    if (provider.stacks)
+      return { problem: await executeSimulatedStackStep(ref, provider.stacks, step, renderNow, signal) };
     client ??= loadClient();
     return (await client)(ref, provider, step, signal);
   }
@@ -156,7 +157,7 @@ export function createStacks({ specs, env, run, renderer, followed }: StacksOpti
     async look(ref, noted, signal) {
       const names = new Set([...(ref.spec.spec.stacks ?? []).map(({ name }) => name), ...Object.keys(noted)]);
       return withoutSharedPorts(
-        await mapLimit([...names], RENDERED_AT_ONCE, (name) => lookAt(ref, name, noted, signal)),
+        await mapLimit([...names], MAX_PARALLEL_RENDERS, (name) => lookAt(ref, name, noted, signal)),
       );
     },
     begin(ref, provider, step, signal) {
@@ -170,7 +171,7 @@ export function createStacks({ specs, env, run, renderer, followed }: StacksOpti
       const work: StackWork = { kind: step.kind, hash: step.hash, ...services };
       const over = (before?.over ?? Promise.resolve())
         .then(() => gate(() => carryOut(ref, provider, step, both), both))
-        .catch((error): WorkResult => ({ problem: describeTrouble(error) }))
+        .catch((error): WorkResult => ({ problem: describeStackError(error) }))
         .then((result) => {
           if (underWay.get(key)?.stop === stop) underWay.delete(key);
           if (both.aborted) return;

@@ -26,7 +26,7 @@ export function updateGapsIn(
   const cures = new Map<string, string[]>();
   for (const [name, service] of Object.entries(services)) {
     if (Object.values(mountsOf(stack, service, volumes as Parameters<typeof mountsOf>[2])).flat().length > 0) continue;
-    for (const cure of curesOf(service)) cures.set(cure, [...(cures.get(cure) ?? []), name]);
+    for (const cure of zeroDowntimeAdviceFor(service)) cures.set(cure, [...(cures.get(cure) ?? []), name]);
   }
   if (cures.size === 0) return [];
   const names = [...new Set([...cures.values()].flat())];
@@ -36,7 +36,7 @@ export function updateGapsIn(
   ];
 }
 
-function curesOf(service: ComposeService): readonly string[] {
+function zeroDowntimeAdviceFor(service: ComposeService): readonly string[] {
   const { ports = [], healthcheck, stop_grace_period: grace } = service;
   const {
     mode = 'replicated',

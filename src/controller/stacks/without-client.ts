@@ -39,7 +39,7 @@ function fileIn(path: string, text: string, values: Values, folder: string): Fie
     throw new Error(`${path}: ${(error as Error).message.split('\n')[0]}`);
   }
   if (!isFields(file)) throw new Error(`${path}: a compose file has fields, such as services`);
-  const { services, configs, secrets, ...rest } = filled(file, values) as Fields;
+  const { services, configs, secrets, ...rest } = interpolateDeep(file, values) as Fields;
   const placed = (all: unknown) =>
     mapFields(all, (one) => (typeof one.file === 'string' ? { ...one, file: resolve(folder, one.file) } : one));
   return {
@@ -125,11 +125,11 @@ function volumeOf(volume: unknown): unknown {
 
 const sourceOf = (name: unknown): unknown => (isFields(name) ? name : { source: String(name) });
 
-function filled(value: unknown, values: Values): unknown {
+function interpolateDeep(value: unknown, values: Values): unknown {
   if (typeof value === 'string') return value.includes('$') ? withValues(value, values) : value;
-  if (Array.isArray(value)) return value.map((one) => filled(one, values));
+  if (Array.isArray(value)) return value.map((one) => interpolateDeep(one, values));
   if (!isFields(value)) return value;
-  return Object.fromEntries(Object.entries(value).map(([key, one]) => [key, filled(one, values)]));
+  return Object.fromEntries(Object.entries(value).map(([key, one]) => [key, interpolateDeep(one, values)]));
 }
 
 /**

@@ -3,7 +3,7 @@ import { pendingRequests } from '../../model/data/requests.ts';
 import { isoTime } from '../../model/iso-time.ts';
 import type { ClusterStatus } from '../../model/status/status.ts';
 import { describePhase } from '../plan/backups/outcome.ts';
-import { isUnderWay } from '../plan/moves/moves.ts';
+import { isMoveInProgress } from '../plan/moves/moves.ts';
 import type { StatusInput } from './status-input.ts';
 
 type Request = NonNullable<ClusterStatus['backupRequests']>[number];
@@ -36,7 +36,7 @@ const entry = ({ id, kind, at }: RequestRef, service: string, state: Request['st
 function whyQueued({ record, plan }: StatusInput): string {
   const { operation, move } = record?.backups ?? {};
   if (operation) return `another operation is in progress: ${describePhase(operation)}`;
-  if (move && isUnderWay(move)) return `waiting for the move of ${move.service}`;
+  if (move && isMoveInProgress(move)) return `waiting for the move of ${move.service}`;
   const [hold] = plan.backups ? [] : plan.holds;
   return hold ? `waiting while the cluster is held (${hold.reason})` : 'waiting to start';
 }

@@ -32,18 +32,18 @@ export function backupsOf({ plan, before, desired }: StatusInput): Backups {
 }
 
 /** Maximum number of services named in a message. */
-const MOST_SAID = 5;
+const MAX_NAMES_LISTED = 5;
 
 /** The notice for a spec without a backup repository. With one, each service has its own state and notices. */
-export function withoutStore({ swarm }: Pick<Observed, 'swarm'>, desired: Desired | null): Notice[] {
+export function missingRepositoryNotices({ swarm }: Pick<Observed, 'swarm'>, desired: Desired | null): Notice[] {
   if (!desired || !lacksStore(desired.spec) || !swarm.ok) return [];
   const names = worthABackup(swarm.value?.services ?? []);
   if (names.length === 0) return [];
-  const more = names.length > MOST_SAID ? ` and ${names.length - MOST_SAID} more` : '';
+  const more = names.length > MAX_NAMES_LISTED ? ` and ${names.length - MAX_NAMES_LISTED} more` : '';
   return [
     {
       kind: 'NotBackedUp',
-      what: `skep does not back up the volumes of ${names.slice(0, MOST_SAID).join(', ')}${more}`,
+      what: `skep does not back up the volumes of ${names.slice(0, MAX_NAMES_LISTED).join(', ')}${more}`,
       cure: 'name a repository in spec.backups (docs/guides/backups.md), or label services that need no backup skep.backup: none',
     },
   ];

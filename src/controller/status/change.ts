@@ -1,6 +1,6 @@
 import { isoTime } from '../../model/iso-time.ts';
 import { changesOf } from '../../model/spec-changes.ts';
-import { CHANGED_LINES, type ClusterStatus } from '../../model/status/status.ts';
+import { type ClusterStatus, MAX_CHANGED_LINES } from '../../model/status/status.ts';
 import type { StatusInput } from './status-input.ts';
 
 /** The most recently accepted spec change, from this reconciliation or an earlier one. */
@@ -11,8 +11,8 @@ export function changeOf({ record, observed, before, author }: StatusInput): Pic
   if (observed.record.ok && last === null) return {};
   if (!record || !last || record.specHash === last.specHash) return known ? { change: known } : {};
   const all = changesOf(last.spec, record.spec);
-  const more = all.length - CHANGED_LINES;
-  const lines = more > 0 ? [...all.slice(0, CHANGED_LINES - 1), `and ${more + 1} more`] : [...all];
+  const more = all.length - MAX_CHANGED_LINES;
+  const lines = more > 0 ? [...all.slice(0, MAX_CHANGED_LINES - 1), `and ${more + 1} more`] : [...all];
   const by = author === 'by hand' ? { commit: null } : (author ?? { commit: record.source.commit });
   return { change: { at: isoTime(observed.now), ...by, lines } };
 }

@@ -1,4 +1,4 @@
-import { fromIsoTime, isoTime, timeInWords } from '../../model/iso-time.ts';
+import { formatUtcTime, fromIsoTime, isoTime } from '../../model/iso-time.ts';
 import { describeHealth, type HealthProblem } from '../../model/status/health.ts';
 import type { ClusterStatus, Condition } from '../../model/status/status.ts';
 import { readinessOf } from './stacks.ts';
@@ -14,15 +14,16 @@ export function conditionsOf(
 ): Condition[] {
   const { reason, message } = verdict;
   const list = [readyCondition(verdict, ask)];
-  if (verdict.reconciling) list.push(dated({ type: 'Reconciling', status: 'True', reason, message }, ask));
-  if (verdict.stalled) list.push(dated({ type: 'Stalled', status: 'True', reason, message }, ask));
-  if (reason === 'Unhealthy') list.push(dated({ type: 'Remediating', status: 'True', reason, message }, ask));
+  if (verdict.reconciling) list.push(withTransitionTime({ type: 'Reconciling', status: 'True', reason, message }, ask));
+  if (verdict.stalled) list.push(withTransitionTime({ type: 'Stalled', status: 'True', reason, message }, ask));
+  if (reason === 'Unhealthy')
+    list.push(withTransitionTime({ type: 'Remediating', status: 'True', reason, message }, ask));
   const invalid = reason === 'SpecInvalid' || reason === 'NameConflict';
   const good = { status: 'True', reason: 'Accepted', message: 'its document is good' } as const;
-  list.push(dated({ type: 'SpecValid', ...(invalid ? { status: 'False', reason, message } : good) }, ask));
+  list.push(withTransitionTime({ type: 'SpecValid', ...(invalid ? { status: 'False', reason, message } : good) }, ask));
   const readiness = readinessOf(stacks);
-  if (readiness) list.push(dated(readiness, ask));
-  list.push(dated(healthyCondition(verdict, problems), ask));
+  if (readiness) list.push(withTransitionTime(readiness, ask));
+  list.push(withTransitionTime(healthyCondition(verdict, problems), ask));
   return list;
 }
 
@@ -50,21 +51,24 @@ const SOON_MS = 2_000;
  */
 export function becauseOf(verdict: Verdict, ask: StatusInput): string {
   if (verdict.ready) return `${verdict.message}.`;
-  const since = timeInWords(fromIsoTime(readyCondition(verdict, ask).lastTransitionTime));
-  return `${verdict.message}; not Ready since ${since}; looks again ${nextLook(ask)}.`;
+  const since = formatUtcTime(fromIsoTime(readyCondition(verdict, ask).lastTransitionTime));
+  return `${verdict.message}; not Ready since ${since}; looks again ${describeNextReconcile(ask)}.`;
 }
 
-export function nextLook({ nextLookAt, observed }: StatusInput): string {
+export function describeNextReconcile({ nextLookAt, observed }: StatusInput): string {
   if (nextLookAt === null) return 'when something changes';
-  return nextLookAt - observed.now <= SOON_MS ? 'in a moment' : `at ${timeInWords(nextLookAt)}`;
+  return nextLookAt - observed.now <= SOON_MS ? 'in a moment' : `at ${formatUtcTime(nextLookAt)}`;
 }
 
 function readyCondition({ ready, reason, message }: Verdict, ask: StatusInput): Condition {
-  return dated({ type: 'Ready', status: ready ? 'True' : 'False', reason, message }, ask);
+  return withTransitionTime({ type: 'Ready', status: ready ? 'True' : 'False', reason, message }, ask);
 }
 
 /** Adds `lastTransitionTime`, which changes only when the condition's status does. */
-function dated(condition: Omit<Condition, 'lastTransitionTime'>, { before, observed }: StatusInput): Condition {
+function withTransitionTime(
+  condition: Omit<Condition, 'lastTransitionTime'>,
+  { before, observed }: StatusInput,
+): Condition {
   const last = before?.status.conditions.find((c) => c.type === condition.type);
   const lastTransitionTime = last && last.status === condition.status ? last.lastTransitionTime : isoTime(observed.now);
   return { ...condition, lastTransitionTime };

@@ -1,20 +1,20 @@
 import { fromIsoTime, isoTime } from '../../model/iso-time.ts';
-import { DONE_SHOWN } from '../../model/status/done-and-upcoming.ts';
+import { MAX_RECENT_ACTIONS } from '../../model/status/done-and-upcoming.ts';
 import type { ClusterStatus } from '../../model/status/status.ts';
 import { describeDone, type Step, type StepKind } from '../../model/step.ts';
-import { requestsOver } from './requests-over.ts';
+import { finishedRequestsOf } from './finished-requests.ts';
 import type { StatusInput } from './status-input.ts';
 
 type Done = NonNullable<ClusterStatus['done']>[number];
 
 /** The steps shown in the recent actions. All other steps lead up to one of these, or just apply the spec. */
-const TOLD: readonly StepKind[] = [
+const REPORTED_STEP_KINDS: readonly StepKind[] = [
   ...(['start-machine', 'remove-machine', 'remake-machine', 'restart-machine', 'force-new-cluster'] as const),
   ...(['mend-way', 'restart-service', 'rebalance-service', 'remove-images', 'deploy', 'remove-deployment'] as const),
 ];
 
 /** Within this window, the same kind of step for the same reason is merged into the previous entry. */
-const TOGETHER_MS = 3_600_000;
+const MERGE_WINDOW_MS = 3_600_000;
 
 /** skep's most recent actions on a cluster, newest first. */
 export function doneOf({ done = [], before, observed, record, plan }: StatusInput): Pick<ClusterStatus, 'done'> {
@@ -27,9 +27,11 @@ export function doneOf({ done = [], before, observed, record, plan }: StatusInpu
     (known, step) => withStep(known, step, observed.now, isUnfinished),
     before?.status.done ?? [],
   );
-  const requests = requestsOver(record).filter(({ at, what }) => !steps.some((o) => o.at === at && o.what === what));
+  const requests = finishedRequestsOf(record).filter(
+    ({ at, what }) => !steps.some((o) => o.at === at && o.what === what),
+  );
   const all = [...requests, ...steps].sort((a, b) => fromIsoTime(b.at) - fromIsoTime(a.at));
-  return all.length > 0 ? { done: all.slice(0, DONE_SHOWN) } : {};
+  return all.length > 0 ? { done: all.slice(0, MAX_RECENT_ACTIONS) } : {};
 }
 
 function withStep(
@@ -38,10 +40,10 @@ function withStep(
   now: number,
   isUnfinished: (stack: string) => boolean,
 ): readonly Done[] {
-  if (!isTold(step, known)) return known;
+  if (!isReportedStep(step, known)) return known;
   const entry: Done = { at: isoTime(now), what: describeDone(step).replace(' by force', ''), why: step.why };
   const [last, ...rest] = known;
-  if (!last || now - fromIsoTime(last.at) > TOGETHER_MS) return [entry, ...known];
+  if (!last || now - fromIsoTime(last.at) > MERGE_WINDOW_MS) return [entry, ...known];
   if (step.kind === 'deploy' && last.what === entry.what)
     return last.why === entry.why && isUnfinished(step.stack) ? known : [entry, ...known];
   // A step may be repeated before its effect is observed.
@@ -53,8 +55,8 @@ function withStep(
 /**
  * Removing a member is reported only if its machine vanished. If skep removed the machine, that is already reported.
  */
-function isTold(step: Step, known: readonly Done[]): boolean {
-  if (step.kind !== 'remove-member') return TOLD.includes(step.kind);
+function isReportedStep(step: Step, known: readonly Done[]): boolean {
+  if (step.kind !== 'remove-member') return REPORTED_STEP_KINDS.includes(step.kind);
   return !known.some(({ what }) => what.endsWith(` ${step.hostname}`));
 }
 

@@ -19,7 +19,7 @@ export function endpointsOf(desired: Desired | null, { infrastructure, swarm: lo
     ...traitsOf(desired.spec).publishes(desired.spec).map(declared),
     ...(ports?.declared ?? []).map((text) => `${ports?.at}:${text}`),
     ...followed,
-    ...(swarm ? published.flatMap((one) => onNodes(one, swarm, desired)) : []),
+    ...(swarm ? published.flatMap((one) => nodeEndpointsOf(one, swarm, desired)) : []),
   ];
 }
 
@@ -34,7 +34,11 @@ function declared(publish: string): string {
 }
 
 /** The addresses of the nodes that serve a port, for providers whose nodes are reached directly. */
-function onNodes(one: Publication, { members, services, tasks }: SwarmView, { spec }: Desired): readonly string[] {
+function nodeEndpointsOf(
+  one: Publication,
+  { members, services, tasks }: SwarmView,
+  { spec }: Desired,
+): readonly string[] {
   const { reachedAt } = traitsOf(spec);
   // In host mode, only nodes with a task serve the port. Otherwise all nodes do.
   const inHostMode = services.filter(

@@ -4,7 +4,7 @@ import type { StatusInput } from './status-input.ts';
 import type { Verdict } from './verdict.ts';
 
 /** Maximum number of changes in a status. */
-const SHOWN = 10;
+const MAX_HISTORY_ENTRIES = 10;
 
 /** A change starts when Ready becomes False, and ends when Ready becomes True or the cluster is deleted. */
 export function historyOf(verdict: Verdict, { before, observed, record }: StatusInput): ClusterStatus['history'] {
@@ -26,5 +26,7 @@ export function historyOf(verdict: Verdict, { before, observed, record }: Status
       : isNew && record?.firstReadyAt !== null
         ? 'created'
         : `generation ${record?.generation ?? 0} (${last.reason})`;
-  return [...past, { at: isoTime(observed.now), change, durationMs, result: verdict.reason }].slice(-SHOWN);
+  return [...past, { at: isoTime(observed.now), change, durationMs, result: verdict.reason }].slice(
+    -MAX_HISTORY_ENTRIES,
+  );
 }

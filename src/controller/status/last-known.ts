@@ -3,21 +3,25 @@ import { isoTime } from '../../model/iso-time.ts';
 import type { InfrastructureView, Observed } from '../../model/observed.ts';
 import type { NodeStatus } from '../../model/status/node-status.ts';
 import type { ClusterStatus } from '../../model/status/status.ts';
-import { type Counts, countNodes, countPools, strangeMembers } from './nodes-status.ts';
+import { type Counts, countNodes, countPools, unmanagedMembers } from './nodes-status.ts';
 
 export type StatusCounts = Counts & Pick<ClusterStatus, 'strangers' | 'staleSince'>;
 
 /** The observed counts. A part that could not be observed shows its last known values, with `staleSince`. */
-export function seenOf(desired: Desired | null, observed: Observed, last: ClusterStatus | null): StatusCounts {
+export function observedCountsOf(
+  desired: Desired | null,
+  observed: Observed,
+  last: ClusterStatus | null,
+): StatusCounts {
   const { infrastructure, swarm, now } = observed;
   const record = observed.record.ok ? observed.record.value : null;
   if (infrastructure.ok && swarm.ok) {
     const counts = countNodes(desired, infrastructure.value, swarm.value, record);
-    const strange = strangeMembers(desired?.spec ?? record?.spec ?? null, infrastructure.value, swarm.value);
+    const strange = unmanagedMembers(desired?.spec ?? record?.spec ?? null, infrastructure.value, swarm.value);
     return { ...counts, strangers: [...infrastructure.value.strangers, ...strange] };
   }
   if (last === null) {
-    const machines = infrastructure.ok ? infrastructure.value : NOTHING;
+    const machines = infrastructure.ok ? infrastructure.value : EMPTY_INFRASTRUCTURE;
     return { ...countNodes(desired, machines, null, record), strangers: [...machines.strangers] };
   }
   const kept = pick(last);
@@ -30,8 +34,8 @@ export function seenOf(desired: Desired | null, observed: Observed, last: Cluste
   const heard = new Set<string>(infrastructure.value.machines.flatMap(({ id, engine }) => (engine ? [id] : [])));
   const nodes = countNodes(desired, infrastructure.value, null, record).nodes.map((node) => {
     if (node.state !== 'unknown') return node;
-    if (!isLeaderless || node.role !== 'manager') return asBefore(node, last.nodes);
-    return heard.has(node.name) ? { ...asBefore(node, last.nodes), state: node.state } : node;
+    if (!isLeaderless || node.role !== 'manager') return withLastKnownNodeState(node, last.nodes);
+    return heard.has(node.name) ? { ...withLastKnownNodeState(node, last.nodes), state: node.state } : node;
   });
   const managers = isLeaderless ? null : kept.managers;
   return { ...kept, ...stillRunning(last, nodes), managers, nodes, pools: countPools(desired, nodes), staleSince };
@@ -56,7 +60,7 @@ function stillRunning(
   return { services: left, servicesBelowStrength: [...others, ...lost] };
 }
 
-const NOTHING: InfrastructureView = {
+const EMPTY_INFRASTRUCTURE: InfrastructureView = {
   machines: [],
   shared: { state: 'absent', differences: [], forwardTo: null, leftovers: 0, images: {} },
   strangers: [],
@@ -68,7 +72,7 @@ function pick(last: ClusterStatus): StatusCounts {
   return services ? { ...seen, services } : seen;
 }
 
-function asBefore(node: NodeStatus, nodes: readonly NodeStatus[]): NodeStatus {
+function withLastKnownNodeState(node: NodeStatus, nodes: readonly NodeStatus[]): NodeStatus {
   const last = nodes.find(({ name }) => name === node.name);
   if (!last) return node;
   const { state, tasks, services, free } = last;

@@ -1,5 +1,5 @@
 import type { Move } from '../../model/data/move.ts';
-import { isoTime, timeInWords } from '../../model/iso-time.ts';
+import { formatUtcTime, isoTime } from '../../model/iso-time.ts';
 import type { ClusterStatus } from '../../model/status/status.ts';
 import type { StatusInput } from './status-input.ts';
 
@@ -32,7 +32,7 @@ function stateOf(move: Move): State {
     case 'last-copy':
     case 'last-bring':
     case 'start': {
-      const since = `stopped since ${timeInWords(stoppedAt ?? 0)}`;
+      const since = `stopped since ${formatUtcTime(stoppedAt ?? 0)}`;
       return { state: 'Away', because: `${since} for the final copy to ${to}${again}` };
     }
     case 'return':

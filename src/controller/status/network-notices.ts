@@ -1,6 +1,6 @@
 import type { Observed } from '../../model/observed.ts';
 import type { ClusterStatus } from '../../model/status/status.ts';
-import { answerTo, isOutage, lastingFaults } from '../plan/network/faults.ts';
+import { isOutage, lastingFaults, remedyForFault } from '../plan/network/faults.ts';
 
 type Notice = NonNullable<ClusterStatus['notices']>[number];
 
@@ -17,6 +17,6 @@ export function networkNotices({ infrastructure, now }: Observed): readonly Noti
         : `the network ${name} is nearly full: few of its ${size} addresses are free, and an update needs some`,
       cure: 'run fewer tasks on it, or move services to a network with a larger subnet',
     })),
-    ...large.map((fault) => ({ kind: 'PacketsTooLarge' as const, what: fault.saw, cure: answerTo(fault) })),
+    ...large.map((fault) => ({ kind: 'PacketsTooLarge' as const, what: fault.saw, cure: remedyForFault(fault) })),
   ];
 }

@@ -1,4 +1,4 @@
-import { CURES, withName } from '../../model/commands.ts';
+import { REMEDIATION_COMMANDS, withName } from '../../model/commands.ts';
 import { nodesWithOtherCopies } from '../../model/data/volume-locations.ts';
 import type { Desired } from '../../model/desired.ts';
 import type { Observed } from '../../model/observed.ts';
@@ -10,9 +10,9 @@ import { leftBehind } from '../plan/drains/left-behind.ts';
 type Notice = NonNullable<ClusterStatus['notices']>[number];
 
 /** Maximum number of services named in a message. */
-const MOST_SAID = 5;
+const MAX_NAMES_LISTED = 5;
 
-interface Homeless {
+interface UnpinnedService {
   readonly service: ServiceView;
   readonly volumes: readonly string[];
   readonly member: Member;
@@ -25,12 +25,12 @@ interface Homeless {
  * has already moved gets the `VolumeLeft` notice instead. Bind mounts are ignored: Docker starts no task on a node that
  * lacks the path, and a path that exists on every node is often shared storage.
  */
-export function noHome({ infrastructure, swarm, cluster }: Observed, desired: Desired | null): Notice[] {
+export function noHomeNotices({ infrastructure, swarm, cluster }: Observed, desired: Desired | null): Notice[] {
   if (!swarm.ok || swarm.value === null) return [];
   const { value } = swarm;
   const machines = infrastructure.ok ? infrastructure.value.machines : [];
   const machineOf = (node: string) => machines.find(({ engine }) => engine?.nodeId === node);
-  const found = new Map<string, Homeless>();
+  const found = new Map<string, UnpinnedService>();
   for (const member of value.members) {
     const machine = machineOf(member.id) ?? null;
     if (desired?.pools.find(({ name }) => name === machine?.pool)?.localData === 'Discard') continue;
@@ -43,7 +43,7 @@ export function noHome({ infrastructure, swarm, cluster }: Observed, desired: De
   }
   if (found.size === 0) return [];
   const all = [...found.values()].sort((a, b) => (a.service.name < b.service.name ? -1 : 1));
-  const said = all.slice(0, MOST_SAID);
+  const said = all.slice(0, MAX_NAMES_LISTED);
   const more = all.length > said.length ? `, and so may ${all.length - said.length} more` : '';
   const what = said.map(
     ({ service, volumes, member }) => `${service.name} without ${volumes.join(', ')} of ${member.hostname}`,
@@ -52,7 +52,7 @@ export function noHome({ infrastructure, swarm, cluster }: Observed, desired: De
     {
       kind: 'NoHome',
       what: `these services may start on another node with an empty volume, for example after a node failure: ${what.join('; ')}${more}`,
-      cure: withName(said.map(cureOf).join('; '), cluster),
+      cure: withName(said.map(pinningAdviceFor).join('; '), cluster),
     },
   ];
 }
@@ -60,11 +60,15 @@ export function noHome({ infrastructure, swarm, cluster }: Observed, desired: De
 /**
  * For a stack's service, suggests editing the Compose file, because the next deployment would revert a direct change.
  */
-function cureOf({ service: { name, deployment, labels }, member: { hostname }, copies }: Homeless): string {
+function pinningAdviceFor({
+  service: { name, deployment, labels },
+  member: { hostname },
+  copies,
+}: UnpinnedService): string {
   if (copies.length > 0)
     return `${name} may also have a volume on ${copies.join(', ')}: check which copy has the data, then constrain ${name} to that node`;
   if (deployment === undefined)
-    return `${CURES.bindToNode(name, hostname)}, or if its data may go ${CURES.letServicesDataGo(name)}`;
+    return `${REMEDIATION_COMMANDS.bindToNode(name, hostname)}, or if its data may go ${REMEDIATION_COMMANDS.letServicesDataGo(name)}`;
   const isOurs = labels[LABEL.deployed] !== undefined;
   const bind = isOurs
     ? `${LABEL.data}: home to its deploy.labels`

@@ -1,19 +1,19 @@
 import type { ClusterSpec } from '../../model/cluster-spec/schema.ts';
 import type { Desired } from '../../model/desired.ts';
-import { type Sign, signsOf } from '../../model/hosts/signs.ts';
+import { type HostCondition, hostConditionsOf } from '../../model/hosts/host-conditions.ts';
 import { MANAGERS } from '../../model/ids.ts';
 import { isOutdated } from '../../model/machine-hash.ts';
-import type { InfrastructureView, Stranger } from '../../model/observed.ts';
-import { areTheirs } from '../../model/provider-traits.ts';
+import type { InfrastructureView, UnmanagedResource } from '../../model/observed.ts';
+import { usesExistingMachines } from '../../model/provider-traits.ts';
 import type { ClusterRecord } from '../../model/record.ts';
 import type { NodeStatus } from '../../model/status/node-status.ts';
 import type { ClusterStatus } from '../../model/status/status.ts';
 import { describeLeaving } from '../../model/swarm/leaving.ts';
 import { majority, raftOf } from '../../model/swarm/quorum.ts';
 import type { SwarmView } from '../../model/swarm/swarm-view.ts';
-import { describeCut } from '../plan/healing/cut-off.ts';
-import { intentOf, isOurs, membersWithoutMachine, type Node, nodesOf, type Stage } from '../plan/nodes.ts';
-import { type Runs, servicesOf, whatRuns } from './what-runs.ts';
+import { describePartition } from '../plan/healing/partition.ts';
+import { intentOf, isManagedMember, membersWithoutMachine, type Node, nodesOf, type Stage } from '../plan/nodes.ts';
+import { type NodeWorkload, servicesOf, workloadsByNode } from './workloads.ts';
 
 /** The status fields that are derived from the observed state. */
 export type Counts = Pick<
@@ -30,8 +30,8 @@ export function countNodes(
   const at = {
     record,
     looked: swarm !== null,
-    runs: swarm ? whatRuns(swarm) : new Map(),
-    signs: signsOf(infrastructure.machines),
+    runs: swarm ? workloadsByNode(swarm) : new Map(),
+    signs: hostConditionsOf(infrastructure.machines),
   };
   const nodes = nodesOf(infrastructure, swarm, desired?.pools).map((node) => nodeStatus(node, at));
   const pools = countPools(desired, nodes);
@@ -41,7 +41,7 @@ export function countNodes(
     nodes,
     managers: managersStatus(swarm),
     swarm: swarmStatus(swarm),
-    ...serviceTroubles(swarm),
+    ...serviceProblemsOf(swarm),
     ...(services.length > 0 && { services }),
   };
 }
@@ -61,17 +61,17 @@ export function countPools(desired: Desired | null, nodes: readonly NodeStatus[]
   });
 }
 
-interface At {
+interface NodeStatusContext {
   readonly record: ClusterRecord | null;
   /** Whether the swarm exists and responded. */
   readonly looked: boolean;
   /** By node id. */
-  readonly runs: ReadonlyMap<string, Runs>;
+  readonly runs: ReadonlyMap<string, NodeWorkload>;
   /** By machine. */
-  readonly signs: ReadonlyMap<string, readonly Sign[]>;
+  readonly signs: ReadonlyMap<string, readonly HostCondition[]>;
 }
 
-function nodeStatus(node: Node, { record, looked, runs, signs }: At): NodeStatus {
+function nodeStatus(node: Node, { record, looked, runs, signs }: NodeStatusContext): NodeStatus {
   const { machine, member, pool } = node;
   const shown = signs.get(machine.id) ?? [];
   return {
@@ -89,7 +89,7 @@ function nodeStatus(node: Node, { record, looked, runs, signs }: At): NodeStatus
     ...(node.stage === 'aside' && { aside: true as const }),
     message: machine.leaving
       ? describeLeaving(machine.leaving)
-      : (machine.detail ?? describeCut(node) ?? machine.engine?.error ?? null),
+      : (machine.detail ?? describePartition(node) ?? machine.engine?.error ?? null),
   };
 }
 
@@ -128,15 +128,17 @@ function stateOf({ machine, member, pool, stage }: Node, looked: boolean): NodeS
 }
 
 /** Swarm members that skep did not add. They are reported, but never modified. */
-export function strangeMembers(
+export function unmanagedMembers(
   spec: ClusterSpec | null,
   infrastructure: InfrastructureView,
   swarm: SwarmView | null,
-): readonly Stranger[] {
+): readonly UnmanagedResource[] {
   if (spec === null || swarm === null) return [];
-  const way = areTheirs(spec.spec.provider) ? ': add its line to spec.hosts.machines, and skep keeps it too' : '';
+  const way = usesExistingMachines(spec.spec.provider)
+    ? ': add its line to spec.hosts.machines, and skep keeps it too'
+    : '';
   return membersWithoutMachine(nodesOf(infrastructure, swarm), swarm)
-    .filter((m) => !isOurs(m, spec))
+    .filter((m) => !isManagedMember(m, spec))
     .map((m) => ({ what: `member ${m.hostname}`, why: `it belongs to no machine of this cluster${way}` }));
 }
 
@@ -158,17 +160,17 @@ function swarmStatus(swarm: SwarmView | null): ClusterStatus['swarm'] {
 const SHOWN_TASKS = 20;
 
 /** Counts the occurrences of each value. */
-function counted<T>(values: readonly T[]): ReadonlyMap<T, number> {
+function countOccurrences<T>(values: readonly T[]): ReadonlyMap<T, number> {
   const counts = new Map<T, number>();
   for (const value of values) counts.set(value, (counts.get(value) ?? 0) + 1);
   return counts;
 }
 
-function serviceTroubles(swarm: SwarmView | null): Pick<ClusterStatus, 'servicesBelowStrength' | 'pendingTasks'> {
+function serviceProblemsOf(swarm: SwarmView | null): Pick<ClusterStatus, 'servicesBelowStrength' | 'pendingTasks'> {
   if (swarm === null) return { servicesBelowStrength: [], pendingTasks: [] };
   const ready = new Set(swarm.members.filter((m) => m.state === 'ready').map((m) => m.id));
   const serving = swarm.tasks.filter((t) => t.state === 'running' && t.nodeId !== null && ready.has(t.nodeId));
-  const strength = counted(serving.map((t) => t.serviceId));
+  const strength = countOccurrences(serving.map((t) => t.serviceId));
   const below = swarm.services.flatMap(({ id, name, mode, replicas, deployment }) => {
     const running = strength.get(id) ?? 0;
     const declared = (replicas ?? 0) - (deployment?.done ?? 0);

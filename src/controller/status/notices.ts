@@ -1,21 +1,21 @@
-import { CURES, ON_SERVER, SKEP, withName } from '../../model/commands.ts';
+import { ON_SERVER, REMEDIATION_COMMANDS, SKEP, withName } from '../../model/commands.ts';
 import { withDisplacements } from '../../model/data/volume-locations.ts';
 import type { Desired } from '../../model/desired.ts';
 import { isDiskLow, isInotifyShort } from '../../model/hosts/host-limits.ts';
-import { otherEngine } from '../../model/hosts/stale-engine.ts';
+import { engineVersionMismatch } from '../../model/hosts/stale-engine.ts';
 import { MANAGERS } from '../../model/ids.ts';
-import { timeInWords } from '../../model/iso-time.ts';
+import { formatUtcTime } from '../../model/iso-time.ts';
 import { unknownHash } from '../../model/machine-hash.ts';
 import type { Observed } from '../../model/observed.ts';
 import { traitsOf } from '../../model/provider-traits.ts';
 import type { ClusterRecord } from '../../model/record.ts';
 import type { ClusterStatus } from '../../model/status/status.ts';
-import { harmOf } from '../../model/swarm/harmful-engines.ts';
+import { engineBugOf } from '../../model/swarm/engine-bugs.ts';
 import { followedPorts } from '../../model/swarm/published-ports.ts';
 import { raftOf } from '../../model/swarm/quorum.ts';
-import { unusedDisks, whyLeft } from '../plan/drains/local-data.ts';
+import { diskRetentionReason, unusedDisks } from '../plan/drains/local-data.ts';
 import { networkNotices } from './network-notices.ts';
-import { noHome } from './no-home.ts';
+import { noHomeNotices } from './no-home.ts';
 import { serverNotices } from './server-notices.ts';
 import { skippedNotices } from './skipped-notices.ts';
 import { volumeLeft } from './volume-left.ts';
@@ -28,7 +28,7 @@ export type Notice = NonNullable<ClusterStatus['notices']>[number];
 const ROOT_NOTICE_MS = 90 * 24 * 3_600_000;
 
 /** Maximum number of nodes named in a message. */
-const MOST_SAID = 5;
+const MAX_NAMES_LISTED = 5;
 
 /** Lists conditions that may become problems. Messages contain no numbers that change with every observation. */
 export function noticesOf(observed: Observed, desired: Desired | null, record: ClusterRecord | null): Notice[] {
@@ -44,10 +44,10 @@ export function noticesOf(observed: Observed, desired: Desired | null, record: C
     ...unknownHashes(observed, desired, record),
     ...olderAgents(observed),
     ...leftDisks(observed, desired),
-    ...hostsAside(observed),
+    ...excludedHostNotices(observed),
     ...closedPorts(observed, desired),
     ...dataNotices(observed, desired, record),
-    ...host(observed),
+    ...hostLimitNotices(observed),
     ...serverNotices(observed),
     ...skippedNotices(observed),
   ];
@@ -61,7 +61,7 @@ function dataNotices(observed: Observed, desired: Desired | null, record: Cluste
   const swarm = withDisplacements(seen, record?.volumes);
   return [
     ...volumeLeft(swarm, observed.cluster),
-    ...noHome({ ...observed, swarm: { ok: true, value: swarm } }, desired),
+    ...noHomeNotices({ ...observed, swarm: { ok: true, value: swarm } }, desired),
   ];
 }
 
@@ -83,15 +83,18 @@ function noMargin(observed: Observed, desired: Desired | null, record: ClusterRe
 function rootCertificate(observed: Observed): Notice[] {
   const end = swarmOf(observed)?.security?.rootExpiresAt ?? null;
   if (end === null || end - observed.now > ROOT_NOTICE_MS) return [];
-  const what = `the swarm's root certificate ${end < observed.now ? 'ended' : 'ends'} on ${timeInWords(end).slice(0, 10)}, and the nodes' certificates end with it`;
-  return [{ kind: 'RootCertificate', what, cure: withName(CURES.rotateRoot(), observed.cluster) }];
+  const what = `the swarm's root certificate ${end < observed.now ? 'ended' : 'ends'} on ${formatUtcTime(end).slice(0, 10)}, and the nodes' certificates end with it`;
+  return [{ kind: 'RootCertificate', what, cure: withName(REMEDIATION_COMMANDS.rotateRoot(), observed.cluster) }];
 }
 
 function autolock(observed: Observed): Notice[] {
   if (!swarmOf(observed)?.security?.autolock) return [];
   const what =
     'autolock is on: a manager that was restarted waits for the unlock key, and a lost quorum cannot be recovered without it; skep does not keep it';
-  const cure = withName(`keep the key at hand: ${CURES.showUnlockKey()}; or ${CURES.endAutolock()}`, observed.cluster);
+  const cure = withName(
+    `keep the key at hand: ${REMEDIATION_COMMANDS.showUnlockKey()}; or ${REMEDIATION_COMMANDS.endAutolock()}`,
+    observed.cluster,
+  );
   return [{ kind: 'Autolock', what, cure }];
 }
 
@@ -109,7 +112,8 @@ function engineOfImage(observed: Observed, desired: Desired | null): Notice[] {
   const wanted = desired?.spec.spec.engine.version ?? null;
   const image = desired && traitsOf(desired.spec).engineOf(desired.spec);
   const members = swarmOf(observed)?.members ?? [];
-  if (!image || !members.some(({ engineVersion }) => otherEngine({ version: engineVersion }, wanted))) return [];
+  if (!image || !members.some(({ engineVersion }) => engineVersionMismatch({ version: engineVersion }, wanted)))
+    return [];
   const what = `Docker ${wanted} is declared, and its nodes run the one of their image, ${image}`;
   return [{ kind: 'OtherEngine', what, cure: `declare an image that has it: spec.local.image: docker:${wanted}-dind` }];
 }
@@ -118,11 +122,11 @@ function harmfulEngines(observed: Observed, desired: Desired | null): Notice[] {
   const members = swarmOf(observed)?.members ?? [];
   const isLocal = desired !== null && traitsOf(desired.spec).engineOf(desired.spec) !== null;
   return [...new Set(members.map(({ engineVersion }) => engineVersion))].sort().flatMap((version): Notice[] => {
-    const harm = harmOf(version);
+    const harm = engineBugOf(version);
     const having = members.filter((m) => m.engineVersion === version && (m.manager !== null || !harm?.isOfManagers));
     if (harm === null || having.length === 0) return [];
     const better = harm.better ?? harm.until;
-    const who = having.slice(0, MOST_SAID).map(({ hostname }) => hostname);
+    const who = having.slice(0, MAX_NAMES_LISTED).map(({ hostname }) => hostname);
     const more = having.length - who.length;
     const what = `Docker ${version} ${harm.what}; it runs on ${who.join(', ')}${more > 0 ? ` and ${more} more` : ''}`;
     const cure = isLocal ? `spec.local.image: docker:${better}-dind` : `spec.engine.version: ${better}`;
@@ -138,7 +142,7 @@ function networksLost(observed: Observed, desired: Desired | null): Notice[] {
   return members.map(({ hostname }) => ({
     kind: 'NetworksLost',
     what: `Docker on ${hostname} takes no part in the networks of the swarm, and starts no task that is on one`,
-    cure: isContainer ? CURES.restartNode(hostname) : `on ${hostname}: ${ON_SERVER.restartEngine()}`,
+    cure: isContainer ? REMEDIATION_COMMANDS.restartNode(hostname) : `on ${hostname}: ${ON_SERVER.restartEngine()}`,
   }));
 }
 
@@ -173,15 +177,21 @@ function leftDisks(observed: Observed, desired: Desired | null): Notice[] {
   const disks = observed.infrastructure.ok ? unusedDisks(observed.infrastructure.value) : [];
   if (swarm === null || desired === null) return [];
   return disks.flatMap((disk): Notice[] => {
-    const why = whyLeft(disk, desired, swarm);
+    const why = diskRetentionReason(disk, desired, swarm);
     if (why === null) return [];
     const what = `${disk.machine} was removed by hand, and its disk is kept: ${why}`;
-    return [{ kind: 'LeftDisk', what, cure: `copy what you need from it, then ${CURES.removeDisk(disk.volume)}` }];
+    return [
+      {
+        kind: 'LeftDisk',
+        what,
+        cure: `copy what you need from it, then ${REMEDIATION_COMMANDS.removeDisk(disk.volume)}`,
+      },
+    ];
   });
 }
 
 /** Declared hosts that skep excluded and will not reuse automatically. */
-function hostsAside({ infrastructure, cluster }: Observed): Notice[] {
+function excludedHostNotices({ infrastructure, cluster }: Observed): Notice[] {
   const aside = infrastructure.ok ? (infrastructure.value.benched ?? []) : [];
   return aside.map((id) => ({
     kind: 'HostAside',
@@ -207,7 +217,7 @@ function closedPorts({ infrastructure, swarm }: Observed, desired: Desired | nul
   }));
 }
 
-function host({ host: room, infrastructure }: Observed): Notice[] {
+function hostLimitNotices({ host: room, infrastructure }: Observed): Notice[] {
   const nodes = infrastructure.ok ? infrastructure.value.machines.length : 0;
   const notices: Notice[] = [];
   if (room?.disk && isDiskLow(room.disk)) {

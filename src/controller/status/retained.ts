@@ -1,7 +1,7 @@
 import { SKEP } from '../../model/commands.ts';
 import { expand } from '../../model/desired.ts';
 import type { Observed } from '../../model/observed.ts';
-import { areTheirs, traitsOf } from '../../model/provider-traits.ts';
+import { traitsOf, usesExistingMachines } from '../../model/provider-traits.ts';
 import type { ClusterRecord } from '../../model/record.ts';
 
 /**
@@ -13,7 +13,7 @@ export function describeRetained(
   { infrastructure }: Pick<Observed, 'infrastructure'>,
 ): string {
   const kept = 'its document is gone and deletionPolicy is Retain: skep keeps the cluster and no longer manages it';
-  const isTheirs = areTheirs(spec.spec.provider);
+  const isTheirs = usesExistingMachines(spec.spec.provider);
   const end = isTheirs
     ? `to take the swarm back as it is: ${SKEP.release(cluster)}`
     : 'to end it put the document back with deletionPolicy Delete, wait until it is Ready, and remove it';

@@ -1,5 +1,5 @@
 import { CHECK_NAMES, type SkippedCheck } from '../../model/hosts/skipped-check.ts';
-import { listed } from '../../model/network/judge.ts';
+import { listed } from '../../model/network/detect-faults.ts';
 import type { Observed } from '../../model/observed.ts';
 import type { ClusterStatus } from '../../model/status/status.ts';
 

@@ -3,10 +3,10 @@ import type { Desired } from '../../model/desired.ts';
 import type { Forecast } from '../../model/plan.ts';
 import type { StatusFile } from '../../model/status/status.ts';
 import type { Step } from '../../model/step.ts';
-import type { Told } from './verdict.ts';
+import type { VerdictInput } from './verdict.ts';
 
 /** The inputs for building a status. */
-export interface StatusInput extends Told {
+export interface StatusInput extends VerdictInput {
   readonly before: StatusFile | null;
   /** The effective spec, or null if there is none. */
   readonly desired: Desired | null;

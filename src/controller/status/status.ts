@@ -1,18 +1,18 @@
 import { ok } from '../../base/result.ts';
-import { describeComplaint } from '../../model/complaint.ts';
 import { fromIsoTime, isoTime } from '../../model/iso-time.ts';
 import type { Plan } from '../../model/plan.ts';
 import { DELETIONS_WITHIN_MS } from '../../model/policy/deletion-limit.ts';
 import { costOf } from '../../model/prices.ts';
 import { describeProblem } from '../../model/problem.ts';
 import { isSimulated } from '../../model/provider-traits.ts';
-import { diskWordsIn } from '../../model/status/disk-words.ts';
 import { healthProblemsOf } from '../../model/status/health.ts';
-import { keepInfrastructure } from '../../model/status/kept-infrastructure.ts';
+import { lastDiskContentsIn } from '../../model/status/last-disk-contents.ts';
 import type { ClusterStatus, StatusFile } from '../../model/status/status.ts';
+import { toStoredInfrastructure } from '../../model/status/stored-infrastructure.ts';
 import { describeDoing, describeStep, type Step } from '../../model/step.ts';
+import { formatValidationError } from '../../model/validation-error.ts';
 import { backupRequestsOf } from './backup-requests.ts';
-import { backupNotices, backupsOf, withoutStore } from './backups.ts';
+import { backupNotices, backupsOf, missingRepositoryNotices } from './backups.ts';
 import { changeOf } from './change.ts';
 import { becauseOf, conditionsOf } from './conditions.ts';
 import { doneOf } from './done.ts';
@@ -20,14 +20,14 @@ import { endpointsOf } from './endpoints.ts';
 import { generationsOf } from './generation.ts';
 import { historyOf } from './history.ts';
 import { jobNotices, jobsOf } from './jobs.ts';
-import { type StatusCounts, seenOf } from './last-known.ts';
+import { observedCountsOf, type StatusCounts } from './last-known.ts';
 import { moveOf } from './move.ts';
 import { noticesOf } from './notices.ts';
-import { standing } from './put-off.ts';
 import { stacksOf } from './stacks.ts';
 import type { StatusInput } from './status-input.ts';
+import { statusWhileThrottled } from './throttled.ts';
 import { upcomingOf } from './upcoming.ts';
-import { judge } from './verdict.ts';
+import { evaluateCluster } from './verdict.ts';
 import { withoutSecrets } from './without-secrets.ts';
 
 /** Maximum number of forecast steps in a status. */
@@ -39,13 +39,13 @@ export function makeStatus(ask: StatusInput): StatusFile {
   const stacks = stacksOf(ask);
   const backups = backupsOf(ask);
   const jobs = jobsOf(ask);
-  const seen = seenOf(desired, observed, before?.status ?? null);
+  const seen = observedCountsOf(desired, observed, before?.status ?? null);
   const drifted = drift(ask);
   const problems = healthProblemsOf({ ...seen, stacks, backups, jobs, drift: drifted });
-  const verdict = judge(ask, before?.status ?? null, problems);
+  const verdict = evaluateCluster(ask, before?.status ?? null, problems);
   const notices = [
     ...noticesOf(observed, desired, record),
-    ...withoutStore(observed, desired),
+    ...missingRepositoryNotices(observed, desired),
     ...backupNotices(observed.cluster, backups, seen.nodes),
     ...jobNotices(observed.cluster, jobs),
   ];
@@ -79,9 +79,9 @@ export function makeStatus(ask: StatusInput): StatusFile {
       holds: holdsOf(ask),
       warnings: [...(desired?.warnings ?? [])],
       ...(notices.length > 0 ? { notices } : {}),
-      complaints: declared.kind === 'broken' ? declared.complaints.map(describeComplaint) : [],
+      complaints: declared.kind === 'broken' ? declared.complaints.map(formatValidationError) : [],
       ...withSizes(seen, ask.plan.sizes),
-      ...costSeen(ask),
+      ...observedCostOf(ask),
       endpoints: endpointsOf(desired, observed),
       drift: drifted,
       ...(stacks.length > 0 ? { stacks } : {}),
@@ -92,7 +92,7 @@ export function makeStatus(ask: StatusInput): StatusFile {
       ...unreachedIn(ask),
       plan: planStatus(ask),
       ...comingDeletionOf(ask),
-      ...standing(ask),
+      ...statusWhileThrottled(ask),
       infrastructure: {
         state: infrastructure?.shared.state ?? 'unknown',
         differences: [...(infrastructure?.shared.differences ?? [])],
@@ -107,11 +107,11 @@ export function makeStatus(ask: StatusInput): StatusFile {
         now: observed.now,
         record: withoutSecrets(observed.record),
         infrastructure: observed.infrastructure.ok
-          ? ok(keepInfrastructure(observed.infrastructure.value))
+          ? ok(toStoredInfrastructure(observed.infrastructure.value))
           : observed.infrastructure,
         swarm: observed.swarm,
         // Preserve the known disk contents when the observation fails, because a node may be unreachable next time.
-        ...(observed.infrastructure.ok ? {} : { diskWords: diskWordsIn(before) }),
+        ...(observed.infrastructure.ok ? {} : { diskWords: lastDiskContentsIn(before) }),
       },
       controller: ask.controller,
     },
@@ -119,7 +119,7 @@ export function makeStatus(ask: StatusInput): StatusFile {
 }
 
 /** Retains the previous cost if the observation failed. */
-function costSeen({ observed: { infrastructure }, before }: StatusInput): Pick<ClusterStatus, 'cost'> {
+function observedCostOf({ observed: { infrastructure }, before }: StatusInput): Pick<ClusterStatus, 'cost'> {
   const { prices, machines } = infrastructure.ok ? infrastructure.value : { machines: [] };
   const ids = machines.map(({ id }) => id);
   const cost = infrastructure.ok ? costOf(prices, ids) : before?.status.cost;

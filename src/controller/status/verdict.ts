@@ -1,17 +1,17 @@
 import { SKEP } from '../../model/commands.ts';
 import type { Declared } from '../../model/declared.ts';
 import type { Hold } from '../../model/hold.ts';
-import { timeInWords } from '../../model/iso-time.ts';
+import { formatUtcTime } from '../../model/iso-time.ts';
 import type { Observed } from '../../model/observed.ts';
 import type { Plan } from '../../model/plan.ts';
 import { describeProblem, type Problem } from '../../model/problem.ts';
-import { areTheirs, traitsOf } from '../../model/provider-traits.ts';
+import { traitsOf, usesExistingMachines } from '../../model/provider-traits.ts';
 import type { ClusterRecord } from '../../model/record.ts';
-import { DOCUMENT_MISSING, GIVEN_BACK } from '../../model/status/coming-deletion.ts';
 import { describeHealth, type HealthProblem } from '../../model/status/health.ts';
+import { DOCUMENT_MISSING, RELEASED_PREFIX } from '../../model/status/pending-deletion.ts';
 import type { ClusterStatus, Phase } from '../../model/status/status.ts';
 import { describeDoing, describeStep, type Step } from '../../model/step.ts';
-import { PAUSED_WHOLE } from '../plan/lifecycle/spec-in-force.ts';
+import { PAUSED_WHOLE } from '../plan/lifecycle/effective-spec.ts';
 import { describeRetained } from './retained.ts';
 
 /** The evaluated state of a cluster after a reconciliation, from which the conditions and messages are derived. */
@@ -26,7 +26,7 @@ export interface Verdict {
   readonly stalled: boolean;
 }
 
-export interface Told {
+export interface VerdictInput {
   readonly declared: Declared;
   readonly observed: Observed;
   readonly plan: Plan;
@@ -40,13 +40,17 @@ type Before = Pick<ClusterStatus, 'phase' | 'observedGeneration'> &
   Partial<Pick<ClusterStatus, 'provider' | 'conditions' | 'deletesAt' | 'pools'>>;
 
 /** @param problems affect only the message: the phase describes nodes */
-export function judge(told: Told, before: Before | null, problems: readonly HealthProblem[] = []): Verdict {
+export function evaluateCluster(
+  told: VerdictInput,
+  before: Before | null,
+  problems: readonly HealthProblem[] = [],
+): Verdict {
   const { declared, plan, record, observed } = told;
   const broken = declared.kind === 'broken' ? declared.complaints : [];
   // Without the record, nothing is known about the cluster. It must not appear new or deleted.
-  if (!observed.record.ok) return unread(told, before?.phase ?? null);
-  if (record?.deletion) return deleting(told);
-  if (record === null && declared.kind === 'absent') return deleted(plan, before, observed.record.value);
+  if (!observed.record.ok) return unreadableRecordVerdict(told, before?.phase ?? null);
+  if (record?.deletion) return deletingVerdict(told);
+  if (record === null && declared.kind === 'absent') return deletedVerdict(plan, before, observed.record.value);
   if (
     declared.kind === 'absent' &&
     declared.absence.settled &&
@@ -54,7 +58,7 @@ export function judge(told: Told, before: Before | null, problems: readonly Heal
     plan.holds.length === 0
   ) {
     return {
-      ...AT_REST,
+      ...NO_CONDITIONS,
       phase: 'Orphaned',
       reason: 'Retained',
       message: describeRetained(record, observed),
@@ -62,18 +66,19 @@ export function judge(told: Told, before: Before | null, problems: readonly Heal
     };
   }
   const going = plan.waits.find(({ deletesAt }) => deletesAt !== undefined);
-  if (going) return moving('Deleting', DOCUMENT_MISSING, going.what);
+  if (going) return reconcilingVerdict('Deleting', DOCUMENT_MISSING, going.what);
   if (broken.length > 0) {
     const message = `its file has errors (${broken.length}), first at ${broken[0]?.path}:${broken[0]?.line}:${broken[0]?.column}: ${broken[0]?.message}${record ? '; the last good spec stays in force' : ''}; what ends it: correct the file`;
-    return { ...AT_REST, phase: record ? 'Held' : 'Pending', reason: 'SpecInvalid', message, stalled: true };
+    return { ...NO_CONDITIONS, phase: record ? 'Held' : 'Pending', reason: 'SpecInvalid', message, stalled: true };
   }
   const paused = plan.holds.find((h) => h.reason === 'Paused' && h.what === PAUSED_WHOLE);
-  if (paused) return { ...AT_REST, phase: 'Paused', reason: 'Paused', message: sentence(paused), stalled: true };
-  const refused = told.failed.find((f) => f.problem.kind === 'refused' && !isAside(f.step));
+  if (paused)
+    return { ...NO_CONDITIONS, phase: 'Paused', reason: 'Paused', message: holdMessage(paused), stalled: true };
+  const refused = told.failed.find((f) => f.problem.kind === 'refused' && !isOptionalStep(f.step));
   if (refused) {
     const message = `could not ${describeStep(refused.step)}: ${describeProblem(refused.problem)}; skep tries again with growing pauses, and at once when the file changes`;
     return {
-      ...AT_REST,
+      ...NO_CONDITIONS,
       phase: record?.firstReadyAt == null ? 'Creating' : 'Degraded',
       reason: 'StepRefused',
       message,
@@ -83,22 +88,30 @@ export function judge(told: Told, before: Before | null, problems: readonly Heal
   const hold = plan.holds[0];
   if (hold) {
     const more = plan.holds.length > 1 ? ` (and ${plan.holds.length - 1} more)` : '';
-    return { ...AT_REST, phase: 'Held', reason: hold.reason, message: `${sentence(hold)}${more}`, stalled: true };
+    return {
+      ...NO_CONDITIONS,
+      phase: 'Held',
+      reason: hold.reason,
+      message: `${holdMessage(hold)}${more}`,
+      stalled: true,
+    };
   }
   // A Ready cluster stays Ready if its steps are only throttled.
-  const isPutOff = ({ problem }: Told['failed'][number]): boolean =>
+  const isPutOff = ({ problem }: VerdictInput['failed'][number]): boolean =>
     before?.phase === 'Ready' && problem.kind === 'throttled';
-  if (plan.asDeclared && told.failed.every((f) => isPutOff(f) || isAside(f.step))) {
+  if (plan.asDeclared && told.failed.every((f) => isPutOff(f) || isOptionalStep(f.step))) {
     const known = describeHealth(problems);
     const lost = outage(plan.unreached);
     if (lost) return lost;
-    const now = told.failed.length === 0 ? null : doing(told);
+    const now = told.failed.length === 0 ? null : describeActivity(told);
     const message = now === null ? known : `${known}; ${now}`;
-    return { ...AT_REST, phase: 'Ready', reason: 'AsDeclared', message, ready: true };
+    return { ...NO_CONDITIONS, phase: 'Ready', reason: 'AsDeclared', message, ready: true };
   }
-  const busy = doing(told) ?? 'updates its record, then goes on';
-  if (record === null || record.firstReadyAt === null) return moving('Creating', 'Creating', busy);
-  return isChange(told, before) ? moving('Updating', 'Updating', busy) : moving('Degraded', 'Unhealthy', busy);
+  const busy = describeActivity(told) ?? 'updates its record, then goes on';
+  if (record === null || record.firstReadyAt === null) return reconcilingVerdict('Creating', 'Creating', busy);
+  return isIntendedChange(told, before)
+    ? reconcilingVerdict('Updating', 'Updating', busy)
+    : reconcilingVerdict('Degraded', 'Unhealthy', busy);
 }
 
 /** The verdict when all nodes match the spec, but some cannot reach services. */
@@ -107,25 +120,29 @@ function outage(unreached: Plan['unreached'] = []): Verdict | null {
   if (!first) return null;
   const { since, answer, isByHand = false } = first;
   const ends = isByHand ? `what ends it: ${answer}` : answer;
-  const message = `${listed(unreached.map(({ what }) => what))}, since ${timeInWords(since)}; ${ends}`;
-  return { ...moving('Degraded', 'Unreached', message), reconciling: !isByHand, stalled: isByHand };
+  const message = `${listed(unreached.map(({ what }) => what))}, since ${formatUtcTime(since)}; ${ends}`;
+  return { ...reconcilingVerdict('Degraded', 'Unreached', message), reconciling: !isByHand, stalled: isByHand };
 }
 
 /** Failing to open the services' published ports does not affect readiness. */
-const isAside = ({ kind }: Step): boolean => kind === 'follow-ports';
+const isOptionalStep = ({ kind }: Step): boolean => kind === 'follow-ports';
 
-function unread(told: Told, before: Phase | null): Verdict {
+function unreadableRecordVerdict(told: VerdictInput, before: Phase | null): Verdict {
   const [hold] = told.plan.holds;
-  if (hold) return { ...AT_REST, phase: 'Held', reason: hold.reason, message: sentence(hold), stalled: true };
+  if (hold) return { ...NO_CONDITIONS, phase: 'Held', reason: hold.reason, message: holdMessage(hold), stalled: true };
   const phase = before === null ? 'Pending' : before === 'Deleting' ? before : 'Degraded';
-  const what = doing(told) ?? 'its record cannot be read';
+  const what = describeActivity(told) ?? 'its record cannot be read';
   const isHere = told.declared.kind === 'document' && traitsOf(told.declared.desired.spec).needsOwnEngine;
-  return moving(phase, 'LookFailed', isHere ? `${what}; to see what Docker lacks here: ${SKEP.doctor()}` : what);
+  return reconcilingVerdict(
+    phase,
+    'LookFailed',
+    isHere ? `${what}; to see what Docker lacks here: ${SKEP.doctor()}` : what,
+  );
 }
 
-const AT_REST = { ready: false, reconciling: false, stalled: false } as const;
-const moving = (phase: Phase, reason: string, message: string): Verdict => ({
-  ...AT_REST,
+const NO_CONDITIONS = { ready: false, reconciling: false, stalled: false } as const;
+const reconcilingVerdict = (phase: Phase, reason: string, message: string): Verdict => ({
+  ...NO_CONDITIONS,
   phase,
   reason,
   message,
@@ -136,38 +153,38 @@ const moving = (phase: Phase, reason: string, message: string): Verdict => ({
  * A held deletion continues automatically. It is stalled, and needs an operator, only when there is nothing to retry or
  * wait for.
  */
-function deleting(told: Told): Verdict {
+function deletingVerdict(told: VerdictInput): Verdict {
   const [hold] = told.plan.holds;
   if (hold) {
     const goesOn = told.plan.batch.length + told.plan.waits.length > 0;
-    return { ...moving('Deleting', hold.reason, sentence(hold)), reconciling: goesOn, stalled: !goesOn };
+    return { ...reconcilingVerdict('Deleting', hold.reason, holdMessage(hold)), reconciling: goesOn, stalled: !goesOn };
   }
-  return moving('Deleting', 'Deleting', doing(told) ?? 'the last of it is removed');
+  return reconcilingVerdict('Deleting', 'Deleting', describeActivity(told) ?? 'the last of it is removed');
 }
 
 /** @param last the record before this reconciliation */
-function deleted(plan: Plan, before: Before | null, last: ClusterRecord | null): Verdict {
+function deletedVerdict(plan: Plan, before: Before | null, last: ClusterRecord | null): Verdict {
   const wait = plan.waits[0]?.what;
-  if (wait) return moving('Pending', 'Looking', wait);
-  return { ...AT_REST, phase: 'Deleted', reason: 'Deleted', message: endOf(before, last), ready: true };
+  if (wait) return reconcilingVerdict('Pending', 'Looking', wait);
+  return { ...NO_CONDITIONS, phase: 'Deleted', reason: 'Deleted', message: deletedMessage(before, last), ready: true };
 }
 
 /** A record can also be removed without a deletion: `skep release` removes it and leaves the swarm running. */
-function endOf(before: Before | null, last: ClusterRecord | null): string {
+function deletedMessage(before: Before | null, last: ClusterRecord | null): string {
   const said = before?.phase === 'Deleted' && before.conditions?.find(({ type }) => type === 'Ready')?.message;
   if (said) return said;
-  const isTheirs = areTheirs(before?.provider ?? last?.spec.spec.provider ?? null);
+  const isTheirs = usesExistingMachines(before?.provider ?? last?.spec.spec.provider ?? null);
   const isEnded = last?.deletion != null || (before?.phase === 'Deleting' && before.deletesAt === undefined);
   if (!isTheirs) return 'deleted; nothing of it is left';
   return isEnded
     ? 'deleted: its swarm ended with its services, secrets and configs; its servers are where they were, with the volumes on their disks'
-    : `${GIVEN_BACK}: its swarm goes on as it is, and skep leaves it alone`;
+    : `${RELEASED_PREFIX}: its swarm goes on as it is, and skep leaves it alone`;
 }
 
-const sentence = (hold: Hold): string => `held: ${hold.what}, because ${hold.why}; what ends it: ${hold.release}`;
+const holdMessage = (hold: Hold): string => `held: ${hold.what}, because ${hold.why}; what ends it: ${hold.release}`;
 
 /** Describes what skep is doing or waiting for. Null if idle. */
-function doing({ plan, failed, observed }: Told): string | null {
+function describeActivity({ plan, failed, observed }: VerdictInput): string | null {
   // A conflict means that another writer, usually Docker, was first. skep retries immediately.
   const unsettled = failed.filter(({ problem }) => problem.kind !== 'conflict');
   const trouble = unsettled.find(({ problem }) => problem.kind !== 'throttled') ?? unsettled[0];
@@ -194,7 +211,7 @@ function listed(texts: readonly string[]): string {
 /**
  * True if the cluster is changing because of its spec, not because of a failure. Stays true until the cluster is Ready.
  */
-function isChange({ plan, declared, record }: Told, before: Before | null): boolean {
+function isIntendedChange({ plan, declared, record }: VerdictInput, before: Before | null): boolean {
   if (declared.kind === 'absent' || before?.phase === 'Updating') return true;
   // The new spec is accepted as soon as an observation succeeds.
   if (declared.kind === 'document' && declared.desired.specHash !== record?.specHash) return true;

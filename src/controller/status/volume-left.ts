@@ -1,4 +1,4 @@
-import { CURES, withName } from '../../model/commands.ts';
+import { REMEDIATION_COMMANDS, withName } from '../../model/commands.ts';
 import { describeDisplacement } from '../../model/data/volume-locations.ts';
 import type { ClusterStatus } from '../../model/status/status.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
@@ -27,6 +27,6 @@ function remedyOf(
   if ((replicas ?? 1) > 1) return `to return to that data, constrain ${name} to the nodes that have it; ${accept}`;
   // The stack's next deployment would remove a constraint that is not in its files.
   return deployment === undefined
-    ? `${accept}; to return to it, run ${CURES.bindToNode(name, node)}`
+    ? `${accept}; to return to it, run ${REMEDIATION_COMMANDS.bindToNode(name, node)}`
     : `to return to that data, add node.hostname==${node} to deploy.placement.constraints of ${name} in its stack's file; ${accept}`;
 }

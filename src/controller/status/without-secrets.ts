@@ -12,7 +12,7 @@ export function withoutSecrets(read: Result<ClusterRecord | null, Problem>): Res
   if (!read.ok || read.value === null) return read;
   const { spec, hashInputs } = read.value;
   const { engine } = spec.spec;
-  const config = hideTexts(engine.config) as typeof engine.config;
+  const config = redactStrings(engine.config) as typeof engine.config;
   const shown = Object.entries(hashInputs).filter(([, inputs]) => !hasConfig(inputs));
   const value = {
     ...read.value,
@@ -25,9 +25,9 @@ export function withoutSecrets(read: Result<ClusterRecord | null, Problem>): Res
 const hasConfig = (inputs: unknown): boolean =>
   typeof inputs === 'object' && inputs !== null && 'engineConfig' in inputs;
 
-function hideTexts(value: unknown): unknown {
+function redactStrings(value: unknown): unknown {
   if (typeof value === 'string') return HIDDEN;
-  if (Array.isArray(value)) return value.map(hideTexts);
+  if (Array.isArray(value)) return value.map(redactStrings);
   if (typeof value !== 'object' || value === null) return value;
-  return Object.fromEntries(Object.entries(value).map(([key, inner]) => [key, hideTexts(inner)]));
+  return Object.fromEntries(Object.entries(value).map(([key, inner]) => [key, redactStrings(inner)]));
 }

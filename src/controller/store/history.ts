@@ -15,8 +15,8 @@ import { createSqliteFile } from './sqlite-file.ts';
  * Retention limits per cluster, and for events without a cluster; the stricter one applies. They cover a month in a few
  * MB at most.
  */
-const KEPT_EVENTS = 10_000;
-const KEPT_MS = 30 * 24 * 3_600_000;
+const MAX_RETAINED_EVENTS = 10_000;
+const RETENTION_MS = 30 * 24 * 3_600_000;
 /**
  * Number of writes between prunes. The table may exceed its limit by this many rows per cluster. Pruning more often is
  * not worth the reads.
@@ -87,12 +87,12 @@ export function createHistory(path: string, clock: Clock, onTrouble: EventSink):
 
   function prune(db: Database.Database, cluster: string | null): void {
     if (writes % PRUNE_EVERY !== 0) return;
-    const oldest = clock.now() - KEPT_MS;
+    const oldest = clock.now() - RETENTION_MS;
     db.prepare('DELETE FROM events WHERE at < ?').run(oldest);
     db.prepare('DELETE FROM changes WHERE started_at < ?').run(oldest);
     db.prepare(
       'DELETE FROM events WHERE cluster IS ? AND id <= (SELECT id FROM events WHERE cluster IS ? ORDER BY id DESC LIMIT 1 OFFSET ?)',
-    ).run(cluster, cluster, KEPT_EVENTS);
+    ).run(cluster, cluster, MAX_RETAINED_EVENTS);
   }
 
   return {

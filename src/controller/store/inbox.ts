@@ -24,7 +24,7 @@ export interface Inbox {
 /** Maximum file size. An intent is a few hundred bytes. */
 const MAX_BYTES = 65_536;
 const ID = /^[A-Za-z0-9_-]{1,64}$/;
-const ASIDE = 'unreadable';
+const UNREADABLE_DIRECTORY = 'unreadable';
 
 const fileSchema = z.strictObject({
   id: z.string().regex(ID),
@@ -35,7 +35,7 @@ const fileSchema = z.strictObject({
 const intentsDirectory = (stateDirectory: string): string => join(stateDirectory, 'intents');
 
 /** Queues an intent for the leader, replacing any with the same ID. Used by CLI commands. */
-export async function leaveIntent(
+export async function enqueueIntent(
   stateDirectory: string,
   { cluster, intent }: PendingIntent,
   disk: Disk = realDisk,
@@ -72,8 +72,8 @@ export function createInbox(
     } catch (error) {
       if (error instanceof Error && 'code' in error && error.code === 'ENOENT') return null;
       sink.emit('SKP416', { what: `${path}: ${describeError(error)}` });
-      await disk.mkdir(join(directory, ASIDE));
-      await disk.rename(path, join(directory, ASIDE, name));
+      await disk.mkdir(join(directory, UNREADABLE_DIRECTORY));
+      await disk.rename(path, join(directory, UNREADABLE_DIRECTORY, name));
       return null;
     }
   }

@@ -1,7 +1,7 @@
 import { renameSync } from 'node:fs';
 import Database from 'better-sqlite3';
 import type { Lease, PlacedLease } from '../../model/lease.ts';
-import { NOBODY } from '../loop/lease-times.ts';
+import { PLACEHOLDER_HOLDER_PREFIX } from '../loop/lease-times.ts';
 import { createSqliteFile, inodeAt } from './sqlite-file.ts';
 
 export interface SqliteLease extends PlacedLease {
@@ -22,7 +22,7 @@ const SET_UP = `
   renewals INTEGER NOT NULL, released INTEGER NOT NULL);
   CREATE TABLE IF NOT EXISTS places (owner TEXT PRIMARY KEY, name TEXT NOT NULL, inode TEXT NOT NULL)`;
 const WRITE = 'INSERT OR REPLACE INTO lease VALUES (1, ?, ?, ?, ?)';
-const NAME = 'INSERT OR REPLACE INTO places VALUES (?, ?, ?)';
+const WRITE_PLACE = 'INSERT OR REPLACE INTO places VALUES (?, ?, ?)';
 
 interface Row {
   readonly holder: string;
@@ -86,7 +86,7 @@ export function createSqliteLease(path: string, owner: string): SqliteLease {
             const known = readPlaces(db).find(isHere);
             // Holder IDs are unique per process.
             place = known?.name ?? holder;
-            if (!known) db.prepare(NAME).run(owner, place, inode());
+            if (!known) db.prepare(WRITE_PLACE).run(owner, place, inode());
             return true;
           })
           .immediate(),
@@ -111,7 +111,11 @@ function readRow(db: Database.Database, isHere: (row: PlaceRow) => boolean): Lea
   if (!row) return null;
   const places = readPlaces(db);
   const isNew = places.length > 0 && !places.some(isHere);
-  return { ...row, released: row.released === 1, ...(isNew && { holder: `${NOBODY}${row.holder}` }) };
+  return {
+    ...row,
+    released: row.released === 1,
+    ...(isNew && { holder: `${PLACEHOLDER_HOLDER_PREFIX}${row.holder}` }),
+  };
 }
 
 function isSame(a: Lease | null, b: Lease | null): boolean {

@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import { mapLimit } from '../../base/concurrency.ts';
 import type { ClusterName } from '../../model/ids.ts';
 import { isSameJson } from '../../model/same-json.ts';
-import type { ControllerFile, IndexFile, SourceFile, ToldFile } from '../../model/status/fleet-status.ts';
+import type { ControllerFile, IndexFile, SentAlertsFile, SourceFile } from '../../model/status/fleet-status.ts';
 import type { StatusFile } from '../../model/status/status.ts';
 import { type Disk, realDisk } from './disk.ts';
 import { createStatusReader, readJson } from './status-reader.ts';
@@ -15,7 +15,7 @@ export const TOMBSTONE_MS = 24 * 3_600_000;
  * cannot.
  */
 const RESERVED = 'index';
-const AT_ONCE = 16;
+const MAX_PARALLEL_READS = 16;
 const FILE_NAME = /^([a-z0-9][a-z0-9-]*)\.json$/;
 
 /** Stores the status files. Only the controller writes them; commands only read them. */
@@ -45,9 +45,9 @@ export interface StatusStore {
   /** Returns null if the file is missing or unreadable. */
   readSource(): Promise<SourceFile | null>;
   writeController(file: ControllerFile): Promise<boolean>;
-  writeTold(file: ToldFile): Promise<boolean>;
+  writeTold(file: SentAlertsFile): Promise<boolean>;
   /** Returns null if the file is missing or unreadable. */
-  readTold(): Promise<ToldFile | null>;
+  readTold(): Promise<SentAlertsFile | null>;
   /** The highest term in any of the files, or 0 if there are none. */
   highestTerm(): Promise<number>;
 }
@@ -100,7 +100,7 @@ export function createStatusFiles(directory: string, disk: Disk = realDisk): Sta
       (n) => FILE_NAME.test(n) && n !== `${RESERVED}.json`,
     );
     const deleted = new Set<ClusterName>();
-    const found = await mapLimit(names.sort(), AT_ONCE, async (name) => {
+    const found = await mapLimit(names.sort(), MAX_PARALLEL_READS, async (name) => {
       const file = await readStatus(join(directory, name));
       if (file?.status.phase === 'Deleted') deleted.add(file.metadata.name as ClusterName);
       return file ? [of(file)] : [];
@@ -119,7 +119,7 @@ export function createStatusFiles(directory: string, disk: Disk = realDisk): Sta
     async write(cluster, status, before) {
       const path = statusPath(cluster);
       const last = before === undefined ? await read(cluster) : before;
-      if (last !== null && isSameJson(withoutLooks(last), withoutLooks(status))) return false;
+      if (last !== null && isSameJson(withoutReconcileTimes(last), withoutReconcileTimes(status))) return false;
       readStatus.written(path, await put(path, status), status);
       if (status.status.phase === 'Deleted') tombstones?.add(cluster);
       tell(cluster, status);
@@ -132,7 +132,7 @@ export function createStatusFiles(directory: string, disk: Disk = realDisk): Sta
     list,
     async removeTombstones(now) {
       if (tombstones === null) await list(() => null);
-      const files = await mapLimit([...(tombstones ?? [])], AT_ONCE, read);
+      const files = await mapLimit([...(tombstones ?? [])], MAX_PARALLEL_READS, read);
       const there = files.filter((file) => file !== null);
       tombstones = deletedIn(there);
       const old = deletedIn(there.filter((file) => (deletedAt(file) ?? now) < now - TOMBSTONE_MS));
@@ -149,7 +149,7 @@ export function createStatusFiles(directory: string, disk: Disk = realDisk): Sta
     readSource: () => readKind<SourceFile>('_source', 'SourceStatus'),
     writeController: (file) => replace(pathOf('_controller'), file),
     writeTold: (file) => replace(pathOf('_told'), file),
-    readTold: () => readKind<ToldFile>('_told', 'ToldTroubles'),
+    readTold: () => readKind<SentAlertsFile>('_told', 'ToldTroubles'),
     async highestTerm() {
       const beat = (await readJson(disk, pathOf('_controller'))) as ControllerFile | null;
       return Math.max(beat?.term ?? 0, ...(await list(({ status }) => status.controller?.term ?? 0)));
@@ -169,7 +169,7 @@ function deletedAt({ metadata, status }: StatusFile): number | null {
 }
 
 /** Clears the observation time and the next reconciliation time, which alone do not justify a write. */
-function withoutLooks({ status, ...rest }: StatusFile): object {
+function withoutReconcileTimes({ status, ...rest }: StatusFile): object {
   const observation = status.observation && { ...status.observation, now: null };
   return { ...rest, status: { ...status, nextLookAt: null, observation } };
 }

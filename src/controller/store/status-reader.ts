@@ -13,7 +13,7 @@ interface StatusReader {
  * Cache size. Settled clusters are read once a minute and are not worth caching: the statuses of 1,000 clusters took 55
  * MB (measured).
  */
-const MOST_KEPT = 64;
+const MAX_CACHED_STATUSES = 64;
 
 /**
  * Reads status files. A file is always read, but parsed only if its text differs from the last read or write. For a
@@ -25,7 +25,7 @@ export function createStatusReader(disk: Disk): StatusReader {
     last.delete(path);
     last.set(path, { text, status });
     for (const [oldest] of last) {
-      if (last.size <= MOST_KEPT) break;
+      if (last.size <= MAX_CACHED_STATUSES) break;
       last.delete(oldest);
     }
   }
@@ -37,7 +37,7 @@ export function createStatusReader(disk: Disk): StatusReader {
     }
     const known = last.get(path);
     if (known?.text === text) return known.status;
-    const status = statusIn(text);
+    const status = parseStatusOrNull(text);
     keep(path, text, status);
     return status;
   }
@@ -46,10 +46,10 @@ export function createStatusReader(disk: Disk): StatusReader {
 
 /** Returns null if the file is unreadable or is not JSON. */
 export async function readJson(disk: Disk, path: string): Promise<unknown> {
-  return jsonIn(await disk.readText(path).catch(() => ''));
+  return parseJsonOrNull(await disk.readText(path).catch(() => ''));
 }
 
-function jsonIn(text: string): unknown {
+function parseJsonOrNull(text: string): unknown {
   try {
     return JSON.parse(text);
   } catch {
@@ -58,7 +58,7 @@ function jsonIn(text: string): unknown {
 }
 
 /** Returns null if the text is not a valid status. The next reconciliation replaces the file. */
-function statusIn(text: string): StatusFile | null {
-  const value = jsonIn(text);
+function parseStatusOrNull(text: string): StatusFile | null {
+  const value = parseJsonOrNull(text);
   return isStatusFile(value) ? value : null;
 }

@@ -17,9 +17,9 @@ export function readScope(authorization: string): { readonly caller: Caller; rea
  * The access keys of instances (src/local-aws/services/ec2/metadata.ts) and of custom resource providers embed the
  * account ID.
  */
-const OF_ACCOUNT = /^ASIA(\d{12})SKEP$/;
+const ACCOUNT_KEY_PATTERN = /^ASIA(\d{12})SKEP$/;
 export const keyOf = (account: string): string => `ASIA${account}SKEP`;
 
 /** The account of an access key. A key that embeds no account ID gets its own account. */
 export const accountOf = (key: string): string =>
-  OF_ACCOUNT.exec(key)?.[1] ?? String(Number.parseInt(sha256(key).slice(0, 12), 16) % 1e12).padStart(12, '0');
+  ACCOUNT_KEY_PATTERN.exec(key)?.[1] ?? String(Number.parseInt(sha256(key).slice(0, 12), 16) % 1e12).padStart(12, '0');

@@ -1,19 +1,19 @@
 import type { Json, JsonMap } from '../template/json.ts';
 
-type Growing = Map<string, Growing | string>;
+type ParameterTree = Map<string, ParameterTree | string>;
 
 /**
  * Parses the parameters of the AWS query protocol. For example, `Tags.member.1.Key=env` sets the key of the first tag.
  */
 export function readQuery(body: string): JsonMap {
-  const root: Growing = new Map();
+  const root: ParameterTree = new Map();
   for (const [name, value] of new URLSearchParams(body)) {
     const path = name.split('.').filter((part) => part !== 'member');
     const last = path.pop() ?? '';
     let inner = root;
     for (const part of path) {
       const known = inner.get(part);
-      const next: Growing = known instanceof Map ? known : new Map();
+      const next: ParameterTree = known instanceof Map ? known : new Map();
       inner.set(part, next);
       inner = next;
     }
@@ -22,13 +22,15 @@ export function readQuery(body: string): JsonMap {
   return mapOf(root);
 }
 
-const mapOf = (growing: Growing): JsonMap =>
-  Object.fromEntries([...growing].map(([name, value]) => [name, typeof value === 'string' ? value : settled(value)]));
+const mapOf = (growing: ParameterTree): JsonMap =>
+  Object.fromEntries(
+    [...growing].map(([name, value]) => [name, typeof value === 'string' ? value : treeToJson(value)]),
+  );
 
 /** A node whose keys are all numeric is a list. */
-function settled(growing: Growing): Json {
+function treeToJson(growing: ParameterTree): Json {
   const isList = growing.size > 0 && [...growing.keys()].every((name) => /^\d+$/.test(name));
   if (!isList) return mapOf(growing);
   const inOrder = [...growing].sort(([a], [b]) => Number(a) - Number(b));
-  return inOrder.map(([, value]) => (typeof value === 'string' ? value : settled(value)));
+  return inOrder.map(([, value]) => (typeof value === 'string' ? value : treeToJson(value)));
 }

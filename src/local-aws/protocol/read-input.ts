@@ -5,17 +5,17 @@ import { ServiceError } from './service.ts';
 export function readInput<Read>(schema: z.ZodType<Read>, given: unknown): Read {
   const read = schema.safeParse(given);
   if (read.success) return read.data;
-  throw new ServiceError('ValidationException', complaintsIn(read.error.issues).join('; '));
+  throw new ServiceError('ValidationException', formatIssues(read.error.issues).join('; '));
 }
 
-function complaintsIn(issues: readonly z.core.$ZodIssue[], within: readonly PropertyKey[] = []): readonly string[] {
+function formatIssues(issues: readonly z.core.$ZodIssue[], within: readonly PropertyKey[] = []): readonly string[] {
   return issues.flatMap((issue) => {
     const path = [...within, ...issue.path];
     if (issue.code === 'invalid_union') {
       // Report the errors of the union member that recognizes the input's keys.
       const isMeant = (one: readonly z.core.$ZodIssue[]): boolean =>
         !one.some(({ code, path: [inner] }) => code === 'unrecognized_keys' && inner === undefined);
-      return complaintsIn(issue.errors.find(isMeant) ?? [], path);
+      return formatIssues(issue.errors.find(isMeant) ?? [], path);
     }
     const message =
       issue.code === 'unrecognized_keys' ? `${issue.keys.join(', ')} is not supported here` : issue.message;

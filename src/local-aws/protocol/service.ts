@@ -41,4 +41,4 @@ export class ServiceError extends Error {
 }
 
 /** The error that most services return for an invalid request. DynamoDB uses a different code. */
-export const invalid = (message: string): ServiceError => new ServiceError('ValidationError', message);
+export const validationError = (message: string): ServiceError => new ServiceError('ValidationError', message);

@@ -5,7 +5,7 @@ export function toXml(map: OutputMap, entry: 'member' | 'item'): string {
   const inner = (value: Output): string => {
     if (value instanceof Date) return value.toISOString();
     if (Array.isArray(value)) return value.map((each) => element(entry, each)).join('');
-    return typeof value === 'object' ? all(value as OutputMap) : escaped(String(value));
+    return typeof value === 'object' ? all(value as OutputMap) : escapeXml(String(value));
   };
   const element = (name: string, value: Output): string => `<${name}>${inner(value)}</${name}>`;
   const all = (values: OutputMap): string =>
@@ -24,7 +24,7 @@ const ENTITIES: Readonly<Record<string, string>> = {
 };
 
 /** Replaces all other control characters, which XML forbids even as entities. */
-const escaped = (text: string): string =>
+const escapeXml = (text: string): string =>
   text
     .replace(/[&<>"\r]/g, (each) => ENTITIES[each] ?? '')
     .replace(/[^\t\n\r\x20-\uD7FF\uE000-\uFFFD\u{10000}-\u{10FFFF}]/gu, '\uFFFD');

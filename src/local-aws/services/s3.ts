@@ -21,7 +21,7 @@ export interface Objects {
 }
 
 /** Large enough for a code archive. */
-const LARGEST = 64 * 1_024 * 1_024;
+const MAX_OBJECT_BYTES = 64 * 1_024 * 1_024;
 
 export function openObjects(store: Store, clock: Clock): Objects {
   // All accounts share one namespace of buckets.
@@ -48,8 +48,9 @@ export function openObjects(store: Store, clock: Clock): Objects {
     }
     if (req.method === 'PUT') {
       const sent = Buffer.from(await req.arrayBuffer());
-      const body = req.header('content-encoding')?.includes('aws-chunked') ? withoutChunks(sent) : sent;
-      if (body.length > LARGEST) return refused(400, 'EntityTooLarge', 'An object may have at most 64 MB here.');
+      const body = req.header('content-encoding')?.includes('aws-chunked') ? decodeAwsChunked(sent) : sent;
+      if (body.length > MAX_OBJECT_BYTES)
+        return refused(400, 'EntityTooLarge', 'An object may have at most 64 MB here.');
       const type = req.header('content-type') ?? 'binary/octet-stream';
       collection.put(id, { body: body.toString('base64'), type, at: clock.now() });
       return new Response(null, { headers: { etag: etagOf(body) } });
@@ -93,7 +94,7 @@ const etagOf = (body: Buffer): string => `"${createHash('md5').update(body).dige
  * Decodes an aws-chunked body. Each chunk has a hexadecimal length, an optional signature and the data. The last chunk
  * is empty.
  */
-function withoutChunks(sent: Buffer): Buffer {
+function decodeAwsChunked(sent: Buffer): Buffer {
   const chunks: Buffer[] = [];
   for (let at = 0; ; ) {
     const from = sent.indexOf('\r\n', at) + 2;

@@ -17,9 +17,9 @@ interface Parameter {
 }
 
 const text = z.string();
-const wanted = { WithDecryption: z.boolean().optional() };
-const one = z.strictObject({ Name: text, ...wanted });
-const several = z.strictObject({ Names: z.array(text), ...wanted });
+const decryptionOption = { WithDecryption: z.boolean().optional() };
+const singleParameterInput = z.strictObject({ Name: text, ...decryptionOption });
+const multipleParametersInput = z.strictObject({ Names: z.array(text), ...decryptionOption });
 const put = z.strictObject({
   Name: text,
   Value: text,
@@ -35,7 +35,7 @@ const put = z.strictObject({
  * Prefix of the public parameters of AWS and image publishers. In the emulator each one resolves to a distinct AMI ID
  * for the instance image.
  */
-const PUBLISHED = '/aws/service/';
+const PUBLIC_PARAMETER_PREFIX = '/aws/service/';
 
 const collectionIn = (store: Store, caller: Caller): Collection<Parameter> => store.collection('parameter', caller);
 
@@ -71,7 +71,7 @@ export function createParameterService(store: Store, clock: Clock): Service {
 
   function find(Name: string, caller: Caller): OutputMap | null {
     const published = { Type: 'String', Value: `ami-${sha256(Name).slice(0, 17)}`, Version: 1, at: 0 };
-    const found = Name.startsWith(PUBLISHED) ? published : collectionOf(caller).get(Name);
+    const found = Name.startsWith(PUBLIC_PARAMETER_PREFIX) ? published : collectionOf(caller).get(Name);
     if (!found) return null;
     const { at, ...parameter } = found;
     const ARN = `arn:aws:ssm:${caller.region}:${caller.account}:parameter/${Name.replace(/^\//, '')}`;
@@ -82,13 +82,13 @@ export function createParameterService(store: Store, clock: Clock): Service {
 
   return {
     GetParameter(input, caller) {
-      const { Name } = readInput(one, input);
+      const { Name } = readInput(singleParameterInput, input);
       const Parameter = find(Name, caller);
       if (!Parameter) throw missing(Name);
       return { Parameter };
     },
     GetParameters(input, caller) {
-      const { Names } = readInput(several, input);
+      const { Names } = readInput(multipleParametersInput, input);
       const found = Names.map((name) => find(name, caller));
       return {
         Parameters: found.filter((parameter) => parameter !== null),
@@ -106,7 +106,7 @@ export function createParameterService(store: Store, clock: Clock): Service {
       return { Version, Tier: 'Standard' };
     },
     DeleteParameter(input, caller) {
-      const { Name } = readInput(one, input);
+      const { Name } = readInput(singleParameterInput, input);
       if (!collectionOf(caller).get(Name)) throw missing(Name);
       collectionOf(caller).remove(Name);
       return {};

@@ -1,5 +1,5 @@
-import { readForm } from './form.ts';
 import { at, isList, isMap, type Json, type JsonMap, listAt, textAt } from './json.ts';
+import { parseTemplateStructure } from './template-schema.ts';
 import { typeOf } from './types.ts';
 
 /**
@@ -11,7 +11,7 @@ export type Bundle = { readonly text: string; readonly nested: { readonly [file:
 export const NESTED = 'AWS::CloudFormation::Stack';
 
 /** Deeper than any realistic template path. */
-const DEEPEST = 8;
+const MAX_PATH_DEPTH = 8;
 
 /** Placeholder for a string that is not known yet. */
 const UNKNOWN = `\${}`;
@@ -61,7 +61,7 @@ function pathsOf(url: string): readonly string[] {
   const first = parts.findLastIndex((part) => /[$:]/.test(part));
   // A prefix that is still unknown most likely ends with a slash, as in `${Prefix}templates/vpc.yaml`.
   const [, folder] = (first < parts.length - 1 && /\$\{\}(\w[^$:]*)$/.exec(parts[first] ?? '')) || [];
-  const folders = [...(folder === undefined ? [] : [folder]), ...parts.slice(first + 1)].slice(-DEEPEST);
+  const folders = [...(folder === undefined ? [] : [folder]), ...parts.slice(first + 1)].slice(-MAX_PATH_DEPTH);
   return folders.map((_, i) => folders.slice(i).join('/'));
 }
 
@@ -74,7 +74,8 @@ export function nestedIn(properties: JsonMap, nested: Bundle['nested']): Bundle 
 }
 
 /** The validation error for a nested stack whose template was not found. */
-export const isMissing = (properties: JsonMap): string => `there is no file ${fileOf(properties)} beside the template`;
+export const missingTemplateMessage = (properties: JsonMap): string =>
+  `there is no file ${fileOf(properties)} beside the template`;
 
 const fileOf = (properties: JsonMap): string => urlsOf(properties).flatMap(pathsOf).at(-1) ?? '';
 
@@ -94,7 +95,7 @@ export async function bundle(
 ): Promise<Bundle> {
   const nested = new Map<string, Bundle>();
   const folder = within.at(-1)?.replace(/[^/]*$/, '') ?? '';
-  const { Resources = {}, Parameters = {} } = readForm(text, () => {}, given) ?? {};
+  const { Resources = {}, Parameters = {} } = parseTemplateStructure(text, () => {}, given) ?? {};
   const standard = Object.entries(Parameters).flatMap(([name, { Default }]) =>
     Default ? [[name, Default] as const] : [],
   );
@@ -107,7 +108,7 @@ export async function bundle(
     );
     for (const url of urlsOf(Properties, values))
       for (const path of pathsOf(url)) {
-        const places = placesOf(path, folder);
+        const places = searchPathsOf(path, folder);
         const isLast = !path.includes('/');
         // Prevent infinite recursion when a template includes itself.
         if (nested.has(path) || places.some((place) => within.includes(place))) break;
@@ -124,7 +125,7 @@ export async function bundle(
  * Search locations: next to the parent template, next to the root template, and one directory up, where repositories
  * put shared templates.
  */
-export function placesOf(path: string, folder: string): readonly string[] {
+export function searchPathsOf(path: string, folder: string): readonly string[] {
   const higher = [`${folder}../${path}`, `../${path}`].map((place) =>
     place.replace(/(^|\/)(?!\.\.\/)[^/]+\/\.\.\//, '$1'),
   );
@@ -143,19 +144,19 @@ async function firstOf(
 }
 
 /** The validation errors in nested templates that can be detected before their parameters are known. */
-export const complaintsAbout = ({ nested }: Bundle, isMade: (type: string) => boolean): readonly string[] =>
+export const validateNestedTemplates = ({ nested }: Bundle, isMade: (type: string) => boolean): readonly string[] =>
   Object.entries(nested).flatMap(([file, inner]) => {
     const complaints: string[] = [];
-    const form = readForm(inner.text, (message) => void complaints.push(message));
+    const form = parseTemplateStructure(inner.text, (message) => void complaints.push(message));
     for (const [name, { Type, Condition, Properties = {} }] of Object.entries(form?.Resources ?? {})) {
       // A condition may depend on resources that are created earlier.
       if (Condition !== undefined) continue;
       if (!isSupported(Type, isMade)) complaints.push(`${Type} is not supported here (${name})`);
       // The template's directory may come from a parameter.
       const isThere = Object.keys(inner.nested).some((path) => `/${path}`.endsWith(`/${fileOf(Properties)}`));
-      if (Type === NESTED && !isThere) complaints.push(`${name}: ${isMissing(Properties)}`);
+      if (Type === NESTED && !isThere) complaints.push(`${name}: ${missingTemplateMessage(Properties)}`);
     }
-    return [...complaints, ...complaintsAbout(inner, isMade)].map((complaint) => `${file}: ${complaint}`);
+    return [...complaints, ...validateNestedTemplates(inner, isMade)].map((complaint) => `${file}: ${complaint}`);
   });
 
 /** @param isMade whether a handler exists for a type that needs one */

@@ -49,7 +49,7 @@ const within = (path: string): string => (path === '' ? '' : `in ${path.slice(0,
 
 function check(value: Json, shape: Shape, path: string): readonly string[] {
   // An intrinsic function's result is unknown until other resources exist.
-  if (isOpen(value) || shape === 'any') return [];
+  if (isIntrinsic(value) || shape === 'any') return [];
   if (typeof shape === 'object' && 'has' in shape)
     return isMap(value) ? checkObject(value, shape, `${path}.`) : [`property ${path} takes a mapping`];
   if (typeof shape === 'object')
@@ -58,16 +58,21 @@ function check(value: Json, shape: Shape, path: string): readonly string[] {
       : [`property ${path} takes a list`];
   if (shape === 'map') return isList(value) ? [`property ${path} takes a mapping`] : [];
   if (typeof value !== 'string') return [`property ${path} takes one value`];
-  return FITS[shape].test(value) ? [] : [`property ${path} takes ${A[shape]}`];
+  return SCALAR_PATTERNS[shape].test(value) ? [] : [`property ${path} takes ${SCALAR_DESCRIPTIONS[shape]}`];
 }
 
-const isOpen = (value: Json): boolean =>
+const isIntrinsic = (value: Json): boolean =>
   isMap(value) && Object.keys(value).some((name) => name === 'Ref' || name.startsWith('Fn::'));
 
-const FITS = {
+const SCALAR_PATTERNS = {
   text: /^/,
   integer: /^\s*-?\d+(\.0+)?\s*$/,
   number: /^\s*-?(\d+\.?\d*|\.\d+)(e[-+]?\d+)?\s*$/i,
   boolean: /^(true|false)$/i,
 } as const;
-const A = { text: 'a text', integer: 'a whole number', number: 'a number', boolean: 'true or false' } as const;
+const SCALAR_DESCRIPTIONS = {
+  text: 'a text',
+  integer: 'a whole number',
+  number: 'a number',
+  boolean: 'true or false',
+} as const;

@@ -1,4 +1,4 @@
-const MOST = 256;
+const MAX_SUBNETS = 256;
 
 /**
  * Returns the first `count` subnets of an IPv4 CIDR block, like `Fn::Cidr`.
@@ -11,7 +11,8 @@ export function networksWithin(block: string, count: number, hostBits: number): 
   const parts = address.split('.').map(Number);
   const bits = 32 - Number(length);
   const isNetwork = parts.length === 4 && parts.every((part) => Number.isInteger(part) && part >= 0 && part < 256);
-  const fits = Number.isInteger(count) && count >= 1 && count <= MOST && Number.isInteger(hostBits) && hostBits >= 0;
+  const fits =
+    Number.isInteger(count) && count >= 1 && count <= MAX_SUBNETS && Number.isInteger(hostBits) && hostBits >= 0;
   if (!isNetwork || !/^\d+$/.test(length) || !(bits >= 0) || !fits || count * 2 ** hostBits > 2 ** bits) return null;
   const number = parts.reduce((sum, part) => sum * 256 + part, 0);
   const first = number - (number % 2 ** bits);

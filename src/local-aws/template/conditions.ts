@@ -3,7 +3,7 @@ import { evaluate, type Scope } from './evaluate.ts';
 import { isMap, type Json, type JsonMap, listAt, own } from './json.ts';
 
 /** Evaluates all conditions of a template. Conditions can reference parameters and mappings, but not resources. */
-export function decideConditions(written: JsonMap, scope: Omit<Scope, 'isMet' | 'resources'>): Scope['isMet'] {
+export function evaluateConditions(written: JsonMap, scope: Omit<Scope, 'isMet' | 'resources'>): Scope['isMet'] {
   /** Null while a condition is being evaluated, to detect cycles. */
   const decided = new Map<string, boolean | null>();
 

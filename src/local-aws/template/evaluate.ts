@@ -40,9 +40,9 @@ export function evaluate(value: Json, scope: Scope): Json | undefined {
  * Whether the value still contains a function, either because it depends on a resource or because it failed and the
  * error was reported.
  */
-function isOpen(value: Json): boolean {
-  if (isList(value)) return value.some(isOpen);
-  return isMap(value) && (functionIn(value) !== null || Object.values(value).some(isOpen));
+function isUnresolved(value: Json): boolean {
+  if (isList(value)) return value.some(isUnresolved);
+  return isMap(value) && (functionIn(value) !== null || Object.values(value).some(isUnresolved));
 }
 
 /** The resources that the unresolved functions in a value depend on. */
@@ -63,10 +63,10 @@ function functionIn(value: JsonMap): string | null {
 function call(name: string, given: Json, scope: Scope): Json | undefined {
   if (name === 'Ref') {
     const named = evaluate(given, scope);
-    return refer(typeof named === 'string' ? named : JSON.stringify(given), scope);
+    return evaluateRef(typeof named === 'string' ? named : JSON.stringify(given), scope);
   }
   if (name === 'Fn::GetAtt') return getAttribute(given, scope);
-  if (name === 'Fn::If') return choose(given, scope);
+  if (name === 'Fn::If') return evaluateIf(given, scope);
   if (name === 'Fn::Sub') return substitute(given, scope);
   const apply = FUNCTIONS.get(name);
   if (!apply) {
@@ -74,14 +74,14 @@ function call(name: string, given: Json, scope: Scope): Json | undefined {
     return { [name]: given };
   }
   const known = evaluate(given, scope) ?? '';
-  if (isOpen(known)) return { [name]: known };
+  if (isUnresolved(known)) return { [name]: known };
   const result = apply(isList(known) ? known : [known], scope, known);
   if ('value' in result) return result.value;
   scope.complain(`${name}: ${result.wrong}`);
   return { [name]: given };
 }
 
-function refer(name: string, scope: Scope): Json | undefined {
+function evaluateRef(name: string, scope: Scope): Json | undefined {
   if (name === 'AWS::NoValue') return undefined;
   const value = scope.values.get(name);
   if (value !== undefined) return value;
@@ -104,7 +104,7 @@ function find(name: string, { resources, complain }: Scope): ReturnValues | null
   return seen ?? null;
 }
 
-function choose(given: Json, scope: Scope): Json | undefined {
+function evaluateIf(given: Json, scope: Scope): Json | undefined {
   if (isList(given) && given.length === 3 && typeof given[0] === 'string')
     return evaluate(given[scope.isMet(given[0]) ? 1 : 2] ?? '', scope);
   scope.complain('Fn::If takes the name of a condition and two values');
@@ -133,7 +133,7 @@ function substitute(given: Json, scope: Scope): Json | undefined {
 const splitName = (name: string): readonly string[] => name.split(/\.(.*)/s).slice(0, 2);
 
 /** The default for `Fn::Cidr`, which gives IPv4 subnets of 256 addresses. */
-const HOST_BITS = '8';
+const DEFAULT_HOST_BITS = '8';
 
 type Applied = { readonly value: Json } | { readonly wrong: string };
 
@@ -176,7 +176,7 @@ const FUNCTIONS: ReadonlyMap<string, Apply> = new Map(
       const name = region || values.get('AWS::Region');
       return { value: [...zonesOf(String(name))] };
     },
-    'Fn::Cidr': ([block, count, hostBits = HOST_BITS]) => {
+    'Fn::Cidr': ([block, count, hostBits = DEFAULT_HOST_BITS]) => {
       const value = networksWithin(String(block), Number(count), Number(hostBits));
       return value ? { value } : { wrong: `${block} has no room for ${count} networks of ${hostBits} bits` };
     },

@@ -2,15 +2,15 @@ import { resourcesIn } from './evaluate.ts';
 import { isList, isMap, type Json } from './json.ts';
 import type { ResourceDefinition } from './resolved-template.ts';
 
-const HAVE_ADDRESSES = /^AWS::EC2::(Instance|LaunchTemplate|NetworkInterface)$/;
+const TYPES_WITH_ADDRESSES = /^AWS::EC2::(Instance|LaunchTemplate|NetworkInterface)$/;
 
 /**
  * Warns about static private IP addresses in a template. Docker assigns the addresses in the emulator, so nothing would
  * be reachable at the static ones.
  */
-export function fixedAddresses(resources: readonly ResourceDefinition[]): string | null {
+export function staticAddressWarning(resources: readonly ResourceDefinition[]): string | null {
   const fixed = resources
-    .filter(({ type }) => HAVE_ADDRESSES.test(type))
+    .filter(({ type }) => TYPES_WITH_ADDRESSES.test(type))
     .flatMap(({ name, properties }) => addressesIn(properties).map((address) => `${address} (${name})`));
   const asked = resources.flatMap(({ name, properties }) =>
     [...resourcesIn(properties)]

@@ -3,7 +3,7 @@ import { isList, isMap, type Json, type JsonMap, own } from './json.ts';
 const LOOP = /^Fn::ForEach::/;
 
 /** Values of loop identifiers, by name. */
-type Bound = Readonly<Record<string, string>>;
+type LoopBindings = Readonly<Record<string, string>>;
 
 /**
  * Expands `Fn::ForEach` loops at any depth (Template Reference, "Fn::ForEach"). A loop over anything but a list or a
@@ -12,8 +12,8 @@ type Bound = Readonly<Record<string, string>>;
  * @param listOf returns the entries of a list parameter, or undefined if there is no such list
  */
 export function expandLoops(value: Json, listOf: (parameter: string) => readonly string[] | undefined): Json {
-  function expand(inner: Json, bound: Bound): Json {
-    if (typeof inner === 'string') return fill(inner, bound);
+  function expand(inner: Json, bound: LoopBindings): Json {
+    if (typeof inner === 'string') return substituteIdentifiers(inner, bound);
     // Null is invalid, and is reported later.
     if (inner === null) return inner;
     if (isList(inner)) return inner.map((each) => expand(each, bound));
@@ -22,12 +22,14 @@ export function expandLoops(value: Json, listOf: (parameter: string) => readonly
     if (known !== undefined) return known;
     const entries = Object.entries(inner).flatMap(
       ([key, each]) =>
-        (LOOP.test(key) ? repeat(each, bound) : null) ?? [[fill(key, bound), expand(each, bound)] as const],
+        (LOOP.test(key) ? repeat(each, bound) : null) ?? [
+          [substituteIdentifiers(key, bound), expand(each, bound)] as const,
+        ],
     );
     return Object.fromEntries(entries);
   }
 
-  function repeat(loop: Json, bound: Bound): readonly (readonly [string, Json])[] | null {
+  function repeat(loop: Json, bound: LoopBindings): readonly (readonly [string, Json])[] | null {
     const [identifier, collection, body] = isList(loop) ? loop : [];
     const values = collection === undefined ? null : valuesOf(expand(collection, bound));
     if (typeof identifier !== 'string' || values === null || !isMap(body)) return null;
@@ -47,7 +49,7 @@ export function expandLoops(value: Json, listOf: (parameter: string) => readonly
 }
 
 /** `&{X}` strips everything but letters and digits, as logical names require. */
-const fill = (text: string, bound: Bound): string =>
+const substituteIdentifiers = (text: string, bound: LoopBindings): string =>
   text.replace(/([$&])\{(\w+)\}/g, (all, sign: string, name: string) => {
     const value = Object.hasOwn(bound, name) ? bound[name] : undefined;
     if (value === undefined) return all;

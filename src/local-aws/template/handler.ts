@@ -23,7 +23,7 @@ export interface ResourceHandler {
 }
 
 /** A handler operation. */
-export type Act = Exclude<keyof ResourceHandler, 'isGone'>;
+export type HandlerOperation = Exclude<keyof ResourceHandler, 'isGone'>;
 
 /** A no-op update. */
 export const noUpdate: ResourceHandler['update'] = async ({ returnValues: { attributes } }) => ok({ attributes });
@@ -40,7 +40,7 @@ export function handlerOf(handlers: ResourceHandlers, type: string): ResourceHan
 /** Returns a handler that delegates to the handler for each resource's type. */
 export function dispatch(handlers: ResourceHandlers): ResourceHandler {
   const ask =
-    (act: Act): ResourceHandler['create'] =>
+    (act: HandlerOperation): ResourceHandler['create'] =>
     async (resource, signal, context) =>
       (await handlerOf(handlers, resource.type)?.[act](resource, signal, context)) ??
       fail(`${resource.type} is not made here`);

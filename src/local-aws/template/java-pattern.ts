@@ -16,7 +16,7 @@ const CLASSES: Readonly<Record<string, string>> = {
 };
 
 /** Java syntax that JavaScript would misinterpret: other classes and escapes, and nested character classes. */
-const FOREIGN = /\\[pPhHvVRXGQEAzZ]|&&|\[[^\]]*(?<!\\)\[(?!:)/;
+const JAVA_ONLY_SYNTAX = /\\[pPhHvVRXGQEAzZ]|&&|\[[^\]]*(?<!\\)\[(?!:)/;
 
 /**
  * Compiles a parameter's pattern, which CloudFormation interprets as a Java regular expression (User Guide, "Regular
@@ -41,7 +41,7 @@ export function readJavaPattern(written: string): RegExp | null {
       return greedy !== undefined && !isInSet ? greedy : token;
     },
   );
-  if (FOREIGN.test(pattern.replace(/\\\\/g, ''))) return null;
+  if (JAVA_ONLY_SYNTAX.test(pattern.replace(/\\\\/g, ''))) return null;
   try {
     return new RegExp(`^(?:${pattern})$`, flags.includes('s') ? flags : `${flags}s`);
   } catch {

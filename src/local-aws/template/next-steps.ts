@@ -3,7 +3,7 @@ import { evaluate, type Scope } from './evaluate.ts';
 import type { JsonMap } from './json.ts';
 import type { ResourceDefinition } from './resolved-template.ts';
 import { type Definition, expectedValues, type Stack, type StackResource, type Step } from './stack.ts';
-import { isReplaced, keyOf, typeOf } from './types.ts';
+import { keyOf, requiresReplacement, typeOf } from './types.ts';
 
 interface Next {
   /** All steps that can run now, including those already in progress. */
@@ -27,27 +27,30 @@ export function nextSteps(stack: Stack): Next {
     const needs = wanted.needs.flatMap((name) => settled.get(name)?.key ?? []);
     if (needs.length < wanted.needs.length) continue;
     const wrongs: string[] = [];
-    const definition = finish(wanted, settled, (message) => void wrongs.push(message));
+    const definition = evaluateDefinition(wanted, settled, (message) => void wrongs.push(message));
     const { name, type, policies, stays } = wanted;
     const candidates = resources.filter((one) => one.name === name && one.type === type && one.stage !== 'deleting');
     const same = candidates.findLast((one) => isSameJson(one.definition, definition));
     const kind = typeOf(type);
     const fitting = candidates.findLast(
-      (one) => one.stage !== 'creating' && kind && !isReplaced(kind, one.definition.properties, definition.properties),
+      (one) =>
+        one.stage !== 'creating' &&
+        kind &&
+        !requiresReplacement(kind, one.definition.properties, definition.properties),
     );
     const now = { name, type, policies, stays, definition, needs };
     if (same?.stage === 'ready') settled.set(name, { ...same, ...now });
     else if (same)
       steps.push({
         act: same.stage === 'creating' ? 'create' : 'update',
-        resource: { ...same, ...now, needs: both(same, needs) },
+        resource: { ...same, ...now, needs: mergeDependencies(same, needs) },
       });
     else if (fitting) {
       // A metadata-only change must not create a new launch template version, or its groups would replace their
       // instances.
       const isSame = isSameJson(fitting.definition.properties, definition.properties);
       const version = isSame ? fitting.version : fitting.version + 1;
-      const begun = { version, stage: 'updating', needs: both(fitting, needs) } as const;
+      const begun = { version, stage: 'updating', needs: mergeDependencies(fitting, needs) } as const;
       steps.push({ act: 'update', resource: { ...fitting, ...now, ...begun } });
     } else {
       serial += 1;
@@ -60,17 +63,17 @@ export function nextSteps(stack: Stack): Next {
     }
     if (wrongs[0] !== undefined) return { steps: [], wrong: `${name}: ${wrongs[0]}`, settled };
   }
-  if (settled.size === (desired?.resources.length ?? 0)) steps.push(...clearing(stack, settled));
+  if (settled.size === (desired?.resources.length ?? 0)) steps.push(...cleanupSteps(stack, settled));
   return { steps, wrong: null, settled };
 }
 
 /** Until its update completes, a resource may still depend on its previous dependencies. */
-const both = (before: StackResource, needs: readonly string[]): readonly string[] => [
+const mergeDependencies = (before: StackResource, needs: readonly string[]): readonly string[] => [
   ...new Set([...before.needs, ...needs]),
 ];
 
 /** Resources that are no longer desired are deleted last, each after its dependents. */
-function clearing({ resources, operation }: Stack, settled: ReadonlyMap<string, StackResource>): readonly Step[] {
+function cleanupSteps({ resources, operation }: Stack, settled: ReadonlyMap<string, StackResource>): readonly Step[] {
   const all = resources.map((one) => {
     const now = settled.get(one.name);
     return now?.key === one.key ? now : one;
@@ -93,7 +96,7 @@ function clearing({ resources, operation }: Stack, settled: ReadonlyMap<string, 
 }
 
 /** Fully evaluates a resource's definition once all its dependencies exist. */
-function finish(
+function evaluateDefinition(
   { properties, metadata }: ResourceDefinition,
   settled: ReadonlyMap<string, StackResource>,
   complain: Scope['complain'],

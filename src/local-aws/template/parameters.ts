@@ -1,17 +1,17 @@
-import type { Template } from './form.ts';
 import { readJavaPattern } from './java-pattern.ts';
 import type { Json } from './json.ts';
+import type { Template } from './template-schema.ts';
 
 type Parameter = NonNullable<Template['Parameters']>[string];
 
 /** For these types, the given value names a Parameter Store entry that holds the effective value. */
-const STORED = /^AWS::SSM::Parameter::Value<(.*)>$/;
+const SSM_PARAMETER_TYPE = /^AWS::SSM::Parameter::Value<(.*)>$/;
 
 /** AWS's public parameters name images, which the emulator maps to Docker images anyway. */
 const isImage = (text: string, type: string): boolean =>
   type === 'AWS::EC2::Image::Id' || text.startsWith('/aws/service/');
 
-interface Given {
+interface BindOptions {
   /** Keyed by name. */
   readonly parameters: ReadonlyMap<string, string>;
   /** The parameter store. */
@@ -26,7 +26,7 @@ interface Given {
 /** Resolves and validates the values of a template's parameters. */
 export function bindParameters(
   parameters: Readonly<Record<string, Parameter>>,
-  { parameters: given, stored: store, isUsed, complain, remark }: Given,
+  { parameters: given, stored: store, isUsed, complain, remark }: BindOptions,
 ): ReadonlyMap<string, Json> {
   const names = Object.keys(parameters).join(', ') || 'none';
   for (const name of given.keys())
@@ -34,7 +34,7 @@ export function bindParameters(
   const bound = new Map<string, Json>();
   for (const [name, parameter] of Object.entries(parameters)) {
     const written = given.get(name) ?? parameter.Default;
-    const stored = STORED.exec(parameter.Type)?.[1];
+    const stored = SSM_PARAMETER_TYPE.exec(parameter.Type)?.[1];
     const found = stored === undefined || written === undefined ? undefined : store.get(written);
     const text = found ?? written;
     if (text === undefined) complain(`parameter ${name} needs a value`);
@@ -42,13 +42,15 @@ export function bindParameters(
       // The given value may be a secret.
       const shown = given.has(name) ? 'parameter of that name' : text;
       const lacks = `there is no ${shown} in the parameter store here`;
-      if (given.has(name) && !isNameOf(text, stored)) remark(`Parameter ${name} is what was given, since ${lacks}`);
+      if (given.has(name) && !isStoredParameterName(text, stored))
+        remark(`Parameter ${name} is what was given, since ${lacks}`);
       else complain(`parameter ${name}: ${lacks}. Make it with aws ssm put-parameter, or give the value itself`);
     }
     const isMany = /^(List<|CommaDelimitedList$)/.test(stored ?? parameter.Type);
     const values = isMany ? (text ?? '').split(',').map((each) => each.trim()) : [text ?? ''];
     const wrong =
-      text !== undefined && values.map((value) => objection(value, parameter, remark)).find((each) => each !== null);
+      text !== undefined &&
+      values.map((value) => constraintViolation(value, parameter, remark)).find((each) => each !== null);
     // The value may be a secret.
     if (wrong) complain(`parameter ${name} ${parameter.ConstraintDescription ?? wrong}`);
     // Leave a missing value unresolved, like a resource reference, so that it causes no follow-on errors.
@@ -58,9 +60,9 @@ export function bindParameters(
 }
 
 /** Values of AWS-specific types, such as `vpc-0a1b…`, are never paths, so a path must name a stored parameter. */
-const isNameOf = (text: string, type: string): boolean => text.startsWith('/') && type.includes('AWS::');
+const isStoredParameterName = (text: string, type: string): boolean => text.startsWith('/') && type.includes('AWS::');
 
-function objection(value: string, parameter: Parameter, remark: Given['remark']): string | null {
+function constraintViolation(value: string, parameter: Parameter, remark: BindOptions['remark']): string | null {
   const { AllowedValues, AllowedPattern, MinLength, MaxLength, MinValue, MaxValue } = parameter;
   if (AllowedValues && !AllowedValues.includes(value)) return `is not one of its values: ${AllowedValues.join(', ')}`;
   const pattern = AllowedPattern === undefined ? undefined : readJavaPattern(AllowedPattern);

@@ -1,17 +1,17 @@
 import { ok } from '../../base/result.ts';
+import { awsUpdateErrors } from './aws-validation.ts';
 import { resourcesIn } from './evaluate.ts';
 import { own } from './json.ts';
 import { nextSteps } from './next-steps.ts';
-import { refusedChanges } from './refusals.ts';
 import {
   type Definition,
   expectedValues,
   type Stack,
   type StackResource,
   type Step,
-  withBegun,
-  withEnded,
-  withTurn,
+  withNextPhase,
+  withStepFinished,
+  withStepStarted,
 } from './stack.ts';
 
 export interface Change {
@@ -49,9 +49,10 @@ export function previewChanges(begun: Stack): Preview | string {
   for (;;) {
     const { steps, wrong, settled } = nextSteps(stack);
     // A function may have failed only because of a placeholder.
-    if (wrong !== null) return isAllKnown ? wrong : { changes: [...changes, ...guess(begun, changes)], end: null };
+    if (wrong !== null)
+      return isAllKnown ? wrong : { changes: [...changes, ...guessRemainingChanges(begun, changes)], end: null };
     if (steps.length === 0)
-      return refusedChanges(begun.resources, stack.resources)[0] ?? { changes, end: withTurn(stack, settled) };
+      return awsUpdateErrors(begun.resources, stack.resources)[0] ?? { changes, end: withNextPhase(stack, settled) };
     for (const step of steps) {
       const { name, type, key, returnValues, definition } = step.resource;
       const before = begun.resources.findLast((one) => one.name === name) ?? null;
@@ -77,13 +78,13 @@ export function previewChanges(begun: Stack): Preview | string {
       if (later.length > 0) isAllKnown = false;
       // Assume that an update preserves the attributes that were returned on creation.
       const attributes = { ...Object.fromEntries(later), ...returnValues.attributes, ...foreseen };
-      stack = withEnded(withBegun(stack, step), step, ok({ ref: returnValues.ref, attributes }));
+      stack = withStepFinished(withStepStarted(stack, step), step, ok({ ref: returnValues.ref, attributes }));
     }
   }
 }
 
 /** A best guess for the resources whose changes could not be predicted. */
-function guess({ desired, resources }: Stack, foreseen: readonly Change[]): readonly Change[] {
+function guessRemainingChanges({ desired, resources }: Stack, foreseen: readonly Change[]): readonly Change[] {
   const wanted = (desired?.resources ?? []).filter(({ name }) => !foreseen.some((change) => change.name === name));
   const surplus = resources.filter(({ name }) => !desired?.resources.some((one) => one.name === name));
   return [

@@ -1,17 +1,17 @@
 import { emptyValuesIn, MAX_BODY_BYTES } from '../../model/cloudformation/template.ts';
-import { type Bundle, isMissing, isSupported, NESTED, nestedIn } from './bundle.ts';
-import { decideConditions } from './conditions.ts';
+import { awsValidationErrors } from './aws-validation.ts';
+import { type Bundle, isSupported, missingTemplateMessage, NESTED, nestedIn } from './bundle.ts';
+import { evaluateConditions } from './conditions.ts';
 import { evaluate, resourcesIn, type Scope } from './evaluate.ts';
-import { fixedAddresses } from './fixed-addresses.ts';
-import { KEEPING, readForm, type Template } from './form.ts';
+import { staticAddressWarning } from './fixed-addresses.ts';
 import { type Json, type JsonMap, own } from './json.ts';
 import { bindParameters } from './parameters.ts';
-import { refusalsOf } from './refusals.ts';
 import type { Output, ResolvedTemplate, ResourceDefinition } from './resolved-template.ts';
 import { FUNCTION, type StackContext } from './resource-type.ts';
-import { strangePolicies } from './strange-policies.ts';
 import { closedSwarmPorts } from './swarm-ports.ts';
+import { DELETION_POLICIES, parseTemplateStructure, type Template } from './template-schema.ts';
 import { typeOf } from './types.ts';
+import { unknownPolicyWarning } from './unknown-policies.ts';
 
 interface Resolution {
   /** Null if there are validation errors. */
@@ -22,7 +22,7 @@ interface Resolution {
   readonly remarks: readonly string[];
 }
 
-interface Given {
+interface ResolveOptions {
   /** Keyed by name. */
   readonly parameters: ReadonlyMap<string, string>;
   /** The exports of other stacks. */
@@ -45,15 +45,15 @@ interface Given {
  * The metadata key that holds a nested stack's template. The file may change, and a rollback needs the previous
  * template.
  */
-export const TEMPLATE = 'skep::template';
+export const TEMPLATE_METADATA_KEY = 'skep::template';
 
 /** Validates and evaluates a template before any resource is created. */
-export function resolveTemplate(text: string, given: Given): Resolution {
+export function resolveTemplate(text: string, given: ResolveOptions): Resolution {
   const { nested = {}, isMade = () => true, stored = new Map<string, string>() } = given;
   const remarks = new Set<string>();
   const complaints: string[] = [];
   const complain = (message: string): void => void complaints.push(message);
-  const template = readForm(text, complain, given.parameters);
+  const template = parseTemplateStructure(text, complain, given.parameters);
   if (!template) return { resolved: null, complaints, remarks: [] };
   const { Resources, Outputs = {}, Mappings = {}, Conditions = {}, Parameters = {}, Transform = [] } = template;
   for (const name of Transform)
@@ -67,20 +67,20 @@ export function resolveTemplate(text: string, given: Given): Resolution {
     remark: (text) => void remarks.add(text),
     isUsed: (name) => read.includes(`{"Ref":"${name}"}`) || read.includes(`\${${name}}`),
   });
-  const values = new Map([...bound, ...pseudo(given.context)]);
+  const values = new Map([...bound, ...pseudoParameters(given.context)]);
   const imports = new Set<string>();
   const exports: Scope['exports'] = { get: (name) => given.exports.get(imports.add(name) && name) };
   const known = { values, mappings: Mappings, exports, complain };
-  const isMet = decideConditions(Conditions, known);
+  const isMet = evaluateConditions(Conditions, known);
   const isThere = ({ Condition }: { readonly Condition?: string | undefined }): boolean =>
     Condition === undefined || isMet(Condition);
   const there = Object.entries(Resources).filter(([, resource]) => isThere(resource));
   const scope: Scope = { ...known, isMet, resources: new Map(there.map(([name]) => [name, null])) };
-  complainOfTypes(there, isMade, complain);
+  reportUnsupportedTypes(there, isMade, complain);
 
   const wanted = there.map(([name, resource]) => {
     const inner = within(scope, name);
-    return withTemplate(want(name, resource, Resources, inner, stored), nested, inner);
+    return withTemplate(resolveResource(name, resource, Resources, inner, stored), nested, inner);
   });
   const outputs = Object.entries(Outputs)
     .filter(([, output]) => isThere(output))
@@ -89,12 +89,12 @@ export function resolveTemplate(text: string, given: Given): Resolution {
       const exported = evaluate(Export?.Name ?? '', inner) ?? '';
       return { name, description: Description, value: evaluate(Value, inner) ?? '', exported };
     });
-  complainOfQuestions(wanted, outputs, scope);
+  reportUnresolvableReferences(wanted, outputs, scope);
   if (given.isChecked) {
     const made = wanted.filter(({ type }) => isSupported(type, isMade));
     for (const path of emptyValuesIn(text)) complain(`${path}: needs a value`);
-    for (const refusal of refusalsOf(template, made)) complain(refusal);
-    for (const remark of [closedSwarmPorts(made), fixedAddresses(made), strangePolicies(made)])
+    for (const refusal of awsValidationErrors(template, made)) complain(refusal);
+    for (const remark of [closedSwarmPorts(made), staticAddressWarning(made), unknownPolicyWarning(made)])
       if (remark !== null) remarks.add(remark);
     const bytes = Buffer.byteLength(text);
     if (bytes > MAX_BODY_BYTES)
@@ -102,7 +102,7 @@ export function resolveTemplate(text: string, given: Given): Resolution {
         `On AWS this template has to lie in a bucket: it has ${bytes} bytes, and a request ${MAX_BODY_BYTES}`,
       );
   }
-  const resources = inOrder(wanted, complain);
+  const resources = sortByDependencies(wanted, complain);
   const resolved = complaints.length === 0 ? { resources, outputs, imports: [...imports] } : null;
   return { resolved, complaints: [...new Set(complaints)], remarks: [...remarksOn(template, wanted), ...remarks] };
 }
@@ -112,7 +112,7 @@ const within = (scope: Scope, name: string): Scope => ({
   complain: (message) => scope.complain(`${name}: ${message}`),
 });
 
-const pseudo = ({ stack, stackId, region, account }: StackContext): readonly (readonly [string, Json])[] => [
+const pseudoParameters = ({ stack, stackId, region, account }: StackContext): readonly (readonly [string, Json])[] => [
   ['AWS::AccountId', account],
   ['AWS::NotificationARNs', []],
   ['AWS::Partition', 'aws'],
@@ -122,23 +122,24 @@ const pseudo = ({ stack, stackId, region, account }: StackContext): readonly (re
   ['AWS::URLSuffix', 'amazonaws.com'],
 ];
 
-type Written = Template['Resources'][string];
+type TemplateResource = Template['Resources'][string];
 
-function want(
+function resolveResource(
   name: string,
-  written: Written,
+  written: TemplateResource,
   all: Template['Resources'],
   scope: Scope,
-  stored: NonNullable<Given['stored']>,
+  stored: NonNullable<ResolveOptions['stored']>,
 ): ResourceDefinition {
   const { Type, Properties = {}, Metadata = {}, DependsOn = [], DeletionPolicy, UpdateReplacePolicy } = written;
   const { CreationPolicy = {}, UpdatePolicy = {} } = written;
   const worked = (map: JsonMap): JsonMap => (evaluate(map, scope) ?? {}) as JsonMap;
-  const [properties, metadata] = [withStored(worked(Properties), stored), worked(Metadata)];
+  const [properties, metadata] = [resolveSsmReferences(worked(Properties), stored), worked(Metadata)];
   const policies = worked({ CreationPolicy, UpdatePolicy });
   const [deletion, replacement] = [DeletionPolicy, UpdateReplacePolicy].map((policy = 'Delete') => {
     const chosen = evaluate(policy, scope) ?? 'Delete';
-    if (!KEEPING.some((each) => each === chosen)) scope.complain(`a policy is one of these: ${KEEPING.join(', ')}`);
+    if (!DELETION_POLICIES.some((each) => each === chosen))
+      scope.complain(`a policy is one of these: ${DELETION_POLICIES.join(', ')}`);
     return chosen;
   });
   for (const each of DependsOn)
@@ -164,13 +165,13 @@ function want(
 function withTemplate(wanted: ResourceDefinition, nested: Bundle['nested'], { complain }: Scope): ResourceDefinition {
   if (wanted.type !== NESTED) return wanted;
   const template = nestedIn(wanted.properties, nested);
-  if (template) return { ...wanted, metadata: { ...wanted.metadata, [TEMPLATE]: template } };
-  complain(isMissing(wanted.properties));
+  if (template) return { ...wanted, metadata: { ...wanted.metadata, [TEMPLATE_METADATA_KEY]: template } };
+  complain(missingTemplateMessage(wanted.properties));
   return wanted;
 }
 
-function complainOfTypes(
-  there: readonly (readonly [string, Written])[],
+function reportUnsupportedTypes(
+  there: readonly (readonly [string, TemplateResource])[],
   isMade: (type: string) => boolean,
   complain: Scope['complain'],
 ): void {
@@ -181,21 +182,21 @@ function complainOfTypes(
 }
 
 /** A dynamic reference to the parameter store, with or without a version. */
-const IN_STORE = /\{\{resolve:ssm:([^}:]+)(?::\d+)?\}\}/g;
+const SSM_REFERENCE = /\{\{resolve:ssm:([^}:]+)(?::\d+)?\}\}/g;
 
-const withStored = (properties: JsonMap, stored: NonNullable<Given['stored']>): JsonMap =>
+const resolveSsmReferences = (properties: JsonMap, stored: NonNullable<ResolveOptions['stored']>): JsonMap =>
   JSON.parse(JSON.stringify(properties), (_key, value) =>
-    typeof value === 'string' ? value.replace(IN_STORE, (all, name) => stored.get(name) ?? all) : value,
+    typeof value === 'string' ? value.replace(SSM_REFERENCE, (all, name) => stored.get(name) ?? all) : value,
   );
 
 /**
  * Matches unresolved dynamic references, except to AWS's public parameters. Those name images, which the emulator maps
  * to Docker images anyway.
  */
-const LOOKED_UP = /\{\{resolve:(?!ssm:\/aws\/service\/)[^}]*\}\}/g;
+const DYNAMIC_REFERENCE = /\{\{resolve:(?!ssm:\/aws\/service\/)[^}]*\}\}/g;
 
 /** Reports attributes and dynamic references that could not be resolved even after the resources are created. */
-function complainOfQuestions(
+function reportUnresolvableReferences(
   wanted: readonly ResourceDefinition[],
   outputs: readonly Output[],
   { complain }: Scope,
@@ -210,7 +211,7 @@ function complainOfQuestions(
   }
   for (const { name, properties, metadata, policies } of wanted) {
     check(name, [properties, metadata, policies]);
-    for (const [text] of JSON.stringify(properties).matchAll(LOOKED_UP))
+    for (const [text] of JSON.stringify(properties).matchAll(DYNAMIC_REFERENCE))
       complain(
         text.startsWith('{{resolve:ssm:')
           ? `${name}: there is nothing for ${text} in the parameter store here. Make it with aws ssm put-parameter`
@@ -221,7 +222,10 @@ function complainOfQuestions(
 }
 
 /** Sorts resources topologically, dependencies first. */
-function inOrder(wanted: readonly ResourceDefinition[], complain: Scope['complain']): readonly ResourceDefinition[] {
+function sortByDependencies(
+  wanted: readonly ResourceDefinition[],
+  complain: Scope['complain'],
+): readonly ResourceDefinition[] {
   const byName = new Map(wanted.map((each) => [each.name, each]));
   const ordered = new Set<ResourceDefinition>();
   const path: string[] = [];

@@ -8,10 +8,10 @@ export const FUNCTION = 'AWS::Lambda::Function';
  * How a resource type is emulated. `made`: a handler creates a working equivalent. `read`: other resources read its
  * properties. `named`: a stub with the name and attributes that AWS would give it.
  */
-type Meaning = 'made' | 'read' | 'named';
+type EmulationLevel = 'made' | 'read' | 'named';
 
 export interface ResourceType {
-  readonly means: Meaning;
+  readonly means: EmulationLevel;
   /** Create-only properties. Changing one replaces the resource. */
   readonly fixed: readonly string[];
   /** The property that sets a custom name. */
@@ -43,8 +43,8 @@ export interface StackContext {
 }
 
 type AttributesOf = (one: Resource, ref: string) => JsonMap;
-interface About {
-  readonly means?: Meaning;
+interface ResourceTypeOptions {
+  readonly means?: EmulationLevel;
   readonly fixed?: string;
   readonly attributes?: AttributesOf;
   /** Attributes that are known only after creation. Null allows any attribute. */
@@ -53,7 +53,11 @@ interface About {
 
 const words = (text: string | undefined): readonly string[] => text?.split(' ') ?? [];
 
-export function type(ref: (one: Resource) => string, named: string | null, about: About = {}): ResourceType {
+export function type(
+  ref: (one: Resource) => string,
+  named: string | null,
+  about: ResourceTypeOptions = {},
+): ResourceType {
   const { means = 'named', fixed, later, attributes } = about;
   const returnValues = (one: Resource): ReturnValues => ({
     ref: ref(one),
@@ -74,11 +78,11 @@ export function type(ref: (one: Resource) => string, named: string | null, about
 const NO_RESOURCE = { key: '', name: '', version: 1, context: { stack: '', stackId: '', region: '', account: '' } };
 
 /** A type whose `Ref` is an AWS-generated ID, such as `vpc-0a1b…`. */
-export const withId = (prefix: string, about: About = {}): ResourceType =>
+export const withId = (prefix: string, about: ResourceTypeOptions = {}): ResourceType =>
   type(({ key }) => `${prefix}-${key.slice(0, 17)}`, null, about);
 
 /** A type whose `Ref` is the name set in the template, or else a name derived from the stack's. */
-export const withName = (property: string, about: About = {}): ResourceType =>
+export const withName = (property: string, about: ResourceTypeOptions = {}): ResourceType =>
   type(
     ({ key, name, properties, context }) =>
       String(own(properties, property) ?? `${context.stack}-${name}-${key.slice(0, 12).toUpperCase()}`),
@@ -87,7 +91,7 @@ export const withName = (property: string, about: About = {}): ResourceType =>
   );
 
 /** A type whose `Ref` is its ARN. */
-export const withArn = (property: string, service: string, about: About = {}): ResourceType => {
+export const withArn = (property: string, service: string, about: ResourceTypeOptions = {}): ResourceType => {
   const { returnValues } = withName(property);
   return type((one) => arn(service)(one, returnValues(one).ref), property, about);
 };

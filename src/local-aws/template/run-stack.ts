@@ -3,13 +3,13 @@ import type { ResourceHandler } from './handler.ts';
 import { nextSteps } from './next-steps.ts';
 import {
   type HandlerResult,
-  isInTrouble,
+  hasPhaseFailed,
   type Stack,
   type Step,
-  withBegun,
-  withEnded,
-  withTrouble,
-  withTurn,
+  withNextPhase,
+  withOperationFailure,
+  withStepFinished,
+  withStepStarted,
 } from './stack.ts';
 import { typeOf } from './types.ts';
 
@@ -23,7 +23,7 @@ interface RunOptions {
   readonly signal: AbortSignal;
 }
 
-interface Ended {
+interface FinishedStep {
   readonly step: Step;
   readonly result: Result<HandlerResult, string>;
 }
@@ -32,10 +32,10 @@ interface Ended {
 export async function runStack(begun: Stack, { handler, save, tell, signal }: RunOptions): Promise<Stack> {
   let stack = begun;
   /** Keyed by resource key. */
-  const running = new Map<string, Promise<Ended>>();
+  const running = new Map<string, Promise<FinishedStep>>();
   let stop = new AbortController();
 
-  async function take(step: Step, until: AbortSignal): Promise<Ended> {
+  async function take(step: Step, until: AbortSignal): Promise<FinishedStep> {
     const { act, resource } = step;
     if (typeOf(resource.type)?.means !== 'made') return { step, result: ok({}) };
     if (act === 'retain') return { step, result: ok({ remark: `${resource.returnValues.ref} stays` }) };
@@ -49,12 +49,12 @@ export async function runStack(begun: Stack, { handler, save, tell, signal }: Ru
   try {
     while (stack.operation.phase !== 'over' && !signal.aborted) {
       const next = nextSteps(stack);
-      if (next.wrong !== null) stack = withTrouble(stack, next.wrong);
-      if (isInTrouble(stack)) stop.abort();
-      const steps = isInTrouble(stack) ? [] : next.steps.filter(({ resource }) => !running.has(resource.key));
-      stack = steps.reduce(withBegun, stack);
+      if (next.wrong !== null) stack = withOperationFailure(stack, next.wrong);
+      if (hasPhaseFailed(stack)) stop.abort();
+      const steps = hasPhaseFailed(stack) ? [] : next.steps.filter(({ resource }) => !running.has(resource.key));
+      stack = steps.reduce(withStepStarted, stack);
       if (running.size + steps.length === 0) {
-        stack = withTurn(stack, next.settled);
+        stack = withNextPhase(stack, next.settled);
         stop = new AbortController();
       }
       await save(stack);
@@ -68,7 +68,7 @@ export async function runStack(begun: Stack, { handler, save, tell, signal }: Ru
       // An interrupted request counts neither as done nor as failed: the next process repeats it.
       if (signal.aborted) break;
       running.delete(step.resource.key);
-      stack = withEnded(stack, step, result);
+      stack = withStepFinished(stack, step, result);
       tell(step, result);
     }
   } finally {

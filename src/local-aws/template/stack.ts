@@ -73,27 +73,27 @@ export const createStack = (context: StackContext, desired: ResolvedTemplate, st
   before: null,
   resources: [],
   serial: 0,
-  operation: begin('create', staysOnFailure),
+  operation: newOperation('create', staysOnFailure),
 });
 
 export const updateStack = (stack: Stack, desired: ResolvedTemplate, staysOnFailure = false): Stack => ({
   ...stack,
   desired,
-  operation: begin('update', staysOnFailure),
+  operation: newOperation('update', staysOnFailure),
 });
 
 /** @param kept logical names of the resources to retain */
 export const deleteStack = (stack: Stack, kept: readonly string[] = []): Stack => ({
   ...stack,
   desired: null,
-  operation: begin('delete', false),
+  operation: newOperation('delete', false),
   resources: stack.resources.map((one) =>
     kept.includes(one.name) ? { ...one, stays: { ...one.stays, deleted: true } } : one,
   ),
 });
 
 /** Marks resources that have disappeared, so that they are replaced and their remnants are deleted. */
-export const withGone = (stack: Stack, keys: ReadonlySet<string>): Stack => ({
+export const withMissingResources = (stack: Stack, keys: ReadonlySet<string>): Stack => ({
   ...stack,
   resources: stack.resources.map((one) =>
     // A nested stack replaces its own missing resources.
@@ -109,13 +109,13 @@ export const rollBack = ({ operation, ...stack }: Stack, why: string): Stack => 
   ...stack,
   desired: stack.before,
   operation: {
-    ...begin(stack.before === null ? 'create' : operation.kind, false),
+    ...newOperation(stack.before === null ? 'create' : operation.kind, false),
     phase: 'back',
     trouble: operation.trouble ?? why,
   },
 });
 
-const begin = (kind: Operation['kind'], staysOnFailure: boolean): Operation => ({
+const newOperation = (kind: Operation['kind'], staysOnFailure: boolean): Operation => ({
   kind,
   phase: 'forward',
   trouble: null,
@@ -125,7 +125,7 @@ const begin = (kind: Operation['kind'], staysOnFailure: boolean): Operation => (
 });
 
 /** Records that a step has started. */
-export function withBegun(stack: Stack, { resource }: Step): Stack {
+export function withStepStarted(stack: Stack, { resource }: Step): Stack {
   const isNew = !stack.resources.some(({ key }) => key === resource.key);
   return isNew
     ? { ...stack, resources: [...stack.resources, resource], serial: stack.serial + 1 }
@@ -133,12 +133,12 @@ export function withBegun(stack: Stack, { resource }: Step): Stack {
 }
 
 /** Records a step's result. After a failure the resource's real state is unknown, so its record is left unchanged. */
-export function withEnded(stack: Stack, { act, resource }: Step, result: Result<HandlerResult, string>): Stack {
+export function withStepFinished(stack: Stack, { act, resource }: Step, result: Result<HandlerResult, string>): Stack {
   const isGone = act === 'delete' || act === 'retain';
   if (!result.ok)
     return isGone
       ? { ...stack, operation: { ...stack.operation, stuck: [...stack.operation.stuck, resource.key] } }
-      : withTrouble(stack, `${resource.name}: ${result.problem}`);
+      : withOperationFailure(stack, `${resource.name}: ${result.problem}`);
   if (isGone) return { ...stack, resources: stack.resources.filter(({ key }) => key !== resource.key) };
   const foreseen = expectedValues(resource, stack.context);
   const { ref = foreseen.ref, attributes } = result.value;
@@ -147,16 +147,16 @@ export function withEnded(stack: Stack, { act, resource }: Step, result: Result<
     stage: 'ready',
     returnValues: { ref, attributes: { ...foreseen.attributes, ...attributes } },
   };
-  return withBegun(stack, { act, resource: ready });
+  return withStepStarted(stack, { act, resource: ready });
 }
 
 /** Only the first failure is recorded, because later ones are often its consequences. */
-export function withTrouble({ operation, ...stack }: Stack, trouble: string): Stack {
+export function withOperationFailure({ operation, ...stack }: Stack, trouble: string): Stack {
   const key = operation.phase === 'back' ? 'troubleBack' : 'trouble';
   return { ...stack, operation: { ...operation, [key]: operation[key] ?? trouble } };
 }
 
-export const isInTrouble = ({ operation: { phase, trouble, troubleBack } }: Stack): boolean =>
+export const hasPhaseFailed = ({ operation: { phase, trouble, troubleBack } }: Stack): boolean =>
   (phase === 'back' ? troubleBack : trouble) !== null;
 
 /**
@@ -164,12 +164,12 @@ export const isInTrouble = ({ operation: { phase, trouble, troubleBack } }: Stac
  *
  * @param settled the resources that match the desired state, with their current dependencies
  */
-export function withTurn(stack: Stack, settled: ReadonlyMap<string, StackResource>): Stack {
+export function withNextPhase(stack: Stack, settled: ReadonlyMap<string, StackResource>): Stack {
   const { operation, desired, before } = stack;
   if (operation.phase === 'forward' && operation.trouble !== null && !operation.staysOnFailure)
     return { ...stack, desired: before, operation: { ...operation, phase: 'back' } };
   const over = { ...operation, phase: 'over' } as const;
-  if (isInTrouble(stack)) return { ...stack, operation: over };
+  if (hasPhaseFailed(stack)) return { ...stack, operation: over };
   const resources = stack.resources.map((one) => {
     const now = settled.get(one.name);
     return now?.key === one.key ? now : one;

@@ -1,6 +1,6 @@
 import type { Result } from '../../base/result.ts';
 import { nextSteps } from './next-steps.ts';
-import { type HandlerResult, isInTrouble, type Stack, type Step } from './stack.ts';
+import { type HandlerResult, hasPhaseFailed, type Stack, type Step } from './stack.ts';
 
 const ACTS = { create: 'CREATE', update: 'UPDATE', delete: 'DELETE', retain: 'DELETE' } as const;
 
@@ -16,21 +16,21 @@ export function stackStatus(stack: Stack): string {
   const { kind, phase, trouble, troubleBack, staysOnFailure } = operation;
   const isBack = trouble !== null && !staysOnFailure;
   if (phase !== 'over')
-    return `${wordOf(kind, phase === 'back')}${isCleared(stack) ? '_COMPLETE_CLEANUP' : ''}_IN_PROGRESS`;
+    return `${statusPrefixOf(kind, phase === 'back')}${isInCleanup(stack) ? '_COMPLETE_CLEANUP' : ''}_IN_PROGRESS`;
   // A deletion, or the rollback of a creation, has failed if any resource remains.
   const isLeft = (kind === 'delete' || (kind === 'create' && isBack)) && resources.length > 0;
   const hasFailed = troubleBack !== null || isLeft || (trouble !== null && staysOnFailure);
-  return `${wordOf(kind, isBack)}_${hasFailed ? 'FAILED' : 'COMPLETE'}`;
+  return `${statusPrefixOf(kind, isBack)}_${hasFailed ? 'FAILED' : 'COMPLETE'}`;
 }
 
 /** Whether an update has reached the desired state, and only obsolete resources remain to be deleted. */
-function isCleared(stack: Stack): boolean {
+function isInCleanup(stack: Stack): boolean {
   const { desired, operation } = stack;
-  if (operation.kind !== 'update' || desired === null || isInTrouble(stack)) return false;
+  if (operation.kind !== 'update' || desired === null || hasPhaseFailed(stack)) return false;
   return nextSteps(stack).settled.size === desired.resources.length;
 }
 
-function wordOf(kind: Stack['operation']['kind'], isBack: boolean): string {
+function statusPrefixOf(kind: Stack['operation']['kind'], isBack: boolean): string {
   if (!isBack) return kind.toUpperCase();
   return kind === 'create' ? 'ROLLBACK' : `${kind.toUpperCase()}_ROLLBACK`;
 }

@@ -1,4 +1,4 @@
-import { readForm, type Template } from './form.ts';
+import { parseTemplateStructure, type Template } from './template-schema.ts';
 
 interface ParameterSummary {
   readonly name: string;
@@ -28,12 +28,14 @@ export interface Summary {
 
 /** @returns null if the template is invalid, after reporting each error */
 export function summarise(text: string, complain: (message: string) => void): Summary | null {
-  const template = readForm(text, complain);
+  const template = parseTemplateStructure(text, complain);
   if (!template) return null;
   const { Description = '', Parameters = {}, Resources } = template;
   const resources = Object.values(Resources);
-  const mighty = resources.filter(givesRights);
-  const isNamed = mighty.some(({ Properties = {} }) => NAMES.some((name) => Object.hasOwn(Properties, name)));
+  const mighty = resources.filter(isIamResource);
+  const isNamed = mighty.some(({ Properties = {} }) =>
+    IAM_NAME_PROPERTIES.some((name) => Object.hasOwn(Properties, name)),
+  );
   return {
     description: Description,
     parameters: Object.entries(Parameters).map(
@@ -57,7 +59,7 @@ const REFERENCE = /"Ref":"([^"]+)"|"Fn::GetAtt":\["([^"]+)"|"Fn::Sub":"((?:\\.|[
 
 /** The names that a template references but does not define. */
 export function unresolvedIn(text: string): readonly string[] {
-  const template = readForm(text, () => {});
+  const template = parseTemplateStructure(text, () => {});
   if (!template) return [];
   const { Parameters = {}, Resources } = template;
   const named = [...JSON.stringify(Resources).matchAll(REFERENCE)].flatMap(([, ref, owner, substituted = '']) => [
@@ -70,7 +72,7 @@ export function unresolvedIn(text: string): readonly string[] {
 
 type Resource = Template['Resources'][string];
 
-const NAMES = ['GroupName', 'InstanceProfileName', 'ManagedPolicyName', 'RoleName', 'UserName'];
-const givesRights = ({ Type }: Resource): boolean => Type.startsWith('AWS::IAM::');
+const IAM_NAME_PROPERTIES = ['GroupName', 'InstanceProfileName', 'ManagedPolicyName', 'RoleName', 'UserName'];
+const isIamResource = ({ Type }: Resource): boolean => Type.startsWith('AWS::IAM::');
 const typesOf = (resources: readonly Resource[]): readonly string[] =>
   [...new Set(resources.map(({ Type }) => Type))].sort();

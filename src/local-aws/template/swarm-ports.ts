@@ -11,7 +11,7 @@ interface Port {
  * between the hosts"). All ports are open in the emulator, so the mistake would otherwise surface only on AWS.
  */
 export function closedSwarmPorts(resources: readonly ResourceDefinition[]): string | null {
-  const text = JSON.stringify(resources.map(({ properties }) => withUserData(properties)));
+  const text = JSON.stringify(resources.map(({ properties }) => withDecodedUserData(properties)));
   const rules = resources.flatMap(rulesIn);
   if (!/docker swarm (init|join)/.test(text) || !resources.some(({ type }) => type === 'AWS::EC2::SecurityGroup'))
     return null;
@@ -27,7 +27,7 @@ export function closedSwarmPorts(resources: readonly ResourceDefinition[]): stri
 }
 
 /** Decodes user data, which is Base64-encoded as soon as it is fully resolved. */
-const withUserData = (properties: JsonMap): Json =>
+const withDecodedUserData = (properties: JsonMap): Json =>
   JSON.parse(JSON.stringify(properties), (key, value) =>
     key === 'UserData' && typeof value === 'string' ? Buffer.from(value, 'base64').toString() : value,
   );

@@ -18,16 +18,16 @@ import {
 } from './resource-type.ts';
 
 /** Base URL for signals. The rest of the path identifies the recipient. */
-export const SIGNALS = 'http://169.254.169.254/signal/';
+export const SIGNAL_URL_PREFIX = 'http://169.254.169.254/signal/';
 
 /** An unroutable address from the documentation range (RFC 5737). */
-const noAddress = ({ key }: Resource): string => `203.0.113.${Number.parseInt(key.slice(0, 2), 16)}`;
+const placeholderAddress = ({ key }: Resource): string => `203.0.113.${Number.parseInt(key.slice(0, 2), 16)}`;
 
 /**
  * `fixed` lists properties that require replacement but are not among the `createOnlyProperties` of AWS's schemas, such
  * as an instance's disks.
  */
-const TYPES: Readonly<Record<string, ResourceType>> = withFixed({
+const TYPES: Readonly<Record<string, ResourceType>> = withCreateOnlyProperties({
   // Compute
   'EC2::Instance': withId('i', {
     means: 'made',
@@ -81,7 +81,7 @@ const TYPES: Readonly<Record<string, ResourceType>> = withFixed({
     means: 'read',
     // This address is not in use: the instance gets its own.
     attributes: (one, ref) => ({
-      ...{ Id: ref, PrimaryPrivateIpAddress: own(one.properties, 'PrivateIpAddress') ?? noAddress(one) },
+      ...{ Id: ref, PrimaryPrivateIpAddress: own(one.properties, 'PrivateIpAddress') ?? placeholderAddress(one) },
       SecondaryPrivateIpAddresses: [],
     }),
   }),
@@ -131,7 +131,7 @@ const TYPES: Readonly<Record<string, ResourceType>> = withFixed({
   'EC2::FlowLog': withId('fl', {
     attributes: refAs(),
   }),
-  'EC2::EIP': type(noAddress, null, {
+  'EC2::EIP': type(placeholderAddress, null, {
     attributes: ({ key }, ref) => ({ PublicIp: ref, AllocationId: `eipalloc-${key.slice(0, 17)}` }),
   }),
   'EC2::EIPAssociation': withId('eipassoc', {
@@ -189,7 +189,9 @@ const TYPES: Readonly<Record<string, ResourceType>> = withFixed({
   }),
 
   // Signals go to the sending instance's metadata service, which is reachable without a network.
-  'CloudFormation::WaitConditionHandle': type(({ key }) => `${SIGNALS}${key.slice(0, 17)}`, null, { means: 'read' }),
+  'CloudFormation::WaitConditionHandle': type(({ key }) => `${SIGNAL_URL_PREFIX}${key.slice(0, 17)}`, null, {
+    means: 'read',
+  }),
   'CloudFormation::WaitCondition': withId('wait', { means: 'made', later: 'Data', attributes: refAs() }),
   'CloudFormation::Stack': type(
     ({ key, name, context }) => {
@@ -283,7 +285,9 @@ const TYPES: Readonly<Record<string, ResourceType>> = withFixed({
   'SQS::QueuePolicy': withId('policy', { attributes: refAs() }),
 });
 
-function withFixed(types: Readonly<Record<string, ResourceType>>): Readonly<Record<string, ResourceType>> {
+function withCreateOnlyProperties(
+  types: Readonly<Record<string, ResourceType>>,
+): Readonly<Record<string, ResourceType>> {
   const of = (short: string): readonly string[] => CREATE_ONLY[`AWS::${short}`]?.split(' ') ?? [];
   return Object.fromEntries(
     Object.entries(types).map(([short, one]) => [short, { ...one, fixed: [...new Set([...one.fixed, ...of(short)])] }]),
@@ -295,16 +299,16 @@ function queueName({ key, name, properties, context }: Resource): string {
 }
 
 /** Services that only monitor, describe or back up other resources. All their resource types are stubs. */
-const WITHOUT_MEANING =
+const STUBBED_SERVICES =
   /^AWS::(ApplicationInsights|Backup|Budgets|CDK|CE|Chatbot|CloudTrail|CloudWatch|Config|Detective|DLM|Events|FIS|GuardDuty|Inspector(V2)?|Logs|Macie|Oam|ResourceGroups|Route53RecoveryControl|RUM|Scheduler|SecurityHub|Shield|SSM(?=::(Document|MaintenanceWindow\w*|PatchBaseline)$)|SSMIncidents|SSMContacts|Synthetics|WAF(Regional|v2)?|XRay)::/;
-const NAMED_ONLY = withId('id', { attributes: (one, ref) => ({ Id: ref, Arn: `${arn('any:')(one, ref)}` }) });
+const STUB_TYPE = withId('id', { attributes: (one, ref) => ({ Id: ref, Arn: `${arn('any:')(one, ref)}` }) });
 
 /** @returns null for an unsupported type */
 export function typeOf(name: string): ResourceType | null {
   if (name.startsWith('Custom::')) return typeOf('AWS::CloudFormation::CustomResource');
   const [, short = ''] = name.split(/^AWS::/);
   if (Object.hasOwn(TYPES, short)) return TYPES[short] ?? null;
-  return WITHOUT_MEANING.test(name) ? NAMED_ONLY : null;
+  return STUBBED_SERVICES.test(name) ? STUB_TYPE : null;
 }
 
 /**
@@ -314,5 +318,5 @@ export const keyOf = ({ stackId }: StackContext, name: string, serial: number): 
   sha256([stackId, name, serial].join('\n'));
 
 /** Whether a property change requires replacing the resource. */
-export const isReplaced = ({ fixed }: ResourceType, before: JsonMap, after: JsonMap): boolean =>
+export const requiresReplacement = ({ fixed }: ResourceType, before: JsonMap, after: JsonMap): boolean =>
   fixed.some((name) => !isSameJson(own(before, name), own(after, name)));

@@ -9,7 +9,7 @@ export interface Binding {
 }
 
 /** How a template differs from what a cluster needs. `wrong` lists errors, and `odd` lists warnings. */
-export interface Judgement {
+export interface BindingProblems {
   readonly wrong: readonly string[];
   readonly odd: readonly string[];
 }
@@ -17,11 +17,11 @@ export interface Judgement {
 const GROUP = 'AWS::AutoScaling::AutoScalingGroup';
 
 /** @param parameters the values from the spec */
-export function judgeBindings(
+export function validateBindings(
   { Parameters = {}, Resources = {} }: Template,
   pools: Readonly<Record<string, Binding>>,
   parameters: Readonly<Record<string, unknown>>,
-): Judgement {
+): BindingProblems {
   const wrong: string[] = [];
   const odd: string[] = [];
   for (const [name, value] of Object.entries(parameters)) {
@@ -33,7 +33,7 @@ export function judgeBindings(
     if (!(countParameter in Parameters))
       wrong.push(`pool ${pool}: it has no parameter ${countParameter}${allowed(Parameters)}`);
     const resource = Resources[group];
-    if (resource?.Type === GROUP) odd.push(...oddities(group, resource, countParameter));
+    if (resource?.Type === GROUP) odd.push(...groupWarnings(group, resource, countParameter));
     else {
       const groups = Object.keys(Resources).filter((name) => Resources[name]?.Type === GROUP);
       wrong.push(`pool ${pool}: ${group} is no Auto Scaling group of it (allowed: ${groups.join(', ') || 'none'})`);
@@ -44,7 +44,7 @@ export function judgeBindings(
 
 const allowed = (parameters: object): string => ` (allowed: ${Object.keys(parameters).join(', ') || 'none'})`;
 
-function oddities(group: string, { Properties = {}, UpdatePolicy }: Resource, countParameter: string): string[] {
+function groupWarnings(group: string, { Properties = {}, UpdatePolicy }: Resource, countParameter: string): string[] {
   const list: string[] = [];
   const say = (text: string): void => void list.push(`${group}: ${text}`);
   if (UpdatePolicy !== undefined)

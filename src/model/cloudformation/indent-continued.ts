@@ -1,7 +1,7 @@
 import { Lexer } from 'yaml';
 
 /** Private members of the YAML library's lexer. A test fails if they change. */
-interface Inside {
+interface LexerInternals {
   /** The minimum indentation of a continuation line. */
   indentNext: number;
   parseQuotedScalar(): Generator<string>;
@@ -17,7 +17,7 @@ const MARKS = ['\x02', '\x18', '\x1f'];
  */
 export function indentContinued(text: string): string {
   const lexer = new Lexer();
-  const inside = lexer as unknown as Inside;
+  const inside = lexer as unknown as LexerInternals;
   for (const parse of ['parseQuotedScalar', 'parseFlowCollection'] as const) {
     const strictly = inside[parse];
     inside[parse] = function* () {

@@ -33,12 +33,12 @@ export function readTemplate(written: string): Template {
 }
 
 /** Matches strings and trailing commas. */
-const TEXT_OR_LAST_COMMA = /("(?:\\.|[^"\\])*")|,(?=\s*[}\]])/g;
+const STRING_OR_TRAILING_COMMA = /("(?:\\.|[^"\\])*")|,(?=\s*[}\]])/g;
 
 /** CloudFormation accepts trailing commas, and YAML within braces. Some AWS tools generate them. */
 function fromJson(text: string): unknown {
   try {
-    return JSON.parse(text.replace(TEXT_OR_LAST_COMMA, (_, kept?: string) => kept ?? ' '));
+    return JSON.parse(text.replace(STRING_OR_TRAILING_COMMA, (_, kept?: string) => kept ?? ' '));
   } catch (error) {
     try {
       return fromYaml(text);

@@ -1,5 +1,5 @@
+import type { Path } from './document-path.ts';
 import { clusterSpecJsonSchema } from './json-schema.ts';
-import type { Path } from './place.ts';
 
 /** The subset of JSON Schema that error messages use. */
 export interface Field {

@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { networkFault, parseNetwork } from './network.ts';
+import { cidrError, parseNetwork } from './network.ts';
 
 /** The network and ingress rules of an AWS cluster. No other inbound traffic is allowed. */
 
@@ -15,7 +15,7 @@ const MAX_SECURITY_GROUPS = 2;
 export const hostBits = (cidr = DEFAULT_CIDR): number => 30 - (parseNetwork(cidr)?.prefix ?? 16);
 /** AWS reserves five addresses in each subnet (Amazon VPC User Guide, "Subnet CIDR blocks"). */
 export const machinesPerZone = (cidr?: string): number => 2 ** hostBits(cidr) - 5;
-export const MADE_ZONES = 3;
+export const CREATED_ZONE_COUNT = 3;
 
 /** Each quarter of the VPC must be at least a /24, and AWS allows no VPC larger than a /16. */
 const isWideEnough = (text: string): boolean => {
@@ -27,8 +27,8 @@ const ANYWHERE = { min: 0, max: 32 } as const;
 export const network = () =>
   z
     .string()
-    .refine((text) => networkFault(text, ANYWHERE) === null, {
-      error: ({ input }) => networkFault(String(input), ANYWHERE) ?? '',
+    .refine((text) => cidrError(text, ANYWHERE) === null, {
+      error: ({ input }) => cidrError(String(input), ANYWHERE) ?? '',
     })
     .meta({ examples: ['0.0.0.0/0', '203.0.113.7/32'] });
 export const idOf = (kind: 'vpc' | 'subnet' | 'sg', what: string) =>
@@ -50,7 +50,7 @@ const allow = z.strictObject({
 export const awsNetworkSchema = z.strictObject({
   cidr: z
     .string()
-    .refine((text) => networkFault(text) === null, { error: ({ input }) => networkFault(String(input)) ?? '' })
+    .refine((text) => cidrError(text) === null, { error: ({ input }) => cidrError(String(input)) ?? '' })
     .refine(isWideEnough, { error: 'not between /16 and /22 (allowed: such as 172.20.0.0/16)' })
     .meta({ examples: [DEFAULT_CIDR] })
     .default(DEFAULT_CIDR)
@@ -100,13 +100,13 @@ export const awsAccessSchema = z.strictObject({
     .describe('How skep reaches the instances over SSH. Required for spec.backups'),
 });
 
-interface Reach {
+interface IngressSettings {
   readonly network: z.output<typeof awsNetworkSchema>;
   readonly access: z.output<typeof awsAccessSchema>;
 }
 
 /** The unique ingress rules, as `protocol,port,network`. */
-export function ingressOf({ network, access }: Reach): readonly string[] {
+export function ingressOf({ network, access }: IngressSettings): readonly string[] {
   const allowed = network.allow.flatMap(({ port, protocol, from }) =>
     from.map((each) => `${protocol},${port},${each}`),
   );

@@ -15,7 +15,7 @@ const MAX_SCRIPT_BYTES = 2_048;
  * User data is limited to 16,384 bytes (Amazon EC2 User Guide). skep's own script leaves this many for values from the
  * spec.
  */
-export const USER_DATA_ROOM = 10_250;
+export const USER_DATA_BUDGET_BYTES = 10_250;
 export const bytesOf = (text: string): number => new TextEncoder().encode(text).length;
 const ownScript = () =>
   z

@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import { cronFault } from './cron.ts';
-import { durationOf } from './field-types.ts';
+import { durationAtLeast } from './field-types.ts';
 
 const count = (most: number, first: number) => z.int().min(0).max(most).default(first);
 
@@ -37,7 +37,7 @@ export const backupsSchema = z.strictObject({
     .union([z.literal('All'), keepSchema])
     .default({ daily: 7, weekly: 4, monthly: 6 })
     .describe('Which stay when newer ones are good. All: skep removes none'),
-  prove: durationOf('1d')
+  prove: durationAtLeast('1d')
     .default('7d')
     .describe('How often the newest one is restored beside its service, without a network, and its rows are counted'),
   restoreBeforeStart: z

@@ -23,11 +23,11 @@ export function withoutComposeFiles<F>(
 
 const composeFilesOf = ({ path, documents }: SpecFile): readonly string[] =>
   documents.flatMap(({ spec }) =>
-    (spec?.spec.stacks ?? []).flatMap(({ compose }) => compose.map((one) => beside(path, one))),
+    (spec?.spec.stacks ?? []).flatMap(({ compose }) => compose.map((one) => resolveRelativeTo(path, one))),
   );
 
 /** `../app.yaml` relative to `clusters/shop.yaml` is `app.yaml`. */
-function beside(path: string, other: string): string {
+function resolveRelativeTo(path: string, other: string): string {
   const steps = [...path.split('/').slice(0, -1)];
   for (const step of other.split('/')) {
     if (step === '..') steps.pop();

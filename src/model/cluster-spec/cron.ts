@@ -9,7 +9,7 @@ import { type WallClock, wallClockOf } from './wall-clock.ts';
 /** The one cron dialect, for jobs, backups and maintenance windows. See docs/reference/cron.md. */
 
 /** The times of a schedule, in ms since the epoch. */
-export interface Starts {
+export interface CronTimes {
   /** The last start at or before `at`. Null: there is none. */
   readonly last: (at: number) => number | null;
   /** The first start after `at`. Null: there is none. */
@@ -27,7 +27,7 @@ const SECOND_MS = 1_000;
  * happens right after the change. A start in the repeated hour happens once, unless the hour field is `*`.
  * @param defaultTimeZone used unless the schedule starts with `CRON_TZ=`
  */
-export function startsOf(schedule: string, defaultTimeZone: string): Starts {
+export function startsOf(schedule: string, defaultTimeZone: string): CronTimes {
   const { timeZone, expression } = splitTimeZone(schedule);
   const everyMs = intervalOf(expression);
   if (everyMs === null) return calendarStarts(fieldsOf(expression), timeZone ?? defaultTimeZone);
@@ -38,10 +38,10 @@ export function startsOf(schedule: string, defaultTimeZone: string): Starts {
   };
 }
 
-function calendarStarts(fields: readonly string[], timeZone: string): Starts {
+function calendarStarts(fields: readonly string[], timeZone: string): CronTimes {
   const isHourly = fields.at(-4) === '*';
   const cron = new Cron(fields.join(' '), { timezone: isHourly ? timeZone : 'UTC', paused: true });
-  const { reached, firstAt } = isHourly ? AS_IT_IS : wallClockOf(timeZone);
+  const { reached, firstAt } = isHourly ? IDENTITY_WALL_CLOCK : wallClockOf(timeZone);
   const found = (start: { getTime(): number } | null | undefined): number | null =>
     start ? firstAt(start.getTime()) : null;
   const nextSecond = (at: number): number => Math.floor(at / SECOND_MS + 1) * SECOND_MS;
@@ -52,7 +52,7 @@ function calendarStarts(fields: readonly string[], timeZone: string): Starts {
   };
 }
 
-const AS_IT_IS: WallClock = { reached: (at) => at, firstAt: (at) => at };
+const IDENTITY_WALL_CLOCK: WallClock = { reached: (at) => at, firstAt: (at) => at };
 
 /** Why a schedule is invalid, and what is allowed. Null: it is valid. */
 export function cronFault(schedule: string): string | null {

@@ -1,12 +1,12 @@
 import { MANAGERS } from '../ids.ts';
+import { type Path, partAt } from './document-path.ts';
 import type { Located } from './locate.ts';
-import { type Path, partAt } from './place.ts';
-import { type ComplainAt, pathsAt, textsAt } from './written.ts';
+import { pathsAt, type ReportErrorAt, textsAt } from './raw-document.ts';
 
 const BLOCK: Path = ['spec', 'aws', 'balancer'];
 const VPC: Path = ['spec', 'aws', 'network', 'vpcId'];
 
-export function complainOfBalancer(root: Located, complainAt: ComplainAt): void {
+export function validateBalancer(root: Located, complainAt: ReportErrorAt): void {
   const seen = new Set<unknown>();
   for (const path of pathsAt(root, [...BLOCK, 'listeners'])) {
     const [port, to] = ['port', 'to'].map((key) => partAt(root, [...path, key])?.value);

@@ -1,14 +1,14 @@
 import { KEY_ALLOWED, MAX_TAGS, METADATA_KEY, TAG_KEY, TAG_VALUE, VALUE_ALLOWED } from './aws-tags.ts';
+import { type Path, partAt } from './document-path.ts';
 import type { Located } from './locate.ts';
-import { type Path, partAt } from './place.ts';
-import type { ComplainAt } from './written.ts';
+import type { ReportErrorAt } from './raw-document.ts';
 
 const LABELS: Path = ['metadata', 'labels'];
 const TAGS: Path = ['spec', 'aws', 'tags'];
 const PARAMETERS: Path = ['spec', 'aws', 'parameters'];
 
 /** Validates the stack tags, which combine labels and tags. No other check validates labels against AWS's rules. */
-export function complainOfTags(root: Located, complainAt: ComplainAt): void {
+export function validateTags(root: Located, complainAt: ReportErrorAt): void {
   const labels = entriesAt(root, LABELS);
   const tags = entriesAt(root, TAGS);
   for (const { path, key, value } of labels) {

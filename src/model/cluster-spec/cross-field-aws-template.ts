@@ -1,11 +1,11 @@
+import { type Path, partAt } from './document-path.ts';
 import type { Located } from './locate.ts';
-import { type Path, partAt } from './place.ts';
-import { type ComplainAt, poolPaths, textsAt } from './written.ts';
+import { poolPaths, type ReportErrorAt, textsAt } from './raw-document.ts';
 
 const AWS: Path = ['spec', 'aws'];
 const TEMPLATE: Path = [...AWS, 'template'];
 /** Fields that configure the bundled templates. A custom template uses parameters instead. */
-const OF_OURS = [
+const BUNDLED_TEMPLATE_FIELDS = [
   'image',
   'agent',
   'keyName',
@@ -18,7 +18,7 @@ const OF_OURS = [
 ];
 
 /** With a custom template, the spec must bind every pool to it, and must not set fields of the bundled templates. */
-export function complainOfTemplate(root: Located, complainAt: ComplainAt): void {
+export function validateTemplateFields(root: Located, complainAt: ReportErrorAt): void {
   const block = partAt(root, AWS);
   if (block === null || block.entries === undefined) return;
   if (partAt(root, TEMPLATE) === null) {
@@ -29,15 +29,15 @@ export function complainOfTemplate(root: Located, complainAt: ComplainAt): void 
       complainAt([...AWS, 'parameters'], 'are of a template (allowed: with template)');
     return;
   }
-  complainOfSource(root, complainAt);
+  validateTemplateSource(root, complainAt);
   for (const path of [
-    ...OF_OURS.map((key): Path => [...AWS, key]),
+    ...BUNDLED_TEMPLATE_FIELDS.map((key): Path => [...AWS, key]),
     [...AWS, 'access', 'ssh', 'from'],
     ['spec', 'engine', 'config'],
     ...machinePaths(root),
   ])
     if (partAt(root, path) !== null) complainAt(path, 'is made by the template (allowed: spec.aws.parameters)');
-  complainOfPools(root, complainAt);
+  validatePoolBindings(root, complainAt);
 }
 
 const machinePaths = (root: Located): readonly Path[] =>
@@ -46,7 +46,7 @@ const machinePaths = (root: Located): readonly Path[] =>
     [...pool, 'zones'],
   ]);
 
-function complainOfSource(root: Located, complainAt: ComplainAt): void {
+function validateTemplateSource(root: Located, complainAt: ReportErrorAt): void {
   const given = ['file', 'url'].filter((key) => partAt(root, [...TEMPLATE, key])?.value != null);
   if (given.length !== 1)
     complainAt(
@@ -57,7 +57,7 @@ function complainOfSource(root: Located, complainAt: ComplainAt): void {
     complainAt([...TEMPLATE, 'bucket'], 'is for a file (allowed: with file)');
 }
 
-function complainOfPools(root: Located, complainAt: ComplainAt): void {
+function validatePoolBindings(root: Located, complainAt: ReportErrorAt): void {
   const bound = partAt(root, [...TEMPLATE, 'pools']);
   if (!bound?.entries) return;
   const workers = poolPaths(root).flatMap((pool) => textsAt(root, [...pool, 'name']).map(({ text }) => text));

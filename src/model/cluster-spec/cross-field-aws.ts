@@ -1,13 +1,13 @@
-import { DEFAULT_CIDR, MADE_ZONES, MAX_INGRESS, machinesPerZone } from './aws-network.ts';
-import { bytesOf, MAX_PARAMETER_BYTES, USER_DATA_ROOM } from './aws-schema.ts';
-import { complainOfBalancer } from './cross-field-aws-balancer.ts';
-import { complainOfTags } from './cross-field-aws-tags.ts';
-import { complainOfTemplate } from './cross-field-aws-template.ts';
+import { CREATED_ZONE_COUNT, DEFAULT_CIDR, MAX_INGRESS, machinesPerZone } from './aws-network.ts';
+import { bytesOf, MAX_PARAMETER_BYTES, USER_DATA_BUDGET_BYTES } from './aws-schema.ts';
+import { validateBalancer } from './cross-field-aws-balancer.ts';
+import { validateTags } from './cross-field-aws-tags.ts';
+import { validateTemplateFields } from './cross-field-aws-template.ts';
+import { type Path, partAt } from './document-path.ts';
 import type { Located } from './locate.ts';
-import { complainOfOverlap } from './overlaps.ts';
-import { type Path, partAt } from './place.ts';
+import { validateNoOverlap } from './overlaps.ts';
+import { type Item, pathsAt, poolPaths, type ReportErrorAt, textsAt } from './raw-document.ts';
 import { DEFAULT_DATA_PATH_PORT } from './schema.ts';
-import { type ComplainAt, type Item, pathsAt, poolPaths, textsAt } from './written.ts';
 
 const BLOCK: Path = ['spec', 'aws'];
 /** The most bytes that the CloudWatch Logs settings add to daemon.json. */
@@ -16,7 +16,7 @@ const NETWORK: Path = [...BLOCK, 'network'];
 const BACKUPS: Path = ['spec', 'backups'];
 const POLICIES: Path = [...BLOCK, 'nodePolicies'];
 
-export function complainOfAws(root: Located, complainAt: ComplainAt): void {
+export function validateAws(root: Located, complainAt: ReportErrorAt): void {
   if (partAt(root, BLOCK) === null)
     complainAt(['spec', 'provider'], 'is aws, and there is no spec.aws (allowed: with it)');
   const [externalId] = textsAt(root, [...BLOCK, 'externalId']);
@@ -24,22 +24,22 @@ export function complainOfAws(root: Located, complainAt: ComplainAt): void {
     complainAt(externalId.path, 'is said to a role (allowed: with roleArn)');
   if (partAt(root, BACKUPS) !== null && partAt(root, [...BLOCK, 'access', 'ssh']) === null)
     complainAt(BACKUPS, 'requires spec.aws.access.ssh, because skep runs backups on the instances over SSH');
-  complainOfTags(root, complainAt);
-  complainOfTemplate(root, complainAt);
+  validateTags(root, complainAt);
+  validateTemplateFields(root, complainAt);
   if (partAt(root, [...BLOCK, 'template']) !== null) return; // the template defines everything else
   if (textsAt(root, POLICIES).length > 0 && partAt(root, [...BLOCK, 'templateVersion'])?.value !== 2)
     complainAt(POLICIES, 'are given by templates of version 2 (allowed: with templateVersion: 2)');
-  complainOfImage(root, complainAt);
-  complainOfPlace(root, complainAt);
-  complainOfZones(root, complainAt);
-  complainOfRoom(root, complainAt);
-  complainOfIngress(root, complainAt);
-  complainOfBalancer(root, complainAt);
-  complainOfEngine(root, complainAt);
-  complainOfUserData(root, complainAt);
+  validateImage(root, complainAt);
+  validateVpc(root, complainAt);
+  validateRegionZones(root, complainAt);
+  validateSubnetCapacity(root, complainAt);
+  validateIngress(root, complainAt);
+  validateBalancer(root, complainAt);
+  validateEngineConfig(root, complainAt);
+  validateUserDataSize(root, complainAt);
 }
 
-function complainOfImage(root: Located, complainAt: ComplainAt): void {
+function validateImage(root: Located, complainAt: ReportErrorAt): void {
   const path: Path = [...BLOCK, 'image'];
   const given = ['id', 'ssm'].filter((key) => textsAt(root, [...path, key]).length > 0);
   if (partAt(root, path) !== null && given.length !== 1)
@@ -47,7 +47,7 @@ function complainOfImage(root: Located, complainAt: ComplainAt): void {
 }
 
 /** The cluster gets its own VPC, or uses an existing one with its subnets. */
-function complainOfPlace(root: Located, complainAt: ComplainAt): void {
+function validateVpc(root: Located, complainAt: ReportErrorAt): void {
   const [vpc] = textsAt(root, [...NETWORK, 'vpcId']);
   const cidr: Path = [...NETWORK, 'cidr'];
   const subnets = textsAt(root, [...NETWORK, 'subnetIds']);
@@ -56,7 +56,7 @@ function complainOfPlace(root: Located, complainAt: ComplainAt): void {
       if (textsAt(root, [...NETWORK, key]).length > 0)
         complainAt([...NETWORK, key], 'is of a VPC that is there already (allowed: with vpcId)');
     const own: Item = textsAt(root, cidr)[0] ?? { path: BLOCK, text: DEFAULT_CIDR };
-    complainOfOverlap(root, [own], complainAt);
+    validateNoOverlap(root, [own], complainAt);
     return;
   }
   if (subnets.length === 0) complainAt(vpc.path, 'there are no subnetIds (allowed: with those of the VPC)');
@@ -64,7 +64,7 @@ function complainOfPlace(root: Located, complainAt: ComplainAt): void {
 }
 
 /** A pool's zones must be in the region. With existing subnets, the spec does not say which zones they are in. */
-function complainOfZones(root: Located, complainAt: ComplainAt): void {
+function validateRegionZones(root: Located, complainAt: ReportErrorAt): void {
   const region = textsAt(root, [...BLOCK, 'region'])[0]?.text;
   const isGiven = textsAt(root, [...NETWORK, 'vpcId']).length > 0;
   for (const { path, text } of poolPaths(root).flatMap((pool) => textsAt(root, [...pool, 'zones']))) {
@@ -75,7 +75,7 @@ function complainOfZones(root: Located, complainAt: ComplainAt): void {
 }
 
 /** Pools share the addresses of their zones. */
-function complainOfRoom(root: Located, complainAt: ComplainAt): void {
+function validateSubnetCapacity(root: Located, complainAt: ReportErrorAt): void {
   if (textsAt(root, [...NETWORK, 'vpcId']).length > 0) return;
   const [cidr] = textsAt(root, [...NETWORK, 'cidr']);
   const pools = poolPaths(root)
@@ -89,7 +89,11 @@ function complainOfRoom(root: Located, complainAt: ComplainAt): void {
     const isWithin = (others: readonly string[]) => others.length > 0 && others.every((zone) => zones.includes(zone));
     const sharing = pools.filter((pool) => zones.length === 0 || isWithin(pool.zones));
     const count = sharing.reduce((sum, pool) => sum + pool.count, 0);
-    return { path, count, room: machinesPerZone(cidr?.text) * Math.min(zones.length || MADE_ZONES, MADE_ZONES) };
+    return {
+      path,
+      count,
+      room: machinesPerZone(cidr?.text) * Math.min(zones.length || CREATED_ZONE_COUNT, CREATED_ZONE_COUNT),
+    };
   });
   const full = shared.find(({ count, room }) => count > room);
   if (full)
@@ -99,7 +103,7 @@ function complainOfRoom(root: Located, complainAt: ComplainAt): void {
     );
 }
 
-function complainOfIngress(root: Located, complainAt: ComplainAt): void {
+function validateIngress(root: Located, complainAt: ReportErrorAt): void {
   const allow: Path = [...NETWORK, 'allow'];
   const rules = pathsAt(root, allow);
   const dataPathPort = partAt(root, ['spec', 'swarm', 'dataPathPort'])?.value ?? DEFAULT_DATA_PATH_PORT;
@@ -118,7 +122,7 @@ function complainOfIngress(root: Located, complainAt: ComplainAt): void {
 }
 
 /** Machines get daemon.json as a parameter of their stack. */
-function complainOfEngine(root: Located, complainAt: ComplainAt): void {
+function validateEngineConfig(root: Located, complainAt: ReportErrorAt): void {
   const path: Path = ['spec', 'engine', 'config'];
   const config = partAt(root, path);
   if (config === null) return;
@@ -132,13 +136,13 @@ function complainOfEngine(root: Located, complainAt: ComplainAt): void {
 }
 
 /** All these values share the user data limit. Everything except the agent's URL is Base64-encoded. */
-function complainOfUserData(root: Located, complainAt: ComplainAt): void {
+function validateUserDataSize(root: Located, complainAt: ReportErrorAt): void {
   const source: Path = [...BLOCK, 'agent', 'source'];
   const text = (path: Path): string => textsAt(root, path)[0]?.text ?? '';
   const config = JSON.stringify(partAt(root, ['spec', 'engine', 'config'])?.value ?? {});
   const scripts = ['before', 'after'].map((key) => bytesOf(text([...BLOCK, 'userData', key])));
   const inBase64 = [bytesOf(config) + LOGS_BYTES, ...scripts].map((bytes) => 4 * Math.ceil(bytes / 3));
-  const room = inBase64.reduce((left, length) => left - length, USER_DATA_ROOM);
+  const room = inBase64.reduce((left, length) => left - length, USER_DATA_BUDGET_BYTES);
   if (text(source).length > room)
     complainAt(source, `${text(source).length} characters (allowed beside userData and engine.config: ${room})`);
 }

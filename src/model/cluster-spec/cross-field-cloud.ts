@@ -1,11 +1,11 @@
 import { MANAGERS } from '../ids.ts';
+import { type Path, partAt } from './document-path.ts';
 import type { Located } from './locate.ts';
-import { type Path, partAt } from './place.ts';
-import { type ComplainAt, pathsAt, poolPaths, textsAt } from './written.ts';
+import { pathsAt, poolPaths, type ReportErrorAt, textsAt } from './raw-document.ts';
 
 const BLOCK: Path = ['spec', 'cloud'];
 
-export function complainOfCloud(root: Located, complainAt: ComplainAt): void {
+export function validateCloud(root: Located, complainAt: ReportErrorAt): void {
   if (partAt(root, BLOCK) === null) {
     complainAt(['spec', 'provider'], 'is cloud, and there is no spec.cloud (allowed: with it)');
     return;

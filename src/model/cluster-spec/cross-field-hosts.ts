@@ -1,23 +1,23 @@
 import { MANAGERS } from '../ids.ts';
+import { type Path, partAt, pathText } from './document-path.ts';
 import type { Located } from './locate.ts';
-import { type Path, partAt, pathText } from './place.ts';
-import { type ComplainAt, pathsAt, poolPaths, textsAt } from './written.ts';
+import { pathsAt, poolPaths, type ReportErrorAt, textsAt } from './raw-document.ts';
 
 const BLOCK: Path = ['spec', 'hosts'];
 const MACHINES: Path = [...BLOCK, 'machines'];
 
-export function complainOfHosts(root: Located, complainAt: ComplainAt): void {
+export function validateHosts(root: Located, complainAt: ReportErrorAt): void {
   if (partAt(root, BLOCK) === null) {
     complainAt(['spec', 'provider'], 'is hosts, and there is no spec.hosts (allowed: with it)');
     return;
   }
-  complainOfDoubles(root, complainAt);
-  complainOfPools(root, complainAt);
-  complainOfWhatStays(root, complainAt);
+  validateUniqueHosts(root, complainAt);
+  validatePoolCapacity(root, complainAt);
+  rejectIgnoredFields(root, complainAt);
 }
 
 /** A host with two entries would be requested twice and joined twice. */
-function complainOfDoubles(root: Located, complainAt: ComplainAt): void {
+function validateUniqueHosts(root: Located, complainAt: ReportErrorAt): void {
   for (const key of ['name', 'ssh', 'address']) {
     const firsts = new Map<string, Path>();
     for (const { path, text } of pathsAt(root, MACHINES).flatMap((line) => textsAt(root, [...line, key]))) {
@@ -29,7 +29,7 @@ function complainOfDoubles(root: Located, complainAt: ComplainAt): void {
 }
 
 /** Each pool needs enough machines for its count: first its own, then spares, which can serve any worker pool. */
-function complainOfPools(root: Located, complainAt: ComplainAt): void {
+function validatePoolCapacity(root: Located, complainAt: ReportErrorAt): void {
   const lines = pathsAt(root, MACHINES);
   const asked = lines.map((line) => textsAt(root, [...line, 'pool'])[0] ?? null);
   const pools = poolPaths(root).flatMap((path) => {
@@ -60,18 +60,18 @@ function complainOfPools(root: Located, complainAt: ComplainAt): void {
 }
 
 /** Rejects fields that would be ignored, since the author expects them to have an effect. */
-function complainOfWhatStays(root: Located, complainAt: ComplainAt): void {
+function rejectIgnoredFields(root: Located, complainAt: ReportErrorAt): void {
   for (const path of poolPaths(root)) {
     for (const key of ['zones', 'machine'])
-      if (isSaid(root, [...path, key]))
+      if (isSpecified(root, [...path, key]))
         complainAt([...path, key], 'is of machines that skep makes (allowed: a zone for each of spec.hosts.machines)');
   }
   const config: Path = ['spec', 'engine', 'config'];
-  if (isSaid(root, config)) complainAt(config, 'the daemon.json of a host is its own (allowed: without it)');
+  if (isSpecified(root, config)) complainAt(config, 'the daemon.json of a host is its own (allowed: without it)');
 }
 
 /** An empty value counts as unset, because a spec with all defaults filled in contains it too. */
-function isSaid(root: Located, path: Path): boolean {
+function isSpecified(root: Located, path: Path): boolean {
   const value = partAt(root, path)?.value ?? null;
   return value !== null && Object.keys(Object(value)).length > 0;
 }

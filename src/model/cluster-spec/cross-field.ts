@@ -1,39 +1,39 @@
 import { PROVIDER_KINDS, type ProviderKind } from '../ids.ts';
-import { areTheirs, TRAITS } from '../provider-traits.ts';
-import { complainOfAws } from './cross-field-aws.ts';
-import { complainOfCloud } from './cross-field-cloud.ts';
-import { complainOfHosts } from './cross-field-hosts.ts';
+import { TRAITS, usesExistingMachines } from '../provider-traits.ts';
+import { validateAws } from './cross-field-aws.ts';
+import { validateCloud } from './cross-field-cloud.ts';
+import { validateHosts } from './cross-field-hosts.ts';
+import { type Path, partAt, pathText } from './document-path.ts';
 import type { Located } from './locate.ts';
 import { overlap, parseNetwork } from './network.ts';
-import { complainOfOverlap } from './overlaps.ts';
-import { type Path, partAt, pathText } from './place.ts';
+import { validateNoOverlap } from './overlaps.ts';
 import { collide, type Publish, parsePublish } from './publish.ts';
+import { addressPools, pathsAt, poolPaths, type ReportErrorAt, textsAt } from './raw-document.ts';
 import { DEFAULT_MAX_SURGE, DEFAULT_MAX_UNAVAILABLE } from './rollout-schema.ts';
 import { DEFAULT_SUBNET_SIZE, DEFAULT_ZONES } from './schema.ts';
-import { addressPools, type ComplainAt, pathsAt, poolPaths, textsAt } from './written.ts';
 
 /**
  * Validations that span several fields. They read the raw document and skip values of the wrong type, so they run even
  * if other fields are invalid.
  */
-export function complainAcrossFields(root: Located, complainAt: ComplainAt): void {
+export function validateAcrossFields(root: Located, complainAt: ReportErrorAt): void {
   const written = partAt(root, ['spec', 'provider'])?.value;
   const provider = PROVIDER_KINDS.find((kind) => kind === written);
-  if (provider) OF_PROVIDER[provider](root, complainAt);
-  if (provider) complainOfCare(root, provider, complainAt);
-  complainOfRepeats(root, complainAt);
-  complainOfAddressPools(root, complainAt);
-  complainOfPublish(root, complainAt);
-  complainOfDrainedManagers(root, complainAt);
-  complainOfRanges(root, complainAt);
-  complainOfStuckRollouts(root, complainAt);
-  complainOfStacks(root, complainAt);
+  if (provider) PROVIDER_VALIDATORS[provider](root, complainAt);
+  if (provider) validateCare(root, provider, complainAt);
+  validateUniqueNames(root, complainAt);
+  validateAddressPools(root, complainAt);
+  validatePublishedPorts(root, complainAt);
+  validateDrainedManagers(root, complainAt);
+  validateRanges(root, complainAt);
+  validateRolloutLimits(root, complainAt);
+  validateStackOrder(root, complainAt);
 }
 
-function complainOfCare(root: Located, provider: ProviderKind, complainAt: ComplainAt): void {
+function validateCare(root: Located, provider: ProviderKind, complainAt: ReportErrorAt): void {
   const replaced = `machines on ${provider} are replaced`;
   const reboot = ['spec', 'care', 'reboot'];
-  if (!areTheirs(provider) && partAt(root, reboot)?.value === 'WhenNeeded')
+  if (!usesExistingMachines(provider) && partAt(root, reboot)?.value === 'WhenNeeded')
     complainAt(reboot, `is for servers of your own, and ${replaced} (allowed: on hosts)`);
   const images = ['spec', 'care', 'images'];
   if (!TRAITS[provider].seesDisks && partAt(root, images) !== null)
@@ -41,7 +41,7 @@ function complainOfCare(root: Located, provider: ProviderKind, complainAt: Compl
 }
 
 /** A stack can depend only on earlier stacks, which rules out cycles. */
-function complainOfStacks(root: Located, complainAt: ComplainAt): void {
+function validateStackOrder(root: Located, complainAt: ReportErrorAt): void {
   const before: string[] = [];
   for (const path of pathsAt(root, ['spec', 'stacks'])) {
     for (const { path: at, text } of textsAt(root, [...path, 'after'])) {
@@ -56,18 +56,18 @@ function complainOfStacks(root: Located, complainAt: ComplainAt): void {
 }
 
 /** Provider-specific validations. */
-const OF_PROVIDER: Readonly<Record<ProviderKind, (root: Located, complainAt: ComplainAt) => void>> = {
-  aws: complainOfAws,
-  cloud: complainOfCloud,
-  hosts: complainOfHosts,
+const PROVIDER_VALIDATORS: Readonly<Record<ProviderKind, (root: Located, complainAt: ReportErrorAt) => void>> = {
+  aws: validateAws,
+  cloud: validateCloud,
+  hosts: validateHosts,
   local: (root, complainAt) => {
-    complainOfZones(root, 'local', complainAt);
-    complainOfOverlap(root, textsAt(root, ['spec', 'local', 'subnet']), complainAt);
+    validateZones(root, 'local', complainAt);
+    validateNoOverlap(root, textsAt(root, ['spec', 'local', 'subnet']), complainAt);
   },
-  simulated: (root, complainAt) => complainOfZones(root, 'simulated', complainAt),
+  simulated: (root, complainAt) => validateZones(root, 'simulated', complainAt),
 };
 
-function complainOfRepeats(root: Located, complainAt: ComplainAt): void {
+function validateUniqueNames(root: Located, complainAt: ReportErrorAt): void {
   const names = pathsAt(root, ['spec', 'workers']).flatMap((path) => textsAt(root, [...path, 'name']));
   const zones = [...poolPaths(root), ...PROVIDER_KINDS.map((kind) => ['spec', kind])].map((path) =>
     textsAt(root, [...path, 'zones']),
@@ -82,7 +82,7 @@ function complainOfRepeats(root: Located, complainAt: ComplainAt): void {
   }
 }
 
-function complainOfZones(root: Located, provider: 'local' | 'simulated', complainAt: ComplainAt): void {
+function validateZones(root: Located, provider: 'local' | 'simulated', complainAt: ReportErrorAt): void {
   const block = ['spec', provider, 'zones'];
   const known = partAt(root, block) === null ? DEFAULT_ZONES : textsAt(root, block).map((item) => item.text);
   for (const { path, text } of poolPaths(root).flatMap((pool) => textsAt(root, [...pool, 'zones']))) {
@@ -91,7 +91,7 @@ function complainOfZones(root: Located, provider: 'local' | 'simulated', complai
   }
 }
 
-function complainOfAddressPools(root: Located, complainAt: ComplainAt): void {
+function validateAddressPools(root: Located, complainAt: ReportErrorAt): void {
   const size = partAt(root, ['spec', 'swarm', 'subnetSize'])?.value ?? DEFAULT_SUBNET_SIZE;
   const pools = addressPools(root);
   for (const [i, { path, text }] of pools.entries()) {
@@ -107,7 +107,7 @@ function complainOfAddressPools(root: Located, complainAt: ComplainAt): void {
   }
 }
 
-function complainOfPublish(root: Located, complainAt: ComplainAt): void {
+function validatePublishedPorts(root: Located, complainAt: ReportErrorAt): void {
   const before: { path: Path; publish: Publish }[] = [];
   for (const { path, text } of textsAt(root, ['spec', 'local', 'publish'])) {
     const publish = parsePublish(text);
@@ -121,7 +121,7 @@ function complainOfPublish(root: Located, complainAt: ComplainAt): void {
 }
 
 /** At least one node must accept tasks. */
-function complainOfDrainedManagers(root: Located, complainAt: ComplainAt): void {
+function validateDrainedManagers(root: Located, complainAt: ReportErrorAt): void {
   const path = ['spec', 'managers', 'availability'];
   if (partAt(root, path)?.value !== 'Drain') return;
   const counts = pathsAt(root, ['spec', 'workers']).map((pool) => partAt(root, [...pool, 'count'])?.value);
@@ -129,7 +129,7 @@ function complainOfDrainedManagers(root: Located, complainAt: ComplainAt): void 
   complainAt(path, '"Drain" leaves no node for tasks (allowed: Active, or a worker pool with a count above 0)');
 }
 
-function complainOfRanges(root: Located, complainAt: ComplainAt): void {
+function validateRanges(root: Located, complainAt: ReportErrorAt): void {
   for (const path of pathsAt(root, ['spec', 'workers']).map((pool) => [...pool, 'count'])) {
     const [min, max] = ['min', 'max'].map((key) => partAt(root, [...path, key])?.value);
     if (typeof min !== 'number' || typeof max !== 'number' || min <= max) continue;
@@ -138,7 +138,7 @@ function complainOfRanges(root: Located, complainAt: ComplainAt): void {
 }
 
 /** A rollout cannot replace nodes if both `maxSurge` and `maxUnavailable` are 0. */
-function complainOfStuckRollouts(root: Located, complainAt: ComplainAt): void {
+function validateRolloutLimits(root: Located, complainAt: ReportErrorAt): void {
   const block = ['spec', 'rollout'];
   for (const path of [block, ...pathsAt(root, ['spec', 'workers']).map((pool) => [...pool, 'rollout'])]) {
     const own = ['maxSurge', 'maxUnavailable'].filter((key) => partAt(root, [...path, key]) !== null);

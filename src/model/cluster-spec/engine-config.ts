@@ -1,7 +1,7 @@
 import { z } from 'zod';
 
 /** Keys of daemon.json that only skep may set, and why. `graph` is the former name of `data-root`. */
-const REFUSED: Readonly<Record<string, string>> = {
+const RESERVED_KEYS: Readonly<Record<string, string>> = {
   hosts: 'skep decides where an engine listens',
   'data-root': 'skep keeps the disk of a node there',
   graph: 'skep keeps the disk of a node there',
@@ -11,8 +11,8 @@ const REFUSED: Readonly<Record<string, string>> = {
 const key = z
   .string()
   .min(1, 'an empty key (allowed: at least 1 character)')
-  .refine((name) => !Object.hasOwn(REFUSED, name), {
-    error: ({ input }) => `${REFUSED[String(input)]} (allowed: any other key of daemon.json)`,
+  .refine((name) => !Object.hasOwn(RESERVED_KEYS, name), {
+    error: ({ input }) => `${RESERVED_KEYS[String(input)]} (allowed: any other key of daemon.json)`,
   });
 
 /** The content of daemon.json. The engine validates it, so only settings that would break a node are rejected here. */

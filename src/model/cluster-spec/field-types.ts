@@ -3,9 +3,9 @@ import { DURATION_PATTERN, durationMs } from './duration.ts';
 
 /** Value types shared by several fields. */
 
-const LONGEST = '365d';
+const MAX_DURATION = '365d';
 
-export const duration = (longest = LONGEST) =>
+export const duration = (longest = MAX_DURATION) =>
   z
     .string()
     .regex(DURATION_PATTERN, 'a duration such as 30s, 15m, 1h30m or 90d')
@@ -14,7 +14,7 @@ export const duration = (longest = LONGEST) =>
     })
     .meta({ examples: ['30s', '15m', '1h30m', '90d'] });
 
-export const durationOf = (least: string, longest = LONGEST) =>
+export const durationAtLeast = (least: string, longest = MAX_DURATION) =>
   duration(longest).refine((text) => !DURATION_PATTERN.test(text) || durationMs(text) >= durationMs(least), {
     error: `too short (allowed: at least ${least})`,
   });

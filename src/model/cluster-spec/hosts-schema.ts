@@ -63,4 +63,4 @@ export const hostsSchema = z.strictObject({
 
 /** `spec.hosts`, normalized. */
 export type HostsBlock = z.output<typeof hostsSchema>;
-export type HostLine = HostsBlock['machines'][number];
+export type HostEntry = HostsBlock['machines'][number];

@@ -22,17 +22,17 @@ interface Entry {
 }
 
 /** Reports an error at an offset. */
-export type Complain = (at: number, message: string) => void;
+export type ReportError = (at: number, message: string) => void;
 
 /** Limits on alias uses and on the values reached through them, against "billion laughs" attacks. */
 const MAX_ALIASES = 100;
 const MAX_ALIASED_VALUES = 10_000;
 
 /** Control characters other than tabs and line breaks, and lone surrogates. No field needs them. */
-const UNWANTED = /(?![\t\n\r])[\p{Cc}\p{Cs}]/u;
+const FORBIDDEN_CHARACTERS = /(?![\t\n\r])[\p{Cc}\p{Cs}]/u;
 
 interface Walk {
-  readonly complain: Complain;
+  readonly complain: ReportError;
   readonly anchors: Map<string, ParsedNode>;
   /** The nodes currently being read, to detect an alias inside its own anchor. */
   readonly open: Set<ParsedNode>;
@@ -43,7 +43,7 @@ interface Walk {
 }
 
 /** Returns a document's plain values. YAML that a spec does not allow is reported and omitted. */
-export function locate(document: Document.Parsed, complain: Complain): Located {
+export function locate(document: Document.Parsed, complain: ReportError): Located {
   const walk: Walk = {
     complain,
     anchors: new Map(),
@@ -100,7 +100,7 @@ function locateAlias(source: string, at: number, walk: Walk): Located {
 
 function locateScalar(node: Scalar, at: number, walk: Walk): Located {
   const { value } = node;
-  if (typeof value === 'string' && UNWANTED.test(value)) {
+  if (typeof value === 'string' && FORBIDDEN_CHARACTERS.test(value)) {
     walk.complain(at, 'a control character or half a surrogate pair in a string (allowed: text, tabs and line ends)');
     return refusedAt(at);
   }

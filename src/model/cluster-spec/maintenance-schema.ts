@@ -1,11 +1,11 @@
 import { z } from 'zod';
 import { cronFault } from './cron.ts';
-import { durationOf } from './field-types.ts';
+import { durationAtLeast } from './field-types.ts';
 import { timeZoneFault } from './time-zone.ts';
 
 /** Standard cron has a resolution of one minute, and a window longer than a month restricts nothing. */
-const SHORTEST = '1m';
-const LONGEST = '31d';
+const MIN_WINDOW = '1m';
+const MAX_WINDOW = '31d';
 
 const window = z.strictObject({
   start: z
@@ -13,7 +13,7 @@ const window = z.strictObject({
     .refine((text) => cronFault(text) === null, { error: ({ input }) => cronFault(String(input)) ?? '' })
     .meta({ examples: ['0 2 * * 2,4'] })
     .describe('When it opens, as a cron expression: see docs/reference/cron.md'),
-  duration: durationOf(SHORTEST, LONGEST).describe('How long it stays open, from 1m to 31d'),
+  duration: durationAtLeast(MIN_WINDOW, MAX_WINDOW).describe('How long it stays open, from 1m to 31d'),
 });
 
 export const maintenanceSchema = z.strictObject({

@@ -1,8 +1,8 @@
 import type { z } from 'zod';
 import { shorten } from '../shorten.ts';
 import { allowedText, type Field, fieldAt, typeOf } from './allowed.ts';
-import type { Complain, Located } from './locate.ts';
-import { keyOffset, offsetAt, type Path, partAt, pathText } from './place.ts';
+import { keyOffset, offsetAt, type Path, partAt, pathText } from './document-path.ts';
+import type { Located, ReportError } from './locate.ts';
 import { nearest } from './suggest.ts';
 
 const TYPE_NAMES: Readonly<Record<string, string>> = {
@@ -15,7 +15,7 @@ const TYPE_NAMES: Readonly<Record<string, string>> = {
 };
 
 /** Reports each schema issue at its position in the text. Only the first issue of each value is reported. */
-export function complainOfIssues(issues: readonly z.core.$ZodIssue[], root: Located, complain: Complain): void {
+export function reportSchemaIssues(issues: readonly z.core.$ZodIssue[], root: Located, complain: ReportError): void {
   const seen = new Set<string>();
   for (const issue of issues.flatMap((one) => withinMapping(one, root))) {
     const path = issue.path as Path;
@@ -66,10 +66,10 @@ function valueMessage(issue: z.core.$ZodIssue, path: Path, part: Located | null)
 
 function wrongType(value: unknown, field: Field, path: Path): string {
   const expected = TYPE_NAMES[typeOf(field)] ?? 'something else';
-  return `expected ${expected}, found ${describeWithType(value)}${inBrackets(allowedText(field), cureOf(value, field, path))}`;
+  return `expected ${expected}, found ${describeWithType(value)}${inBrackets(allowedText(field), fixHint(value, field, path))}`;
 }
 
-function cureOf(value: unknown, field: Field, path: Path): string {
+function fixHint(value: unknown, field: Field, path: Path): string {
   const [, min, max] = (typeof value === 'string' && /^(\d+)\.\.(\d+)$/.exec(value)) || [];
   // The range syntax of `skep scale`.
   if (min && fieldAt(path, 'mapping')?.properties?.min) return `a range is written {min: ${min}, max: ${max}}`;

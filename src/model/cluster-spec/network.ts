@@ -36,7 +36,7 @@ export function networkText({ first, prefix }: Network): string {
 }
 
 /** Why a CIDR in a spec is invalid, or null if it is valid. Host bits must be 0, as the engine also requires. */
-export function networkFault(text: string, { min, max } = { min: 8, max: 29 }): string | null {
+export function cidrError(text: string, { min, max } = { min: 8, max: 29 }): string | null {
   const network = parseNetwork(text);
   if (network === null) return `${JSON.stringify(text)} is no IPv4 network (allowed: one such as 10.200.0.0/16)`;
   if (network.prefix < min || network.prefix > max)

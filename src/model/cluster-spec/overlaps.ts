@@ -1,9 +1,9 @@
 import type { Located } from './locate.ts';
 import { networkText, overlap, parseNetwork } from './network.ts';
-import { addressPools, type ComplainAt, type Item } from './written.ts';
+import { addressPools, type Item, type ReportErrorAt } from './raw-document.ts';
 
 /** The machines' networks must not overlap the swarm's overlay networks. */
-export function complainOfOverlap(root: Located, networks: readonly Item[], complainAt: ComplainAt): void {
+export function validateNoOverlap(root: Located, networks: readonly Item[], complainAt: ReportErrorAt): void {
   for (const { path, text } of networks) {
     const own = parseNetwork(text);
     if (own === null) continue;

@@ -1,14 +1,14 @@
 import { type Document, isScalar, type LineCounter } from 'yaml';
-import type { Complaint } from '../complaint.ts';
 import { type ClusterName, PROVIDER_KINDS } from '../ids.ts';
 import { TRAITS } from '../provider-traits.ts';
+import type { SpecValidationError } from '../validation-error.ts';
 import { yamlProblem } from '../yaml-problem.ts';
 import { compose, MAX_DEPTH } from './compose.ts';
-import { complainAcrossFields } from './cross-field.ts';
-import { leftBehind } from './left-behind.ts';
+import { validateAcrossFields } from './cross-field.ts';
+import { offsetAt, pathText } from './document-path.ts';
+import { findEditingArtifact } from './editing-artifacts.ts';
 import { type Located, locate } from './locate.ts';
-import { complainOfIssues } from './messages.ts';
-import { offsetAt, pathText } from './place.ts';
+import { reportSchemaIssues } from './messages.ts';
 import { type ClusterSpec, clusterNameSchema, clusterSpecSchema } from './schema.ts';
 import { bytesToText, checkText, type Text } from './text.ts';
 import { warningsOf } from './warnings.ts';
@@ -16,7 +16,7 @@ import { warningsOf } from './warnings.ts';
 export interface ParsedFile {
   readonly documents: readonly ParsedDocument[];
   /** File-level errors: size, encoding or nesting. If there are any, there are no documents. */
-  readonly complaints: readonly Complaint[];
+  readonly complaints: readonly SpecValidationError[];
   /** Names that occur in the file without declaring a cluster: in comments, or as the names of other resources. */
   readonly mentions?: readonly string[];
 }
@@ -37,7 +37,7 @@ export interface ParsedDocument {
   readonly line: number;
   readonly spec: ClusterSpec | null;
   /** In file order. */
-  readonly complaints: readonly Complaint[];
+  readonly complaints: readonly SpecValidationError[];
   readonly warnings: readonly string[];
 }
 
@@ -48,16 +48,17 @@ interface Finding {
 }
 
 /** The only error reported for a document that is not a ClusterSpec. Others would be irrelevant. */
-const FOREIGN = 'this is no ClusterSpec, so skep ignores it (allowed: apiVersion skep/v1alpha1 and kind ClusterSpec)';
+const NOT_A_CLUSTER_SPEC =
+  'this is no ClusterSpec, so skep ignores it (allowed: apiVersion skep/v1alpha1 and kind ClusterSpec)';
 
 /** The maximum number of errors listed per document. The rest are only counted. */
-const MAX_COMPLAINTS = 100;
+const MAX_ERRORS_PER_DOCUMENT = 100;
 
 /**
  * Files under a `stacks` directory are Compose files and their assets. A ClusterSpec there is still parsed, so that its
  * cluster does not appear deleted.
  */
-const isOfStack = (path: string, text: string): boolean =>
+const isStackFile = (path: string, text: string): boolean =>
   path.split('/').slice(0, -1).includes('stacks') && !text.includes('ClusterSpec');
 
 /**
@@ -67,11 +68,11 @@ const isOfStack = (path: string, text: string): boolean =>
 export function parseFile(path: string, content: string | Uint8Array): ParsedFile {
   const checked: Text = typeof content === 'string' ? checkText(path, content) : bytesToText(path, content);
   if (!checked.ok) return { documents: [], complaints: [checked.complaint] };
-  if (isOfStack(path, checked.text)) return { documents: [], complaints: [] };
+  if (isStackFile(path, checked.text)) return { documents: [], complaints: [] };
   const { documents, lines, tooDeepAt } = compose(checked.text);
   if (tooDeepAt !== null) {
     const message = `nested too deep (allowed: ${MAX_DEPTH} levels)`;
-    return { documents: [], complaints: [complaintAt(path, lines, tooDeepAt, message)] };
+    return { documents: [], complaints: [validationErrorAt(path, lines, tooDeepAt, message)] };
   }
   const parsed = documents
     .filter((document) => !isEmpty(document))
@@ -110,10 +111,10 @@ function parseDocument(
   const checked = clusterSpecSchema.safeParse(withDeletionPolicy(root.value));
   if (document.errors.length === 0) {
     // After a YAML syntax error the library guesses the rest, so further errors would be unreliable.
-    if (!checked.success) complainOfIssues(checked.error.issues, root, complain);
-    complainAcrossFields(root, (where, message) => complain(offsetAt(root, where), `${pathText(where)}: ${message}`));
+    if (!checked.success) reportSchemaIssues(checked.error.issues, root, complain);
+    validateAcrossFields(root, (where, message) => complain(offsetAt(root, where), `${pathText(where)}: ${message}`));
   }
-  const left = leftBehind(
+  const left = findEditingArtifact(
     text,
     document,
     found.map(({ message }) => message),
@@ -122,13 +123,13 @@ function parseDocument(
   const name = nameOf(root);
   const isOther = document.errors.length === 0 && isSomethingElse(root.value, name);
   const isUnsure = document.errors.length > 0 || name === null;
-  const said = isOther ? [{ at: root.at, message: FOREIGN }] : found;
+  const said = isOther ? [{ at: root.at, message: NOT_A_CLUSTER_SPEC }] : found;
   return {
     name: isOther ? null : name,
     ...(isOther ? { kind: 'other', ...(name && { mention: name }) } : isUnsure && { kind: 'unsure' }),
     line: lines.linePos(root.at).line,
     spec: good ? checked.data : null,
-    complaints: complaintsOf(path, lines, left === null ? said : [left]),
+    complaints: toValidationErrors(path, lines, left === null ? said : [left]),
     warnings: good ? warningsOf(checked.data) : [],
   };
 }
@@ -171,11 +172,18 @@ function isEmpty({ contents, errors, warnings }: Document.Parsed): boolean {
   return contents === null || (isScalar(contents) && contents.source === '' && contents.value === null);
 }
 
-function complaintsOf(path: string, lines: LineCounter, found: readonly Finding[]): readonly Complaint[] {
+function toValidationErrors(
+  path: string,
+  lines: LineCounter,
+  found: readonly Finding[],
+): readonly SpecValidationError[] {
   const sorted = [...found].sort((a, b) => a.at - b.at);
-  const shown = sorted.slice(0, MAX_COMPLAINTS).map(({ at, message }) => complaintAt(path, lines, at, message));
-  const next = sorted[MAX_COMPLAINTS];
-  if (next !== undefined) shown.push(complaintAt(path, lines, next.at, `and ${sorted.length - MAX_COMPLAINTS} more`));
+  const shown = sorted
+    .slice(0, MAX_ERRORS_PER_DOCUMENT)
+    .map(({ at, message }) => validationErrorAt(path, lines, at, message));
+  const next = sorted[MAX_ERRORS_PER_DOCUMENT];
+  if (next !== undefined)
+    shown.push(validationErrorAt(path, lines, next.at, `and ${sorted.length - MAX_ERRORS_PER_DOCUMENT} more`));
   const texts = new Set<string>();
   return shown.filter(({ line, column, message }) => {
     const text = `${line}:${column}:${message}`; // an aliased node is reported once per use
@@ -183,7 +191,7 @@ function complaintsOf(path: string, lines: LineCounter, found: readonly Finding[
   });
 }
 
-function complaintAt(path: string, lines: LineCounter, at: number, message: string): Complaint {
+function validationErrorAt(path: string, lines: LineCounter, at: number, message: string): SpecValidationError {
   const { line, col } = lines.linePos(at);
   return { path, line: Math.max(1, line), column: Math.max(1, col), message };
 }

@@ -22,8 +22,8 @@ export interface Range {
 /** Null if the count is fixed. */
 export const rangeOf = (count: PoolCount): Range | null => (typeof count === 'number' ? null : count);
 
-export const fewestOf = (count: PoolCount): number => (typeof count === 'number' ? count : count.min);
-export const mostOf = (count: PoolCount): number => (typeof count === 'number' ? count : count.max);
+export const minCountOf = (count: PoolCount): number => (typeof count === 'number' ? count : count.min);
+export const maxCountOf = (count: PoolCount): number => (typeof count === 'number' ? count : count.max);
 
 /** The command-line form: `5` or `2..10`. */
 export const countText = (count: PoolCount): string =>

@@ -6,10 +6,10 @@ import { backupsSchema } from './backups-schema.ts';
 import { careSchema } from './care-schema.ts';
 import { cloudSchema } from './cloud-schema.ts';
 import { engineConfig } from './engine-config.ts';
-import { duration, durationOf, nodesOrPercent } from './field-types.ts';
+import { duration, durationAtLeast, nodesOrPercent } from './field-types.ts';
 import { hostsSchema } from './hosts-schema.ts';
 import { maintenanceSchema } from './maintenance-schema.ts';
-import { networkFault } from './network.ts';
+import { cidrError } from './network.ts';
 import { poolCountSchema } from './pool-count.ts';
 import { PUBLISH, parsePublish } from './publish.ts';
 import { poolRolloutSchema, rolloutSchema } from './rollout-schema.ts';
@@ -38,7 +38,7 @@ const dnsLabel = (max: number) =>
 const network = (example: string) =>
   z
     .string()
-    .refine((text) => networkFault(text) === null, { error: ({ input }) => networkFault(String(input)) ?? '' })
+    .refine((text) => cidrError(text) === null, { error: ({ input }) => cidrError(String(input)) ?? '' })
     .meta({ examples: [example] });
 const zones = () => z.array(dnsLabel(20)).default([]);
 const providerZones = () =>
@@ -48,12 +48,12 @@ const providerZones = () =>
     .default([...DEFAULT_ZONES]);
 const strings = () => z.record(z.string(), z.string()).default({});
 /** The key prefix `skep.` is reserved for skep's own labels. */
-const ourKey = (what: string) =>
+const userLabelKey = (what: string) =>
   z
     .string()
     .min(1, 'an empty key (allowed: at least 1 character)')
     .refine((key) => !key.startsWith('skep.'), { error: `skep keeps ${what} that begin with "skep." for itself` });
-const nodeLabels = () => z.record(ourKey('node labels'), z.string()).default({}).describe('Swarm node labels');
+const nodeLabels = () => z.record(userLabelKey('node labels'), z.string()).default({}).describe('Swarm node labels');
 const imageReference = () => z.string().regex(/^\S+$/, 'an image reference such as docker:28-dind');
 
 const startupTimeout = duration().describe(
@@ -100,7 +100,7 @@ const workerPool = z.strictObject({
     'Nodes in this pool: a number, or {min, max}, and skep decides by what the tasks reserve',
   ),
   // No default here, so that existing specs without the field stay unchanged.
-  idleAfter: durationOf('1s')
+  idleAfter: durationAtLeast('1s')
     .optional()
     .describe('With {min, max}: fewer nodes were enough for so long before one goes. Default: 10m'),
   zones: zones().describe("Zones for this pool. Default: all of the cluster's"),
@@ -170,7 +170,7 @@ export const clusterSpecSchema = z.strictObject({
     .strictObject({
       name: clusterNameSchema.describe('Identity of the cluster, unique over the watched tree'),
       labels: z
-        .record(ourKey('labels'), z.string())
+        .record(userLabelKey('labels'), z.string())
         .default({})
         .describe('Become tags of resources on aws; they mean nothing to the swarm'),
       annotations: strings().describe('Copied to status, never acted on'),
@@ -212,10 +212,10 @@ export const clusterSpecSchema = z.strictObject({
             .default(5)
             .describe('Ended tasks kept for each replica. Can change'),
           // The minimum certificate expiry comes from SwarmKit. The minimum heartbeat is skep's own.
-          dispatcherHeartbeat: durationOf('1s')
+          dispatcherHeartbeat: durationAtLeast('1s')
             .default('5s')
             .describe('How often a node reports to a manager. Can change'),
-          certExpiry: durationOf('1h')
+          certExpiry: durationAtLeast('1h')
             .default('90d')
             .describe('How long the certificate of a node is valid. Can change'),
         })

@@ -37,7 +37,7 @@ export function destinationText({ user, host, port }: Destination): string {
 }
 
 /** The destination as `ssh` command-line arguments. */
-export function typedAfterSsh(text: string): string {
+export function sshCommandArguments(text: string): string {
   const { user, host, port } = parseDestination(text);
   return `${port === null ? '' : `-p ${port} `}${user === null ? '' : `${user}@`}${host}`;
 }

@@ -5,14 +5,14 @@ export function nearest(wrong: string, candidates: readonly string[]): string | 
   for (const candidate of candidates) {
     if (Math.abs(candidate.length - wrong.length) > allowed) continue;
     const distance = editDistance(wrong.toLowerCase(), candidate.toLowerCase());
-    const same = commonStart(wrong, candidate);
+    const same = commonPrefixLength(wrong, candidate);
     const isBetter = best === null || distance < best.distance || (distance === best.distance && same > best.same);
     if (distance <= allowed && isBetter) best = { candidate, distance, same };
   }
   return best?.candidate ?? null;
 }
 
-function commonStart(a: string, b: string): number {
+function commonPrefixLength(a: string, b: string): number {
   const differs = [...a].findIndex((letter, i) => letter !== b[i]);
   return differs < 0 ? a.length : differs;
 }

@@ -10,15 +10,15 @@ export function timeZoneFault(text: string): string | null {
 }
 
 /** Caches valid time zones. A check takes a third of a millisecond, and a fleet repeats the same few zones. */
-const good = new Set<string>();
+const validTimeZones = new Set<string>();
 
 /** Fixed offsets such as +02:00 are refused here, though some versions of Node accept them as time zones. */
 function isTimeZone(text: string): boolean {
   if (!/^[A-Za-z]/.test(text)) return false;
-  if (good.has(text)) return true;
+  if (validTimeZones.has(text)) return true;
   try {
     new Intl.DateTimeFormat('en', { timeZone: text });
-    good.add(text);
+    validTimeZones.add(text);
     return true;
   } catch {
     return false;

@@ -1,4 +1,4 @@
-import { whyNot } from '../swarm/harmful-engines.ts';
+import { describeEngineBug } from '../swarm/engine-bugs.ts';
 import { cronWarnings } from './cron-syntax.ts';
 import type { ClusterSpec } from './schema.ts';
 
@@ -15,13 +15,13 @@ export function warningsOf({ spec }: ClusterSpec): readonly string[] {
     ...spec.maintenance.windows.flatMap(({ start }) =>
       cronWarnings(start).map((warning) => `spec.maintenance.windows: ${warning}`),
     ),
-    ...harmful(spec.engine.version),
-    ...(bootsElsewhere(spec.aws)
+    ...engineVersionWarnings(spec.engine.version),
+    ...(hasWrongRootDevice(spec.aws)
       ? [
           `spec.aws.image.rootDevice: is ${spec.aws?.image?.rootDevice}, and Ubuntu's images boot from /dev/sda1: write that`,
         ]
       : []),
-    ...(isMixed(spec)
+    ...(mixesArchitectures(spec)
       ? [
           'spec.aws.image: all machines boot from it, and of the instance types some have an Arm processor and others do not: EC2 refuses one of them',
         ]
@@ -29,15 +29,15 @@ export function warningsOf({ spec }: ClusterSpec): readonly string[] {
   ];
 }
 
-function harmful(version: string | null): readonly string[] {
-  const why = version === null ? null : whyNot(version);
+function engineVersionWarnings(version: string | null): readonly string[] {
+  const why = version === null ? null : describeEngineBug(version);
   return why === null ? [] : [`spec.engine.version: ${why}`];
 }
 
 /** Types with an Arm processor have a `g` after their generation: t4g, m7gd, im4gn (Amazon EC2 Instance Types Guide). */
 const isArm = (type: string): boolean => /^([a-z]+\d+[a-z]*g[a-z]*|a1)\./.test(type);
 
-function isMixed({ provider, managers, workers, aws }: ClusterSpec['spec']): boolean {
+function mixesArchitectures({ provider, managers, workers, aws }: ClusterSpec['spec']): boolean {
   const types = [managers, ...workers].map(({ machine }) => isArm(machine?.instanceType ?? ''));
   return provider === 'aws' && aws?.template === null && new Set(types).size > 1;
 }
@@ -46,7 +46,7 @@ function isMixed({ provider, managers, workers, aws }: ClusterSpec['spec']): boo
  * Whether the image probably boots from a different device. The spec does not state the image's OS, but the SSM
  * parameter or SSH user usually reveals it.
  */
-const bootsElsewhere = (aws: ClusterSpec['spec']['aws']): boolean =>
+const hasWrongRootDevice = (aws: ClusterSpec['spec']['aws']): boolean =>
   aws?.image !== undefined &&
   aws.image.rootDevice !== '/dev/sda1' &&
   (aws.access.ssh.user === 'ubuntu' || /\/canonical\/|ubuntu/.test(aws.image.ssm ?? ''));

@@ -1,8 +1,8 @@
 import { z } from 'zod';
-import type { Proof } from './data-work.ts';
+import type { RestoreTestCounts } from './data-work.ts';
 import { moveSchema } from './move.ts';
-import { workSchema } from './noted-work.ts';
 import { operationSchema, requestResultSchema } from './operation.ts';
+import { workSchema } from './recorded-work.ts';
 import { BACKUP_WAYS, type BackupWay, type Snapshot } from './snapshot.ts';
 
 /** The persisted backup state of a cluster. Times are in ms since the epoch. */
@@ -11,7 +11,7 @@ const optional = z.exactOptional;
 const flag = optional(z.literal(true));
 const ids = z.array(z.string()).readonly();
 
-const notedSchema = z.object({
+const recordedSnapshotSchema = z.object({
   id: z.string(),
   at: z.number(),
   bytes: z.number(),
@@ -34,9 +34,9 @@ const serviceSchema = z.object({
   /** How long the last completed backup took, in ms. */
   tookMs: optional(z.number()),
   /** The last backup that is complete, and not much smaller than the one before. */
-  good: optional(notedSchema),
+  good: optional(recordedSnapshotSchema),
   /** The last backup, if it is much smaller than the last good one. Nothing is pruned meanwhile. */
-  shrunk: optional(notedSchema),
+  shrunk: optional(recordedSnapshotSchema),
   /** An operator restored the service or started it empty, so the next backup may be much smaller. */
   acceptsNextSize: flag,
   /** Why the last attempt failed, and how many failed in a row. */
@@ -94,7 +94,7 @@ const serviceSchema = z.object({
   ),
 });
 
-export const backupsNoteSchema = z.object({
+export const backupsRecordSchema = z.object({
   operation: optional(operationSchema),
   work: optional(workSchema),
   services: z.record(z.string(), serviceSchema),
@@ -106,9 +106,9 @@ export const backupsNoteSchema = z.object({
   outdated: optional(z.record(z.string(), ids)),
 });
 
-export type BackupsNote = Readonly<z.output<typeof backupsNoteSchema>>;
-export type ServiceNote = Readonly<z.output<typeof serviceSchema>>;
-export type NotedSnapshot = Readonly<z.output<typeof notedSchema>>;
+export type BackupsRecord = Readonly<z.output<typeof backupsRecordSchema>>;
+export type ServiceBackupRecord = Readonly<z.output<typeof serviceSchema>>;
+export type RecordedSnapshot = Readonly<z.output<typeof recordedSnapshotSchema>>;
 
 /** The state of one service's backups, as the planner evaluates it. `backup-status.ts` describes the fields. */
 export interface BackupState {
@@ -118,7 +118,7 @@ export interface BackupState {
   readonly because: string;
   /** The last good backup. */
   readonly snapshot: Pick<Snapshot, 'id' | 'at' | 'bytes' | 'way'> | null;
-  readonly proof: (Pick<Proof, 'of' | 'count'> & { readonly at: number }) | null;
+  readonly proof: (Pick<RestoreTestCounts, 'of' | 'count'> & { readonly at: number }) | null;
   readonly restoreTestFailed?: string;
   readonly restorable: readonly number[];
   readonly restored: number | null;

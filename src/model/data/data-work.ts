@@ -12,10 +12,10 @@ export interface DataWork {
   readonly id: string;
   /** The Docker service name, e.g. `shop_db`. */
   readonly service: string;
-  readonly act: DataAct;
+  readonly act: DataAction;
 }
 
-export type DataAct =
+export type DataAction =
   /** Backs up the task on this node, or `sources` while the service is stopped. `marks` are stored as snapshot tags. */
   | {
       readonly kind: 'backup';
@@ -137,7 +137,7 @@ export function describeWork({ service, act }: DataWork): string {
 }
 
 /** What a restore test counted: the rows of all database tables, or files. */
-export interface Proof {
+export interface RestoreTestCounts {
   readonly of: 'rows' | 'files';
   readonly count: number;
   /** Rows per table, by `database.schema.table` or `database.table`. Only for databases. */
@@ -175,7 +175,7 @@ export interface DataResult {
   /** With `copy`: what a restore needs to know about the copy. */
   readonly copied?: { readonly id: string; readonly bytes: number };
   /** With `prove` and `stage`: what the restored data contained. */
-  readonly proof?: Proof;
+  readonly proof?: RestoreTestCounts;
   /** The service's snapshots in the repository, oldest first. Omitted if the repository did not list them. */
   readonly backups?: readonly Snapshot[];
 }
@@ -208,7 +208,7 @@ export interface ObservedListing {
 }
 
 /** A swap completes even when the repository's settings have become unreadable, because its services are stopped. */
-export const needsRepository = ({ kind }: DataAct): boolean => !['swap', 'discard', 'aside'].includes(kind);
+export const needsRepository = ({ kind }: DataAction): boolean => !['swap', 'discard', 'aside'].includes(kind);
 
 /** The observed state of the work on the record. */
 export interface ObservedData {

@@ -51,7 +51,7 @@ export const moveSchema = z.object({
 export type Move = Readonly<z.output<typeof moveSchema>>;
 
 /** All services in the move, starting with the requested one. */
-export const movingWith = ({ service, others = {} }: Pick<Move, 'service' | 'others'>): readonly string[] => [
+export const servicesInMove = ({ service, others = {} }: Pick<Move, 'service' | 'others'>): readonly string[] => [
   service,
   ...Object.keys(others),
 ];

@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { actSchema, machineSchema } from './noted-work.ts';
+import { actSchema, machineSchema } from './recorded-work.ts';
 
 /** The backup, restore, restore test or pruning in progress. A cluster runs one at a time. */
 

@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import type { NodeId } from '../ids.ts';
-import type { LocalThing } from '../swarm/local-thing.ts';
+import type { LocalDataItem } from '../swarm/local-data-item.ts';
 import type { ServiceView, SwarmView } from '../swarm/swarm-view.ts';
 
 /** By service name: the named volumes of the service, and the host names of the nodes on which it ran with them. */
@@ -51,7 +51,7 @@ export function nodesWithOtherCopies(
   service: ServiceView,
   volumes: readonly string[],
   { members, tasks }: SwarmView,
-  thingsOn: (node: NodeId) => readonly LocalThing[] | null | undefined,
+  thingsOn: (node: NodeId) => readonly LocalDataItem[] | null | undefined,
 ): readonly string[] {
   const own = tasks.filter(({ serviceId }) => serviceId === service.id);
   const using = members.filter(({ id }) => own.some(({ nodeId, desired }) => nodeId === id && desired === 'running'));

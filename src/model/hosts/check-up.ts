@@ -1,8 +1,8 @@
 import type { NodeId } from '../ids.ts';
 import type { NetworkFault, NetworkFindings, SwarmNetworks } from '../network.ts';
-import type { LocalThing } from '../swarm/local-thing.ts';
+import type { LocalDataItem } from '../swarm/local-data-item.ts';
 import type { SwarmView } from '../swarm/swarm-view.ts';
-import type { Sign } from './signs.ts';
+import type { HostCondition } from './host-conditions.ts';
 import type { SkippedCheck } from './skipped-check.ts';
 import type { Survey } from './survey.ts';
 
@@ -19,7 +19,7 @@ export interface CheckUp {
   /** One entry for each ready member. */
   readonly servers: readonly CheckedServer[];
   /** The contents of each node's disk. Null or omitted if unknown. */
-  readonly things?: ReadonlyMap<NodeId, readonly LocalThing[] | null>;
+  readonly things?: ReadonlyMap<NodeId, readonly LocalDataItem[] | null>;
 }
 
 export interface CheckedServer {
@@ -29,7 +29,7 @@ export interface CheckedServer {
   /** Why the server could not be checked. Null if it responded. */
   readonly trouble: string | null;
   /** Null if host conditions were not queried. */
-  readonly signs: readonly Sign[] | null;
+  readonly signs: readonly HostCondition[] | null;
   /** The host checks that could not run, if any. */
   readonly skippedChecks?: readonly SkippedCheck[];
   /** Null if the server did not respond. */

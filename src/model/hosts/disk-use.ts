@@ -5,12 +5,12 @@ export interface DiskUse {
   /** The images' location, if the engine's other data is on a different disk. */
   readonly imagesAt?: string;
   /** Images left by services: untagged, used by no container, and available to pull again. */
-  readonly images: readonly LeftImage[];
+  readonly images: readonly UnusedImage[];
   /** Empty while usage is within the spec's limit, or if volumes are on a different disk. */
   readonly volumes: readonly { readonly name: string; readonly size: number }[];
 }
 
-export interface LeftImage {
+export interface UnusedImage {
   readonly id: string;
   /** The references by which registries and services identify the image. */
   readonly digests: readonly string[];
@@ -21,7 +21,7 @@ export interface LeftImage {
 }
 
 /** @param limit as written in the spec, e.g. `80%` */
-export const isFuller = ({ total, free }: Pick<DiskUse, 'total' | 'free'>, limit: string): boolean =>
-  total - free > total * partOf(limit);
+export const exceedsDiskLimit = ({ total, free }: Pick<DiskUse, 'total' | 'free'>, limit: string): boolean =>
+  total - free > total * percentToFraction(limit);
 
-export const partOf = (limit: string): number => Number.parseInt(limit, 10) / 100;
+export const percentToFraction = (limit: string): number => Number.parseInt(limit, 10) / 100;

@@ -81,7 +81,7 @@ export interface HostFacts {
 }
 
 /** The result of starting a test node. `further`: the additional `spec.local` fields that it needs on this host. */
-export type NodeTrial =
+export type NodeTestResult =
   | { readonly kind: 'runs'; readonly imageOrigin: string; readonly further: Readonly<Record<string, unknown>> }
   | { readonly kind: 'fails'; readonly why: string }
   /** An engine request failed or timed out, so the test is inconclusive. */
@@ -90,4 +90,4 @@ export type NodeTrial =
   | { readonly kind: 'no-image'; readonly why: string | null };
 
 /** The facts that skep rechecks while clusters are running. */
-export type HostRoom = Pick<HostFacts, 'disk' | 'inotify'>;
+export type HostCapacity = Pick<HostFacts, 'disk' | 'inotify'>;

@@ -6,15 +6,15 @@ import type { HostFacts } from './host-facts.ts';
  * Headroom for the user's other processes. Each node's dockerd needs one inotify instance (measured on 28.5; none on
  * 20.10).
  */
-const INSTANCES_BESIDE = 64;
+const INOTIFY_INSTANCE_HEADROOM = 64;
 /** The default watch limit before Linux 5.11, which made it scale with memory. */
-const LEAST_WATCHES = 8_192;
+const MIN_INOTIFY_WATCHES = 8_192;
 
 /** How many fs.inotify.max_user_instances this many nodes may need. */
-export const inotifyInstancesFor = (nodes: number): number => nodes + INSTANCES_BESIDE;
+export const inotifyInstancesFor = (nodes: number): number => nodes + INOTIFY_INSTANCE_HEADROOM;
 
 export function isInotifyShort({ instances, watches }: NonNullable<HostFacts['inotify']>, nodes: number): boolean {
-  return instances < inotifyInstancesFor(nodes) || watches < LEAST_WATCHES;
+  return instances < inotifyInstancesFor(nodes) || watches < MIN_INOTIFY_WATCHES;
 }
 
 /** The threshold is a tenth of the disk or 5 GB, whichever is less: enough for a few images. */

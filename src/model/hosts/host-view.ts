@@ -1,31 +1,38 @@
 import type { MachineId } from '../ids.ts';
 import { machineHashOf } from '../machine-hash.ts';
-import type { InfrastructureView, Machine, RefusedMachine, Stranger } from '../observed.ts';
+import type { InfrastructureView, Machine, RefusedMachine, UnmanagedResource } from '../observed.ts';
 import { LABEL } from '../swarm/labels.ts';
-import { type Claim, type HostsSeen, memberOf, misnomerOf, poolLabel, type SeenHost } from './seen-host.ts';
-import type { Silence } from './silence.ts';
+import {
+  type Claim,
+  hostnameMismatchOf,
+  memberOf,
+  type ObservedHost,
+  type ObservedHosts,
+  poolLabel,
+} from './observed-host.ts';
+import type { UnreachableCause } from './unreachable-cause.ts';
 
 /** Details that skep queries only on hosts that belong to the cluster. */
-export type MoreOfHost = Pick<Machine, 'things' | 'stale' | 'signs' | 'skippedChecks' | 'restart' | 'disk'>;
+export type HostDetails = Pick<Machine, 'things' | 'stale' | 'signs' | 'skippedChecks' | 'restart' | 'disk'>;
 
-export interface WhoseHosts {
-  readonly ours: readonly { readonly host: SeenHost; readonly machine: Machine }[];
+export interface ClassifiedHosts {
+  readonly ours: readonly { readonly host: ObservedHost; readonly machine: Machine }[];
   /** Hosts in the spec that no pool can use. */
   readonly refused: readonly RefusedMachine[];
-  readonly strangers: readonly Stranger[];
+  readonly strangers: readonly UnmanagedResource[];
 }
 
 /** @param more the details of the hosts that belong to the cluster */
 export function viewHosts(
-  seen: HostsSeen,
-  { ours, strangers, refused }: WhoseHosts,
-  more: ReadonlyMap<MachineId, MoreOfHost>,
+  seen: ObservedHosts,
+  { ours, strangers, refused }: ClassifiedHosts,
+  more: ReadonlyMap<MachineId, HostDetails>,
 ): InfrastructureView {
   const benched = seen.hosts
     .filter(({ place }) => place.isDeclared && place.benchedAt !== undefined)
     .map(({ id }) => id);
   const machines = ours.map(({ machine }) => ({ ...machine, ...more.get(machine.id) }));
-  const all = [...machines, ...withoutPlace(seen)];
+  const all = [...machines, ...membersWithoutEntry(seen)];
   return {
     machines: all.sort((a, b) => (a.id < b.id ? -1 : 1)),
     // Hosts have no shared infrastructure.
@@ -36,10 +43,10 @@ export function viewHosts(
   };
 }
 
-export function machineOf(host: SeenHost, claim: Claim | null, { members, spec, words }: HostsSeen): Machine {
+export function machineOf(host: ObservedHost, claim: Claim | null, { members, spec, words }: ObservedHosts): Machine {
   const { id, place, engine, detail } = host;
   const { line, isDeclared } = place;
-  const misnomer = misnomerOf(host, words);
+  const misnomer = hostnameMismatchOf(host, words);
   const member = memberOf(host, members);
   const pool = line.pool ?? poolLabel(member) ?? claim?.pool ?? null;
   // Only a cloud can report the owner of an unreachable machine.
@@ -57,17 +64,17 @@ export function machineOf(host: SeenHost, claim: Claim | null, { members, spec, 
     createdAt: claim?.since ?? 0,
     engine,
     detail: misnomer ?? detail,
-    ...(host.silence && { silence: isDeclared ? host.silence : withoutLine(host.silence) }),
+    ...(host.silence && { silence: isDeclared ? host.silence : asUndeclaredHost(host.silence) }),
     // A replacement joins before this host leaves.
     ...(!isDeclared && { leaving: { cause: 'undeclared', at: null } }),
   };
 }
 
-const withoutLine = (silence: Silence): Silence =>
+const asUndeclaredHost = (silence: UnreachableCause): UnreachableCause =>
   silence.kind === 'host-key-changed' ? { kind: 'former-host-key-changed' } : silence;
 
 /** Members that skep labelled but cannot reach, because their entries were lost. They must not be treated as gone. */
-function withoutPlace({ members, hosts, spec, words }: HostsSeen): readonly Machine[] {
+function membersWithoutEntry({ members, hosts, spec, words }: ObservedHosts): readonly Machine[] {
   const ids = new Set(hosts.flatMap(({ engine }) => engine?.nodeId ?? []));
   const names = new Set<string>(hosts.map(({ id }) => id));
   return (members ?? [])

@@ -4,7 +4,7 @@ import { ON_SERVER } from '../commands.ts';
  * Messages about a cluster's inventory, the list that says how to reach each machine. They name the place where the
  * user can correct it.
  */
-export interface InventoryWords {
+export interface InventoryMessages {
   /** The spec field that a refusal names. */
   readonly field: string;
   /** Refers to a machine's entry, e.g. when it was removed. */
@@ -20,7 +20,7 @@ export interface InventoryWords {
 }
 
 /** For servers listed in the spec. */
-export const IN_DOCUMENT: InventoryWords = {
+export const SPEC_INVENTORY_MESSAGES: InventoryMessages = {
   field: 'spec.hosts',
   entryOf: (machine) => `the line of ${machine} in spec.hosts.machines`,
   lacks: (machine) => `no line of spec.hosts.machines says how ${machine} is reached`,

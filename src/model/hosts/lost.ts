@@ -1,24 +1,24 @@
-import { areTheirs } from '../provider-traits.ts';
-import type { ClusterRecord, Lost } from '../record.ts';
-import { isBegun, type Recovery } from '../recovery.ts';
+import { usesExistingMachines } from '../provider-traits.ts';
+import type { ClusterRecord, LostManager } from '../record.ts';
+import { isRecoveryStarted, type Recovery } from '../recovery.ts';
 
 /**
  * All lost managers, from the moment their swarm continues without them. skep does not trust them, since enough of them
  * could form their own quorum. Applies only to existing machines; other providers delete them. The current survivor is
  * not included.
  */
-export function lostIn(record: ClusterRecord): readonly Lost[] {
-  if (!areTheirs(record.spec.spec.provider)) return [];
+export function lostManagersIn(record: ClusterRecord): readonly LostManager[] {
+  if (!usesExistingMachines(record.spec.spec.provider)) return [];
   const recoveries = record.intents.flatMap(({ recovery }) => recovery ?? []);
   const last = recoveries.at(-1);
-  const all = [...(record.lost ?? []), ...recoveries.flatMap((recovery) => leftBy(recovery, record))];
+  const all = [...(record.lost ?? []), ...recoveries.flatMap((recovery) => managersLeftBy(recovery, record))];
   const others = all.filter(({ machine }) => last?.how !== 'survivor' || machine !== last.survivor);
   return [...new Map(others.map((one) => [one.machine, one])).values()];
 }
 
 /** The managers that a recovery leaves behind. */
-function leftBy(recovery: Recovery, { givenUp = [] }: ClusterRecord): readonly Lost[] {
-  const isLeft = isBegun(recovery) || (recovery.how === 'start-over' && givenUp.includes(recovery.swarmId));
+function managersLeftBy(recovery: Recovery, { givenUp = [] }: ClusterRecord): readonly LostManager[] {
+  const isLeft = isRecoveryStarted(recovery) || (recovery.how === 'start-over' && givenUp.includes(recovery.swarmId));
   return isLeft ? recovery.removes.map((machine) => ({ machine, swarm: recovery.swarmId })) : [];
 }
 

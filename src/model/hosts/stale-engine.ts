@@ -1,23 +1,23 @@
 import type { EngineView } from '../observed.ts';
 import { LABEL } from '../swarm/labels.ts';
-import type { ListedMember } from './seen-host.ts';
+import type { ListedMember } from './observed-host.ts';
 
 /**
  * Describes a version mismatch, or returns null if the declared version is running. A spec gives only the numbers of
  * `28.5.2+dfsg4`, and may omit the last.
  */
-export function otherEngine({ version }: Pick<EngineView, 'version'>, wanted: string | null): string | null {
+export function engineVersionMismatch({ version }: Pick<EngineView, 'version'>, wanted: string | null): string | null {
   const runs = /^[\d.]+/.exec(version)?.[0] ?? '';
   if (wanted === null || runs === wanted || runs.startsWith(`${wanted}.`)) return null;
   return `its engine is ${runs}, declared ${wanted}`;
 }
 
 /** Whether skep drained the member to change its engine. skep must finish that, even after a restart. */
-export const isInHand = (member: ListedMember | null): boolean =>
+export const isDrainedForUpgrade = (member: ListedMember | null): boolean =>
   member?.labels[LABEL.intent]?.startsWith('replace') ?? false;
 
 /** How a host's engine differs from the declared version. Null if it matches or cannot be determined. */
 export function staleEngine(engine: EngineView | null, member: ListedMember | null, wanted: string): string | null {
-  if (engine !== null) return otherEngine(engine, wanted);
-  return isInHand(member) ? `its engine does not answer, declared ${wanted}` : null;
+  if (engine !== null) return engineVersionMismatch(engine, wanted);
+  return isDrainedForUpgrade(member) ? `its engine does not answer, declared ${wanted}` : null;
 }

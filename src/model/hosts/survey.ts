@@ -41,7 +41,7 @@ export interface ShownHostKey {
 }
 
 /** The result of `skep doctor`'s preflight check of a machine in a spec. */
-export interface MachineExam {
+export interface MachinePreflight {
   readonly machine: string;
   readonly level: 'ok' | 'warning' | 'trouble';
   readonly saw: string;

@@ -11,7 +11,7 @@ const runSchema = z.object({
   hasBegun: z.exactOptional(z.literal(true)),
 });
 
-export const jobNoteSchema = z.object({
+export const jobRecordSchema = z.object({
   /** The schedule from the labels. A changed schedule applies from when it is observed. */
   schedule: z.string(),
   /** All scheduled times up to this one have been handled. */
@@ -26,7 +26,7 @@ export const jobNoteSchema = z.object({
   missed: z.exactOptional(z.object({ count: z.int(), due: z.number(), why: z.string() })),
 });
 
-export type JobNote = Readonly<z.output<typeof jobNoteSchema>>;
+export type JobRecord = Readonly<z.output<typeof jobRecordSchema>>;
 
 export const JOB_STATES = ['Waiting', 'Running', 'Done', 'Failed', 'Missed'] as const;
 

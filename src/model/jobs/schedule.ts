@@ -1,4 +1,4 @@
-import { cronFault, type Starts, startsOf } from '../cluster-spec/cron.ts';
+import { type CronTimes, cronFault, startsOf } from '../cluster-spec/cron.ts';
 import { splitTimeZone, withPlainWildcards } from '../cluster-spec/cron-syntax.ts';
 import { LABEL } from '../swarm/labels.ts';
 
@@ -63,7 +63,7 @@ const overlapFault = (text = 'skip'): string | null =>
   text === 'skip' || text === 'replace' ? null : `${LABEL.overlap} must be skip or replace, not ${text}`;
 
 /** The times of a schedule. @param defaultTimeZone used unless the schedule names a time zone */
-export const timesOf = ({ text, timeZone, isCronjobs }: Schedule, defaultTimeZone: string): Starts =>
+export const timesOf = ({ text, timeZone, isCronjobs }: Schedule, defaultTimeZone: string): CronTimes =>
   startsOf(isCronjobs ? withPlainWildcards(text) : text, timeZone ?? defaultTimeZone);
 
 /** Labels of swarm-cronjob besides the one that enables it. */

@@ -1,5 +1,5 @@
 import type { SwarmNetworks } from '../network.ts';
-import { freeIn } from './addresses.ts';
+import { freeAddressesIn } from './addresses.ts';
 
 /** A network that is running out of addresses. With none left, new tasks hang or fail, and Docker gives no reason. */
 export interface LowNetwork {
@@ -11,15 +11,15 @@ export interface LowNetwork {
 }
 
 /** Warn when less than this fraction of the addresses is free. */
-const LEAST_FREE = 1 / 4;
+const MIN_FREE_FRACTION = 1 / 4;
 
 /** An update may start all of a service's new tasks before the old ones stop. */
 export function lowNetworks({ networks, services }: SwarmNetworks): readonly LowNetwork[] {
   return networks.flatMap((network) => {
-    const free = freeIn(network);
+    const free = freeAddressesIn(network);
     if (network.size === null) return [];
     const largest = Math.max(0, ...services.map(({ tasks }) => tasks.filter((t) => network.id in t.addresses).length));
-    const isLow = free < network.size * LEAST_FREE || free < largest;
+    const isLow = free < network.size * MIN_FREE_FRACTION || free < largest;
     return isLow ? [{ name: network.name, size: network.size, isFull: free <= 0 }] : [];
   });
 }

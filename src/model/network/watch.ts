@@ -10,7 +10,7 @@ import type { LowNetwork } from './low-networks.ts';
 export interface NetworkView {
   /** The machines probed since their engines last started, whatever the result. An unanswered probe is not a fault. */
   readonly asked: readonly MachineId[];
-  readonly faults: readonly SeenFault[];
+  readonly faults: readonly TrackedFault[];
   /** Networks that are running out of addresses, if any. */
   readonly low?: readonly LowNetwork[];
   /** The checks that cannot run, by machine. */
@@ -18,12 +18,12 @@ export interface NetworkView {
 }
 
 /** A fault tracked across rounds of probes. */
-export interface SeenFault extends NetworkFault {
+export interface TrackedFault extends NetworkFault {
   /** When the fault was first detected, in ms since the epoch. */
   readonly since: number;
   /**
-   * The number of rounds that detected the fault. Capped at `ENOUGH_LOOKS`, which it reaches only with a round
-   * `ENOUGH_MS` after the first.
+   * The number of rounds that detected the fault. Capped at `CONFIRMATION_ROUNDS`, which it reaches only with a round
+   * `CONFIRMATION_MS` after the first.
    */
   readonly looks: number;
   /** True if the last round had no data on the fault, which may have cleared. */
@@ -34,41 +34,41 @@ export interface SeenFault extends NetworkFault {
  * One round is unreliable: DNS lags behind tasks, and busy servers drop packets. Measured: 7 of 50 rounds during
  * updates, drains and scaling found something, and nothing lasted 12 s.
  */
-const ENOUGH_LOOKS = 3;
-const ENOUGH_MS = 30_000;
+const CONFIRMATION_ROUNDS = 3;
+const CONFIRMATION_MS = 30_000;
 
 /** Whether the fault is confirmed. */
-export const isLasting = ({ since, looks }: SeenFault, now: number): boolean =>
-  looks >= ENOUGH_LOOKS && now - since >= ENOUGH_MS;
+export const isFaultConfirmed = ({ since, looks }: TrackedFault, now: number): boolean =>
+  looks >= CONFIRMATION_ROUNDS && now - since >= CONFIRMATION_MS;
 
 /**
  * Updates the tracked faults after a round of probes.
  * @param heard the servers that responded. A fault is carried over if none of its servers did
  */
-export function afterLook(
-  before: readonly SeenFault[],
+export function updateTrackedFaults(
+  before: readonly TrackedFault[],
   found: readonly NetworkFault[],
   heard: ReadonlySet<NodeId>,
   now: number,
-): readonly SeenFault[] {
-  const seen = found.map((fault): SeenFault => {
+): readonly TrackedFault[] {
+  const seen = found.map((fault): TrackedFault => {
     const { since = now, looks = 0 } = before.find(({ key }) => key === fault.key) ?? {};
     // Elapsed time alone proves nothing: the fault may have cleared since the last round.
-    const most = now - since >= ENOUGH_MS ? ENOUGH_LOOKS : ENOUGH_LOOKS - 1;
+    const most = now - since >= CONFIRMATION_MS ? CONFIRMATION_ROUNDS : CONFIRMATION_ROUNDS - 1;
     return { ...fault, since, looks: Math.min(looks + 1, most) };
   });
-  const isKept = ({ key, servers }: SeenFault): boolean =>
+  const isKept = ({ key, servers }: TrackedFault): boolean =>
     !servers.some((server) => heard.has(server)) && !found.some((fault) => fault.key === key);
-  return [...seen, ...before.filter(isKept).map((fault): SeenFault => ({ ...fault, isUnheard: true }))];
+  return [...seen, ...before.filter(isKept).map((fault): TrackedFault => ({ ...fault, isUnheard: true }))];
 }
 
 /**
  * Each server is probed once a minute. Probes start during a reconciliation, and routine ones are 53 to 66 s apart, so
  * a probe must be due by then or it waits for the next.
  */
-const EVERY_MS = 45_000;
+const PROBE_INTERVAL_MS = 45_000;
 /** The interval while a fault is unconfirmed, or a server has not been probed yet. */
-export const SOON_MS = 10_000;
+export const FAST_PROBE_INTERVAL_MS = 10_000;
 /** Probes use at most 1% of a core. */
 const CPU_SHARE = 100;
 
@@ -77,7 +77,7 @@ const CPU_SHARE = 100;
  * @param cpuMs the CPU time that the last round used on a server
  * @param isPartial whether a server has not been probed yet
  */
-export function pauseAfter(faults: readonly SeenFault[], cpuMs: number, now: number, isPartial = false): number {
-  const isYoung = isPartial || faults.some((fault) => !isLasting(fault, now));
-  return Math.max(isYoung ? SOON_MS : EVERY_MS, cpuMs * CPU_SHARE);
+export function nextProbeDelay(faults: readonly TrackedFault[], cpuMs: number, now: number, isPartial = false): number {
+  const isYoung = isPartial || faults.some((fault) => !isFaultConfirmed(fault, now));
+  return Math.max(isYoung ? FAST_PROBE_INTERVAL_MS : PROBE_INTERVAL_MS, cpuMs * CPU_SHARE);
 }

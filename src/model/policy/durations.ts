@@ -19,14 +19,14 @@ export interface Sample {
 }
 
 /** The approximate number of samples in the moving average: about the size of a pool. */
-const SPAN = 10;
+const AVERAGE_WINDOW = 10;
 
 /** Adds the samples to the averages. */
 export function durationsAfter(durations: Durations, samples: readonly Sample[]): Durations {
   const after: Partial<Record<Sample['kind'], Duration>> = { ...durations };
   for (const { kind, ms } of samples) {
     const { ms: was, count } = after[kind] ?? { ms: 0, count: 0 };
-    after[kind] = { ms: Math.round(was + (ms - was) / Math.min(count + 1, SPAN)), count: count + 1 };
+    after[kind] = { ms: Math.round(was + (ms - was) / Math.min(count + 1, AVERAGE_WINDOW)), count: count + 1 };
   }
   return after;
 }

@@ -15,10 +15,10 @@ export interface HealthPolicy {
 
 type Health = ClusterSpec['spec']['health'];
 /** The fields that a pool sets itself. The others come from `spec.health`. */
-type Words = { readonly [K in keyof Health]?: Health[K] | undefined };
+type PoolOverrides = { readonly [K in keyof Health]?: Health[K] | undefined };
 
 /** `count`: the declared nodes of the pool, for percentages. */
-export function healthPolicy(health: Health, over: Words, count: number): HealthPolicy {
+export function healthPolicy(health: Health, over: PoolOverrides, count: number): HealthPolicy {
   return {
     startupTimeoutMs: durationMs(over.startupTimeout ?? health.startupTimeout),
     startupRetries: over.startupRetries ?? health.startupRetries,

@@ -22,12 +22,12 @@ export interface WindowState {
 }
 
 /** The maximum number of adjoining windows to merge. skep re-evaluates at the end of the last one. */
-const MAX_FOLLOWED = 10;
+const MAX_MERGED_WINDOWS = 10;
 /**
  * Caches the last result per spec. A forecast asks about the same instant for every batch, and each window takes nearly
  * 1 ms.
  */
-const answered = new WeakMap<Maintenance, { readonly now: number; readonly state: WindowState }>();
+const windowStateCache = new WeakMap<Maintenance, { readonly now: number; readonly state: WindowState }>();
 
 /**
  * Whether a window is open. In spring, a window that begins in the skipped hour opens right after the clock change. In
@@ -35,10 +35,10 @@ const answered = new WeakMap<Maintenance, { readonly now: number; readonly state
  * hour.
  */
 export function windowAt(maintenance: Maintenance, now: number): WindowState {
-  const known = answered.get(maintenance);
+  const known = windowStateCache.get(maintenance);
   if (known?.now === now) return known.state;
   const state = stateAt(maintenance, now);
-  answered.set(maintenance, { now, state });
+  windowStateCache.set(maintenance, { now, state });
   return state;
 }
 
@@ -53,7 +53,7 @@ function stateAt({ timeZone, windows }: Maintenance, now: number): WindowState {
     const next = runs.flatMap(({ starts }) => starts.next(now) ?? []);
     return { open: false, changesAt: next.length === 0 ? null : Math.min(...next) };
   }
-  for (let i = 0; i < MAX_FOLLOWED; i++) {
+  for (let i = 0; i < MAX_MERGED_WINDOWS; i++) {
     const later = endOf(end);
     if (later <= end) break;
     end = later;

@@ -18,16 +18,16 @@ export interface RolloutPolicy {
 
 type Rollout = Omit<ClusterSpec['spec']['rollout'], 'rebalance'>;
 /** The fields that a pool sets itself. The others come from `spec.rollout`. */
-type Words = { readonly [K in keyof Rollout]?: Rollout[K] | undefined };
+type PoolOverrides = { readonly [K in keyof Rollout]?: Rollout[K] | undefined };
 
 /** Managers surge by exactly one, whatever the spec says about pools (safety.md 2). */
-export const MANAGERS_ROLL: Words = { maxSurge: 1, maxUnavailable: 0 };
+export const MANAGER_ROLLOUT_OVERRIDES: PoolOverrides = { maxSurge: 1, maxUnavailable: 0 };
 
 /**
  * `count`: the declared nodes of the pool, for percentages. The surge is rounded up, the unavailable nodes are rounded
  * down.
  */
-export function rolloutPolicy(rollout: Rollout, over: Words, count: number): RolloutPolicy {
+export function rolloutPolicy(rollout: Rollout, over: PoolOverrides, count: number): RolloutPolicy {
   const maxUnavailable = Math.floor(nodeShare(over.maxUnavailable ?? rollout.maxUnavailable, count));
   const maxSurge = Math.ceil(nodeShare(over.maxSurge ?? rollout.maxSurge, count));
   return {

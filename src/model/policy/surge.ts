@@ -7,31 +7,37 @@ interface Placing {
 }
 
 /** The nodes that skep's constraints exclude for a service. */
-export function keptOff(labels: Readonly<Record<string, string>>): readonly NodeId[] {
+export function excludedNodesOf(labels: Readonly<Record<string, string>>): readonly NodeId[] {
   return (labels[LABEL.drainFrom] ?? '').split(' ').filter(Boolean) as NodeId[];
 }
 
 /** The constraints and label that skep added to keep a service off nodes. A deployment would remove them. */
 export function surgeOf({ labels }: Pick<Placing, 'labels'>): Placing {
-  const nodes = keptOff(labels);
-  return { constraints: nodes.map(against), labels: nodes.length > 0 ? { [LABEL.drainFrom]: nodes.join(' ') } : {} };
+  const nodes = excludedNodesOf(labels);
+  return {
+    constraints: nodes.map(excludeNodeConstraint),
+    labels: nodes.length > 0 ? { [LABEL.drainFrom]: nodes.join(' ') } : {},
+  };
 }
 
 /** Whether any constraint, skep's or not, keeps the service off this node. */
 export const isKeptOff = ({ constraints }: Pick<Placing, 'constraints'>, node: NodeId): boolean =>
-  constraints.includes(against(node));
+  constraints.includes(excludeNodeConstraint(node));
 
-const against = (node: NodeId): string => `node.id!=${node}`;
+const excludeNodeConstraint = (node: NodeId): string => `node.id!=${node}`;
 
 /** Adds or removes skep's constraint against `node`. Constraints added by others are left alone. */
 export function withSurge({ constraints, labels }: Placing, node: NodeId, on: boolean): Placing {
-  const nodes = keptOff(labels);
+  const nodes = excludedNodesOf(labels);
   if (on ? isKeptOff({ constraints }, node) : !nodes.includes(node)) return { constraints, labels };
   const others = nodes.filter((other) => other !== node);
   const next = on ? [...others, node] : others;
   const { [LABEL.drainFrom]: _, ...rest } = labels;
   return {
-    constraints: [...constraints.filter((other) => other !== against(node)), ...(on ? [against(node)] : [])],
+    constraints: [
+      ...constraints.filter((other) => other !== excludeNodeConstraint(node)),
+      ...(on ? [excludeNodeConstraint(node)] : []),
+    ],
     labels: next.length > 0 ? { ...rest, [LABEL.drainFrom]: next.join(' ') } : rest,
   };
 }

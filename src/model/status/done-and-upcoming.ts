@@ -4,7 +4,7 @@ import { time } from './time.ts';
 /** Recent and upcoming activity, which shows that a healthy cluster is being maintained. */
 
 /** The number of recent actions shown. */
-export const DONE_SHOWN = 3;
+export const MAX_RECENT_ACTIONS = 3;
 
 export const doneSchema = z.strictObject({
   at: time('When'),

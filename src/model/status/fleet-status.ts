@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { SIGNS } from '../hosts/signs.ts';
+import { HOST_CONDITIONS } from '../hosts/host-conditions.ts';
 import { PROVIDER_KINDS } from '../ids.ts';
 import { NETWORK_FAULTS } from '../network.ts';
 import { HEALTH_REASONS } from './health.ts';
@@ -50,7 +50,10 @@ export const indexFileSchema = z.strictObject({
           .describe('What a person should look at, each reason once'),
         signs: z
           .array(
-            z.strictObject({ node: z.string().describe('Its name'), sign: z.enum(SIGNS).describe('As in its status') }),
+            z.strictObject({
+              node: z.string().describe('Its name'),
+              sign: z.enum(HOST_CONDITIONS).describe('As in its status'),
+            }),
           )
           .optional()
           .describe('What servers of the cluster show; missing: nothing'),
@@ -149,7 +152,7 @@ export const controllerFileSchema = z.strictObject({
 export type ControllerFile = z.output<typeof controllerFileSchema>;
 
 /** An alert that was sent to a notification receiver. */
-export interface ToldTrouble {
+export interface SentAlert {
   readonly cluster: string;
   /** The reason of one of the `troubles` in `index.json`. */
   readonly reason: string;
@@ -162,7 +165,7 @@ export interface ToldTrouble {
 }
 
 /** `_told.json`: the alerts already sent, by receiver ID, so that the next controller does not repeat them. */
-export interface ToldFile {
+export interface SentAlertsFile {
   readonly kind: 'ToldTroubles';
-  readonly receivers: Readonly<Record<string, readonly ToldTrouble[]>>;
+  readonly receivers: Readonly<Record<string, readonly SentAlert[]>>;
 }

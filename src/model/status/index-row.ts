@@ -1,6 +1,6 @@
+import { countReadyNodes } from './count-ready-nodes.ts';
 import type { IndexFile } from './fleet-status.ts';
 import { headlineProblemOf, summaryOf } from './health.ts';
-import { readyIn } from './ready-in.ts';
 import type { StatusFile } from './status.ts';
 import { troublesOf } from './troubles.ts';
 
@@ -21,7 +21,7 @@ export function indexRowOf({ metadata: { name }, status }: StatusFile): IndexFil
     provider: status.provider,
     simulated: status.simulated === true,
     declared: status.pools.reduce((sum, pool) => sum + pool.declared, 0),
-    ready: readyIn(status.pools),
+    ready: countReadyNodes(status.pools),
     because: summaryOf(status),
     ...(problem && { problem }),
     outdated: status.pools.reduce((sum, pool) => sum + pool.outdated, 0),

@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { SIGNS } from '../hosts/signs.ts';
+import { HOST_CONDITIONS } from '../hosts/host-conditions.ts';
 
 /** The node and pool sections of a cluster's status. */
 
@@ -40,7 +40,7 @@ export const nodeStatusSchema = z.strictObject({
     .describe('What no task has reserved; missing: not known'),
   message: z.string().nullable().describe('What is wrong or what it waits for'),
   signs: z
-    .array(z.enum(SIGNS))
+    .array(z.enum(HOST_CONDITIONS))
     .optional()
     .describe('What its server shows: see docs/guides/monitoring.md; missing: nothing'),
   aside: z.literal(true).optional().describe('An operator drained or paused it, and skep leaves it so'),

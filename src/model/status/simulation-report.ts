@@ -6,7 +6,7 @@ import { PHASES } from './status.ts';
 
 /** The input and output of `skep simulate`. Times are in ms of virtual time. */
 
-export interface Rehearsal {
+export interface SimulationRequest {
   /** Successive versions of one cluster's spec. */
   readonly versions: readonly ClusterSpec[];
   readonly schedules: number;

@@ -1,10 +1,10 @@
 import { z } from 'zod';
-import { FORMER_HOLD_REASONS, HOLD_ASKS, HOLD_REASONS } from '../hold.ts';
+import { FORMER_HOLD_REASONS, HOLD_REASONS, HOLD_RELEASE_INTENTS } from '../hold.ts';
 import { PROVIDER_KINDS } from '../ids.ts';
 import { NETWORK_FAULTS } from '../network.ts';
 import { STACK_STATES } from '../stack.ts';
 import { backupRequestSchema, backupSchema } from './backup-status.ts';
-import { DONE_SHOWN, doneSchema, upcomingSchema } from './done-and-upcoming.ts';
+import { doneSchema, MAX_RECENT_ACTIONS, upcomingSchema } from './done-and-upcoming.ts';
 import { jobSchema } from './job-status.ts';
 import { managersStatusSchema, nodeStatusSchema, poolStatusSchema, serviceStatusSchema } from './node-status.ts';
 import { time } from './time.ts';
@@ -45,7 +45,7 @@ export const holdSchema = z.strictObject({
   since: time('Since when'),
   release: z.string().describe('The command, edit or event that releases it'),
   change: z.string().optional().describe('What skep confirm NAME --change names; missing: the hold is of no change'),
-  ask: z.enum(HOLD_ASKS).optional().describe('Which word of an operator releases it; missing: none does'),
+  ask: z.enum(HOLD_RELEASE_INTENTS).optional().describe('Which word of an operator releases it; missing: none does'),
   beginsDeletion: z
     .literal(true)
     .optional()
@@ -169,7 +169,7 @@ export const costSchema = z.strictObject({
 });
 
 /** The maximum number of changed spec fields in a status. */
-export const CHANGED_LINES = 20;
+export const MAX_CHANGED_LINES = 20;
 
 const clusterStatus = z.strictObject({
   observedGeneration: z.int().describe('The generation that this status judges'),
@@ -269,7 +269,7 @@ const clusterStatus = z.strictObject({
       commit: z.string().nullable().describe('Git commit; null: it is no checkout, or the file was edited by hand'),
       author: z.string().optional().describe('Who wrote that commit'),
       subject: z.string().optional().describe('Its first line'),
-      lines: z.array(z.string()).max(CHANGED_LINES).describe('What differs, one field a line; no secret'),
+      lines: z.array(z.string()).max(MAX_CHANGED_LINES).describe('What differs, one field a line; no secret'),
     })
     .optional()
     .describe('What the last version of its document changed; missing: nothing yet, or it is not known'),
@@ -286,7 +286,7 @@ const clusterStatus = z.strictObject({
     .describe('The last changes, oldest first'),
   done: z
     .array(doneSchema)
-    .max(DONE_SHOWN)
+    .max(MAX_RECENT_ACTIONS)
     .optional()
     .describe('What skep did last, latest first; missing: nothing yet'),
   upcoming: z.array(upcomingSchema).optional().describe('What comes by the clock, soonest first; missing: nothing'),

@@ -12,25 +12,25 @@ export type ConstrainedNode = Pick<
  * matches. `node.ip` is compared as a single address, so a range does not match.
  */
 export function meetsConstraints(constraints: readonly string[], node: ConstrainedNode): boolean {
-  return demandsOf(constraints).every(({ key, value, isEqual }) => {
-    const actual = wordOf(key, node);
+  return parseConstraints(constraints).every(({ key, value, isEqual }) => {
+    const actual = nodeAttribute(key, node);
     return actual !== null && (actual.toLowerCase() === value) === isEqual;
   });
 }
 
-interface Demand {
+interface ParsedConstraint {
   readonly key: string;
   /** Lowercased. */
   readonly value: string;
   readonly isEqual: boolean;
 }
 /** Caches a service's parsed constraints, since every node is checked against them. */
-const known = new WeakMap<readonly string[], readonly Demand[]>();
+const known = new WeakMap<readonly string[], readonly ParsedConstraint[]>();
 
-function demandsOf(constraints: readonly string[]): readonly Demand[] {
+function parseConstraints(constraints: readonly string[]): readonly ParsedConstraint[] {
   const before = known.get(constraints);
   if (before) return before;
-  const demands = constraints.map((constraint): Demand => {
+  const demands = constraints.map((constraint): ParsedConstraint => {
     const isEqual = constraint.includes('==');
     const [key = '', value = ''] = splitOnce(constraint, isEqual ? '==' : '!=');
     return { key, value: value.toLowerCase(), isEqual };
@@ -43,7 +43,7 @@ const NODE_LABEL = 'node.labels.';
 const ENGINE_LABEL = 'engine.labels.';
 
 /** The node's value for a key, or null for an unknown key. The role is the actual one, not the desired one. */
-function wordOf(key: string, node: ConstrainedNode): string | null {
+function nodeAttribute(key: string, node: ConstrainedNode): string | null {
   const lower = key.toLowerCase();
   if (lower.startsWith(NODE_LABEL)) return node.labels[key.slice(NODE_LABEL.length)] ?? '';
   if (lower.startsWith(ENGINE_LABEL)) return node.engineLabels[key.slice(ENGINE_LABEL.length)] ?? '';

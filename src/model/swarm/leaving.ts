@@ -1,4 +1,4 @@
-import { timeInWords } from '../iso-time.ts';
+import { formatUtcTime } from '../iso-time.ts';
 
 /** Why a machine is about to be removed, as reported by the provider or the machine. */
 export interface Leaving {
@@ -20,7 +20,7 @@ export function describeLeaving({ cause, at }: Leaving): string {
     case 'terminating':
       return 'its provider terminates it';
     case 'spot':
-      return `its provider takes it back${at === null ? ' within minutes' : ` at ${timeInWords(at)}`}`;
+      return `its provider takes it back${at === null ? ' within minutes' : ` at ${formatUtcTime(at)}`}`;
     case 'rebalance':
       return 'its provider expects to take it back soon';
     case 'undeclared':

@@ -20,7 +20,7 @@ export function publicationsOf(services: readonly ServiceView[]): readonly Publi
   return all.sort((a, b) => Number.parseInt(a.port, 10) - Number.parseInt(b.port, 10) || (a.port < b.port ? -1 : 1));
 }
 
-export interface Followed {
+export interface ForwardedPorts {
   /** The ports that are, or should be, forwarded to the nodes. */
   readonly open: readonly (Publication & {
     /** As in `PortsView.open`. */
@@ -31,7 +31,7 @@ export interface Followed {
 }
 
 /** Which published ports the provider forwards. Null if it does not forward service ports. */
-export function followedPorts(spec: ClusterSpec, services: readonly ServiceView[]): Followed | null {
+export function followedPorts(spec: ClusterSpec, services: readonly ServiceView[]): ForwardedPorts | null {
   const { follows, publishes } = traitsOf(spec);
   const following = follows(spec);
   if (following === null) return null;

@@ -66,4 +66,5 @@ export function canLeave({ manager }: Member, { n, reachable }: Count): boolean 
 }
 
 /** Whether a manager change is in progress. Only one may run at a time. */
-export const isChanging = ({ promoting, demoting }: Raft): boolean => promoting.length + demoting.length > 0;
+export const isManagerChangeInProgress = ({ promoting, demoting }: Raft): boolean =>
+  promoting.length + demoting.length > 0;

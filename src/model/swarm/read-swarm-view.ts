@@ -1,4 +1,4 @@
-import { DOCKERS_OPTIONS, type Member, PLAIN_SERVICE, type SwarmView, type TaskView } from './swarm-view.ts';
+import { DEFAULT_SWARM_OPTIONS, type Member, PLAIN_SERVICE, type SwarmView, type TaskView } from './swarm-view.ts';
 
 /**
  * Reads a swarm from a status file. Fields that older versions did not write get Docker's defaults, and those of an
@@ -7,17 +7,17 @@ import { DOCKERS_OPTIONS, type Member, PLAIN_SERVICE, type SwarmView, type TaskV
 export function readSwarmView(kept: SwarmView): SwarmView {
   return {
     ...kept,
-    options: kept.options ?? DOCKERS_OPTIONS,
-    members: kept.members.map((member) => ({ ...NEWER_MEMBER, ...member })),
+    options: kept.options ?? DEFAULT_SWARM_OPTIONS,
+    members: kept.members.map((member) => ({ ...MEMBER_DEFAULTS, ...member })),
     services: kept.services.map((service) => ({ ...PLAIN_SERVICE, ...service })),
-    tasks: kept.tasks.map((task) => ({ ...NEWER_TASK, ...task })),
+    tasks: kept.tasks.map((task) => ({ ...TASK_DEFAULTS, ...task })),
   };
 }
 
-const NEWER_MEMBER = {
+const MEMBER_DEFAULTS = {
   resources: { nanoCpus: 0, memoryBytes: 0 },
   engineLabels: {},
   platform: { os: '', arch: '' },
 } satisfies Partial<Member>;
 
-const NEWER_TASK = { restarts: 0 } satisfies Partial<TaskView>;
+const TASK_DEFAULTS = { restarts: 0 } satisfies Partial<TaskView>;

@@ -13,4 +13,4 @@ export interface SwarmSecurity {
 /** Settings that a recovery needs, and that a swarm without a quorum cannot report. */
 export type KnownSecurity = Required<Omit<SwarmSecurity, 'rootExpiresAt'>>;
 /** Docker's defaults for a new swarm. */
-export const DOCKERS_SECURITY: KnownSecurity = { autolock: false, rootRotations: 0 };
+export const DEFAULT_SWARM_SECURITY: KnownSecurity = { autolock: false, rootRotations: 0 };

@@ -49,7 +49,7 @@ export interface NewSwarmOptions extends SwarmInitOptions, LiveSwarmOptions {
 }
 
 /** Docker's defaults for a swarm: swarmkit, manager/manager.go and ca/config.go. */
-export const DOCKERS_OPTIONS: LiveSwarmOptions = {
+export const DEFAULT_SWARM_OPTIONS: LiveSwarmOptions = {
   taskHistoryLimit: 5,
   dispatcherHeartbeatMs: 5_000,
   certExpiryMs: 90 * 86_400_000,

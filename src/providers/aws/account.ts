@@ -6,19 +6,19 @@ import type { Infrastructure, Swarm, SwarmRef } from '../provider.ts';
 import { createCloudFormation } from './cloudformation/client.ts';
 import { createDynamoDb } from './dynamodb.ts';
 import { createAwsInfrastructure } from './infrastructure.ts';
-import { heardOnly } from './own-template/heard-only.ts';
+import { requireAgentReport } from './own-template/require-agent-report.ts';
 import { credentialsOf, type Role } from './role.ts';
 import { createStoredTemplates } from './s3/stored-templates.ts';
 import { createImages } from './ssm/images.ts';
-import { followViews } from './swarm/hints.ts';
-import { createLooks, type Looks } from './swarm/looks.ts';
+import { type AgentPoller, createAgentPoller } from './swarm/agent-poller.ts';
+import { watchViews } from './swarm/hints.ts';
 import { TABLE_SWARM_TIMES } from './swarm/swarm-options.ts';
 import { createTableSwarm } from './swarm/table-swarm.ts';
 import { createSweeps, type Sweep } from './sweeps.ts';
 import { readBootFailures } from './table/boot.ts';
-import { DIGEST_KEY_LENGTH, takeDigestKey } from './table/digest-key.ts';
-import { clearRemains, readRemains } from './table/remains.ts';
-import { shareReads } from './table/shared-reads.ts';
+import { DIGEST_KEY_LENGTH, getOrCreateDigestKey } from './table/digest-key.ts';
+import { deleteLeftoverItems, listLeftoverItems } from './table/leftovers.ts';
+import { withBatchedReads } from './table/shared-reads.ts';
 import { createTable, type Table } from './table/table.ts';
 import { createAutoScaling } from './termination-hook.ts';
 
@@ -43,7 +43,7 @@ export interface Account {
   readonly infrastructure: Omit<Infrastructure, 'hints'>;
   readonly swarm: Swarm;
   /** The swarm as its managers last reported it. */
-  readonly lastView: (ref: SwarmRef, signal: AbortSignal) => ReturnType<Looks['view']>;
+  readonly lastView: (ref: SwarmRef, signal: AbortSignal) => ReturnType<AgentPoller['view']>;
   readonly table: Table;
   readonly sweep: (signal: AbortSignal) => ReturnType<ReturnType<typeof createSweeps>['look']>;
   readonly hints: Infrastructure['hints'];
@@ -74,13 +74,13 @@ export function createAccount(
   };
   async function sweep(signal: AbortSignal) {
     const look = await sweeps.look(signal);
-    if (look.ok) place = placeOf(look.value) || place;
+    if (look.ok) place = arnPrefixOf(look.value) || place;
     return look;
   }
 
-  const shared = shareReads(table, clock);
+  const shared = withBatchedReads(table, clock);
   const swarmOptions = { table: shared, arnOf, clock, random, times: TABLE_SWARM_TIMES };
-  const looks = createLooks(swarmOptions);
+  const looks = createAgentPoller(swarmOptions);
   const swarm = createTableSwarm(swarmOptions, looks);
   const infrastructure = createAwsInfrastructure({
     owner,
@@ -101,12 +101,12 @@ export function createAccount(
       return readBootFailures(shared, cluster, arns, signal);
     },
     async remains(cluster, signal) {
-      const left = await readRemains({ table, arnOf }, cluster, signal);
+      const left = await listLeftoverItems({ table, arnOf }, cluster, signal);
       return left.ok ? ok(left.value.length) : left;
     },
-    clear: (ref, signal) => clearRemains({ table, arnOf }, ref, signal),
+    clear: (ref, signal) => deleteLeftoverItems({ table, arnOf }, ref, signal),
     digestKey: ({ cluster, term }, signal) =>
-      takeDigestKey(shared, cluster, { key: random.id(DIGEST_KEY_LENGTH), term }, signal),
+      getOrCreateDigestKey(shared, cluster, { key: random.id(DIGEST_KEY_LENGTH), term }, signal),
   });
   /**
    * Clusters that have been observed, and whose views are therefore polled. No AWS calls are made while this is empty.
@@ -125,12 +125,12 @@ export function createAccount(
         return infrastructure.destroy(ref, signal);
       },
     },
-    swarm: heardOnly(swarm),
+    swarm: requireAgentReport(swarm),
     lastView: ({ cluster }, signal) => looks.view({ cluster }, signal),
     table,
     sweep,
     hints: (onHint, signal) => {
-      followViews({ table, clock }, async () => [...followed], onHint, signal).catch(() => {}); // runs until `signal` aborts
+      watchViews({ table, clock }, async () => [...followed], onHint, signal).catch(() => {}); // runs until `signal` aborts
     },
     close() {
       sweeps.close();
@@ -142,7 +142,7 @@ export function createAccount(
   };
 }
 
-function placeOf({ stacks }: Sweep): string {
+function arnPrefixOf({ stacks }: Sweep): string {
   const [first] = stacks.values();
   const [, partition, , region, account] = first?.id.split(':') ?? [];
   return account ? `arn:${partition}:ec2:${region}:${account}` : '';

@@ -16,7 +16,7 @@ export interface Accounts {
 }
 
 /** A cluster's role and table. A null field means skep's own. */
-interface AccountPlace {
+interface AccountLocation {
   readonly role: Role | null;
   /** Table name. */
   readonly table: string | null;
@@ -34,14 +34,14 @@ export interface AccountsOptions {
 
 export function createAccounts({ own, table: ownTable, open, records }: AccountsOptions): Accounts {
   const opened = new Map<string, Account>();
-  const places = new Map<ClusterName, AccountPlace>();
+  const places = new Map<ClusterName, AccountLocation>();
   const listeners: Parameters<Infrastructure['hints']>[] = [];
 
   /**
    * Each account has one table, and its IAM policies allow no other. Records are stored in the table of skep's own
    * account.
    */
-  function accountOf({ role, table }: AccountPlace): Result<Account, Problem> {
+  function accountOf({ role, table }: AccountLocation): Result<Account, Problem> {
     const name = table ?? ownTable;
     if (role === null)
       return name === ownTable
@@ -58,12 +58,12 @@ export function createAccounts({ own, table: ownTable, open, records }: Accounts
     return ok(account);
   }
 
-  async function placeOf({ cluster, spec }: SwarmRef, signal: AbortSignal): Promise<Result<AccountPlace, Problem>> {
-    if (spec) places.set(cluster, placeIn(spec));
+  async function placeOf({ cluster, spec }: SwarmRef, signal: AbortSignal): Promise<Result<AccountLocation, Problem>> {
+    if (spec) places.set(cluster, accountLocationOf(spec));
     const known = places.get(cluster);
     if (known !== undefined) return ok(known);
     const record = await records.read(cluster, signal);
-    return record.ok ? ok(record.value ? placeIn(record.value.spec) : { role: null, table: null }) : record;
+    return record.ok ? ok(record.value ? accountLocationOf(record.value.spec) : { role: null, table: null }) : record;
   }
 
   return {
@@ -88,7 +88,7 @@ export function createAccounts({ own, table: ownTable, open, records }: Accounts
   };
 }
 
-function placeIn({ spec }: ClusterSpec): AccountPlace {
+function accountLocationOf({ spec }: ClusterSpec): AccountLocation {
   const { roleArn, externalId = null, tableName = null } = spec.aws ?? {};
   return { role: roleArn ? { arn: roleArn, externalId } : null, table: tableName };
 }

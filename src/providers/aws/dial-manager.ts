@@ -1,7 +1,7 @@
 import { resolve } from 'node:path';
 import type { Duplex } from 'node:stream';
 import { fail, ok, type Result } from '../../base/result.ts';
-import { answer } from '../../docker/problems.ts';
+import { tryEngineCall } from '../../docker/problems.ts';
 import type { ClusterSpec } from '../../model/cluster-spec/schema.ts';
 import type { ClusterName } from '../../model/ids.ts';
 import { detailOf, type Problem } from '../../model/problem.ts';
@@ -33,14 +33,14 @@ export async function dialManager(
   signal: AbortSignal,
 ): Promise<Result<Duplex, Problem>> {
   const what = `a manager of ${cluster}`;
-  const known = await waysTo(options, cluster, signal);
+  const known = await loadSshTargets(options, cluster, signal);
   if (!known.ok) return known;
   const { members, wayOf } = known.value;
   const { tunnels } = options;
   const troubles: string[] = [];
   for (const manager of managersIn(members)) {
     const way = wayOf(manager);
-    const opened = await answer(what, signal, () => tunnels.connect(way, signal, { verifyEnd: true }));
+    const opened = await tryEngineCall(what, signal, () => tunnels.connect(way, signal, { verifyEnd: true }));
     if (opened.ok) return opened;
     troubles.push(`${manager.id}: ${detailOf(opened.problem)}`);
   }
@@ -55,20 +55,20 @@ export async function dialNode(
   options: DialOptions,
   ...[cluster, machine, port, signal]: Parameters<Provider['reach']>
 ): Promise<Result<Duplex, Problem>> {
-  const known = await waysTo(options, cluster, signal);
+  const known = await loadSshTargets(options, cluster, signal);
   if (!known.ok) return known;
   const { members, wayOf } = known.value;
   const node = instancesIn(members).find(({ id }) => id === machine);
   if (!node) return fail({ kind: 'unreachable', what: machine, detail: 'the swarm last reported no such node' });
   const { tunnels } = options;
-  return answer(machine, signal, () =>
+  return tryEngineCall(machine, signal, () =>
     port === null
       ? tunnels.connect(wayOf(node), signal, { verifyEnd: true })
       : tunnels.connectTo(wayOf(node), port, signal),
   );
 }
 
-async function waysTo({ records, lastView, specs }: DialOptions, cluster: ClusterName, signal: AbortSignal) {
+async function loadSshTargets({ records, lastView, specs }: DialOptions, cluster: ClusterName, signal: AbortSignal) {
   const record = await records.read(cluster, signal);
   if (!record.ok) return record;
   const spec = record.value?.spec;
@@ -77,7 +77,10 @@ async function waysTo({ records, lastView, specs }: DialOptions, cluster: Cluste
   if (!view.ok) return view;
   const { ssh } = spec.spec.aws.access;
   const identityFile = sshFile(resolve(specs, record.value?.source.path ?? ''), ssh.identityFile);
-  return ok({ members: view.value.members, wayOf: (node: Instance) => wayTo({ ...ssh, identityFile }, node) });
+  return ok({
+    members: view.value.members,
+    wayOf: (node: Instance) => sshTargetForInstance({ ...ssh, identityFile }, node),
+  });
 }
 
 interface Instance {
@@ -88,7 +91,7 @@ interface Instance {
 }
 
 /** Private addresses are reused, so SSH identifies the host by instance ID. */
-export const wayTo = (
+export const sshTargetForInstance = (
   { user, identityFile, proxyCommand }: Omit<Aws['access']['ssh'], 'from'>,
   { id, address }: Instance,
 ): SshTarget => ({

@@ -1,13 +1,13 @@
 import { DynamoDBClient } from '@aws-sdk/client-dynamodb';
-import { keepQuietAboutNode } from './node-support.ts';
+import { suppressNodeVersionWarning } from './node-support.ts';
 import { requestHandler } from './request-handler.ts';
 import type { Identity } from './role.ts';
 
 /** Attempts per request. Including the SDK's backoff, they fit within the table's call timeout. */
 const ATTEMPTS = 3;
 /** A request that times out is retried on another connection. DynamoDB usually responds within 10 ms. */
-const REQUEST_MS = 1_500;
-const CONNECT_MS = 1_000;
+const REQUEST_TIMEOUT_MS = 1_500;
+const CONNECT_TIMEOUT_MS = 1_000;
 
 interface DynamoDbOptions {
   readonly attempts?: number;
@@ -22,11 +22,11 @@ interface DynamoDbOptions {
  * @param region pass it if known, e.g. on an instance, to avoid a metadata lookup
  */
 export function createDynamoDb({ attempts = ATTEMPTS, region, credentials }: DynamoDbOptions = {}): DynamoDBClient {
-  keepQuietAboutNode();
+  suppressNodeVersionWarning();
   return new DynamoDBClient({
     maxAttempts: attempts,
     ...(region === undefined ? {} : { region }),
     ...(credentials === undefined ? {} : { credentials }),
-    requestHandler: requestHandler({ connectMs: CONNECT_MS, requestMs: REQUEST_MS }),
+    requestHandler: requestHandler({ connectMs: CONNECT_TIMEOUT_MS, requestMs: REQUEST_TIMEOUT_MS }),
   });
 }

@@ -5,30 +5,30 @@ import type { Machine, SharedInfrastructure } from '../../model/observed.ts';
 import { type Answer, type Problem, refused } from '../../model/problem.ts';
 import type { ClusterRef, Infrastructure } from '../provider.ts';
 import { resizeGroup } from './autoscaling/resize.ts';
-import { allowNone } from './autoscaling/restore.ts';
+import { clearMinSize } from './autoscaling/restore.ts';
 import { createBalancer } from './balancer/balancer.ts';
 import { balancerOf, viewPorts } from './balancer/view.ts';
 import { removeStack } from './cloudformation/remove.ts';
-import { answerTo, isUnmade } from './cloudformation/stack-status.ts';
-import { createMachinesLook, type MachinesOptions } from './machines.ts';
+import { actionForStatus, isCreateFailed } from './cloudformation/stack-status.ts';
+import { createMachinesObserver, type MachinesOptions } from './machines.ts';
 import { ACCOUNT_STACK, isPoolStack } from './names.ts';
 import { createBoundGroups } from './own-template/bound-groups.ts';
-import { boundPools, hasOwnTemplate } from './own-template/own-stack.ts';
+import { boundPools, hasCustomTemplate } from './own-template/own-stack.ts';
 import { parameterValues, type ValuesOptions } from './own-template/parameter-values.ts';
-import { planOwnStack } from './own-template/plan-own-stack.ts';
-import { secretsOf, withheldIn } from './own-template/withheld.ts';
-import { answer } from './problems.ts';
+import { planCustomStack } from './own-template/plan-own-stack.ts';
+import { redactResult, secretsOf } from './own-template/redact.ts';
+import { callAws } from './problems.ts';
 import { emptyGroup, type RemovalOptions, removeInstance } from './removal.ts';
 import type { StoredTemplates } from './s3/stored-templates.ts';
 import type { StackOptions } from './shipped/desired-stacks.ts';
 import { planStacks } from './shipped/plan-stacks.ts';
 import type { Images } from './ssm/images.ts';
 import { imageOf } from './ssm/images.ts';
-import { type ClusterStack, plannedOf, stacksOf, strangersOf } from './stacks/cluster-stacks.ts';
+import { type ClusterStack, stacksInReview, stacksOf, unmanagedStacksOf } from './stacks/cluster-stacks.ts';
 import { correctStack } from './stacks/correct.ts';
 import { previewStacks } from './stacks/preview.ts';
 import type { StackPlan } from './stacks/stack-plan.ts';
-import { type Refusal, viewGoing, viewStacks } from './stacks/view.ts';
+import { type Refusal, viewDeletingStacks, viewStacks } from './stacks/view.ts';
 import { termOf } from './swarm/swarm-options.ts';
 import type { Sweep } from './sweeps.ts';
 
@@ -66,7 +66,7 @@ interface DesiredStacks {
  */
 export function createAwsInfrastructure(options: AwsInfrastructureOptions): Omit<Infrastructure, 'hints'> {
   const { owner, cloudformation, autoscaling, templates, clock } = options;
-  const machinesOf = createMachinesLook(options);
+  const machinesOf = createMachinesObserver(options);
   const balancer = createBalancer(options);
   const boundGroups = createBoundGroups(cloudformation, autoscaling);
   /** The last observed machine hash, by machine ID. */
@@ -78,7 +78,7 @@ export function createAwsInfrastructure(options: AwsInfrastructureOptions): Omit
    * create a duplicate.
    */
   async function find(ref: ClusterRef, signal: AbortSignal): Answer<ExistingStacks> {
-    const here = await answer('AWS', signal, options.region);
+    const here = await callAws('AWS', signal, options.region);
     if (!here.ok) return here;
     const wanted = ref.spec.spec.aws?.region;
     if (wanted !== here.value)
@@ -87,11 +87,11 @@ export function createAwsInfrastructure(options: AwsInfrastructureOptions): Omit
     if (!swept.ok) return swept;
     const sweep = swept.value;
     const stacks = stacksOf(ref, sweep, owner);
-    if (!hasOwnTemplate(ref)) return ok({ sweep, stacks });
-    return answer('the groups', signal, async () => {
+    if (!hasCustomTemplate(ref)) return ok({ sweep, stacks });
+    return callAws('the groups', signal, async () => {
       const bound = stacks.map(async ({ stack }) => ({
         stack,
-        groups: isUnmade(stack.status) ? [] : await boundGroups(stack, boundPools(ref), signal),
+        groups: isCreateFailed(stack.status) ? [] : await boundGroups(stack, boundPools(ref), signal),
       }));
       return { sweep, stacks: await Promise.all(bound) };
     });
@@ -104,7 +104,7 @@ export function createAwsInfrastructure(options: AwsInfrastructureOptions): Omit
     seen: readonly Machine[] | null,
     signal: AbortSignal,
   ): Answer<DesiredStacks> {
-    if (!hasOwnTemplate(ref)) {
+    if (!hasCustomTemplate(ref)) {
       const image = await imageOf(ref, options.images, signal);
       if (!image.ok) return image;
       const plans = planStacks(ref, sweep, { ...options, image: image.value }, hashes);
@@ -116,7 +116,7 @@ export function createAwsInfrastructure(options: AwsInfrastructureOptions): Omit
     const values = await parameterValues(ref, there?.stack.tags ?? {}, options, signal);
     if (!values.ok) return values;
     const hasAgent = machines.value.some(({ state }) => state !== 'unknown');
-    return ok({ plans: [planOwnStack(ref, there, { values: values.value, hasAgent }, options)], images: {} });
+    return ok({ plans: [planCustomStack(ref, there, { values: values.value, hasAgent }, options)], images: {} });
   }
 
   /** Returns the cluster's stack plans and the service role that applies them. */
@@ -132,7 +132,7 @@ export function createAwsInfrastructure(options: AwsInfrastructureOptions): Omit
       return refused(
         `there is no stack ${ACCOUNT_STACK} in this account and region: docs/guides/aws.md says how it is made`,
       );
-    const [stranger] = strangersOf(ref, sweep, owner);
+    const [stranger] = unmanagedStacksOf(ref, sweep, owner);
     if (stranger) return refused(`${stranger.what}: ${stranger.why}`, 'metadata.name');
     const desired = await desiredStacks(ref, found.value, null, signal);
     return desired.ok ? ok({ ...desired.value, role, sweep }) : desired;
@@ -149,12 +149,12 @@ export function createAwsInfrastructure(options: AwsInfrastructureOptions): Omit
       const desired = await desiredStacks(ref, found.value, machines.value, signal);
       if (!desired.ok) return desired;
       const { plans, images } = desired.value;
-      const shared = await answer('the stacks', signal, () => {
+      const shared = await callAws('the stacks', signal, () => {
         if (!ref.isGoing)
           return viewStacks(plans, { client: cloudformation, now: clock.now(), images, refusals }, signal);
         const made = plans.flatMap(({ stack, desired }) => (stack ? [{ stack, desired }] : []));
-        const planned = plannedOf(ref, sweep, owner).map((stack) => ({ stack, desired: null }));
-        return viewGoing(cloudformation, [...made, ...planned], signal);
+        const planned = stacksInReview(ref, sweep, owner).map((stack) => ({ stack, desired: null }));
+        return viewDeletingStacks(cloudformation, [...made, ...planned], signal);
       });
       if (!shared.ok) return shared;
       // Count table items only after the last stack is gone. Until then the deletion is incomplete anyway.
@@ -162,7 +162,7 @@ export function createAwsInfrastructure(options: AwsInfrastructureOptions): Omit
       const remains = isLast ? await options.remains(ref.cluster, signal) : ok(0);
       if (!remains.ok) return remains;
       const leftovers = shared.value.leftovers + remains.value + (balancerOf(ref, sweep) ? 1 : 0);
-      const strangers = strangersOf(ref, sweep, owner);
+      const strangers = unmanagedStacksOf(ref, sweep, owner);
       const ports = viewPorts(ref, sweep, owner);
       return ok({
         machines: machines.value,
@@ -181,7 +181,7 @@ export function createAwsInfrastructure(options: AwsInfrastructureOptions): Omit
         .filter(({ differences }) => differences.length > 0)
         .map(async (plan) => {
           const done = await correctStack(plan, ref, by, signal);
-          return plan.desired ? withheldIn(done, secretsOf(plan.desired)) : done;
+          return plan.desired ? redactResult(done, secretsOf(plan.desired)) : done;
         });
       return firstFailed(await Promise.all(mending));
     },
@@ -214,7 +214,7 @@ export function createAwsInfrastructure(options: AwsInfrastructureOptions): Omit
       if (!found.ok) return found;
       const groups = found.value.stacks.flatMap((each) => each.groups.map(({ group }) => group));
       // A custom template may set a minimum size, which would block deleting the cluster.
-      const allowed = ref.isGoing ? await allowNone(autoscaling, groups, signal) : ok(undefined);
+      const allowed = ref.isGoing ? await clearMinSize(autoscaling, groups, signal) : ok(undefined);
       if (!allowed.ok) return allowed;
       return removeInstance(options, groups, { ref, machine }, signal);
     },
@@ -228,8 +228,8 @@ export function createAwsInfrastructure(options: AwsInfrastructureOptions): Omit
       // The load balancer uses the base stack's network, so delete it first.
       if (balancerOf(ref, sweep)) return balancer.close(ref, sweep, signal);
       const pools = stacks.filter(({ stack }) => isPoolStack(stack.name));
-      const due = (pools.length > 0 ? pools : stacks).filter(({ stack }) => answerTo(stack.status) !== 'wait');
-      const planned = plannedOf(ref, sweep, owner).map((stack) => removeStack(cloudformation, stack, signal));
+      const due = (pools.length > 0 ? pools : stacks).filter(({ stack }) => actionForStatus(stack.status) !== 'wait');
+      const planned = stacksInReview(ref, sweep, owner).map((stack) => removeStack(cloudformation, stack, signal));
       const made = due.map(async ({ stack, groups }) => {
         for (const { group } of groups.filter(({ bound }) => bound === null)) {
           const empty = await emptyGroup(options, ref, group, signal);

@@ -7,22 +7,22 @@ import type { Problem } from '../../model/problem.ts';
 import type { Leaving } from '../../model/swarm/leaving.ts';
 import type { ClusterRef } from '../provider.ts';
 import type { GroupInstance } from './autoscaling/groups.ts';
-import { createLaunches } from './autoscaling/launches.ts';
+import { createLaunchTimes } from './autoscaling/launches.ts';
 import type { Stack } from './cloudformation/stacks.ts';
-import { answer } from './problems.ts';
+import { callAws } from './problems.ts';
 import type { ClusterStack } from './stacks/cluster-stacks.ts';
-import type { Looks, SeenReport } from './swarm/looks.ts';
+import type { AgentPoller, SeenReport } from './swarm/agent-poller.ts';
 import { type BootFailure, describeBootFailure } from './table/boot.ts';
 import type { Report } from './table/report.ts';
 
 /**
  * How long an instance without a report counts as booting. Instances from the built-in templates boot in 1–3 minutes.
  */
-const BOOTING_MS = 300_000;
+const BOOT_GRACE_PERIOD_MS = 300_000;
 
 const TERMINATING: Leaving = { cause: 'terminating', at: null };
 
-interface Told {
+interface InstanceContext {
   readonly pool: string;
   /** ms since the epoch */
   readonly createdAt: number;
@@ -36,7 +36,7 @@ interface Told {
 }
 
 /** Returns the report if it is fresh. A stale report is returned only to a read-only caller (`isRead`). */
-export const heardOf = (seen: SeenReport | null, isRead = false): Report | null =>
+export const usableReportOf = (seen: SeenReport | null, isRead = false): Report | null =>
   seen !== null && (seen.isFresh || isRead) ? seen.report : null;
 
 /** Combines an instance with what its agent reports. */
@@ -44,14 +44,14 @@ export function viewMachine(
   { id, zone, version, isInService, isHealthy }: GroupInstance,
   stack: Stack,
   seen: SeenReport | null,
-  { pool, createdAt, now, isRead, isTerminating, failure }: Told,
+  { pool, createdAt, now, isRead, isTerminating, failure }: InstanceContext,
 ): Machine {
   const report = seen?.report ?? null;
-  const heard = heardOf(seen, isRead);
+  const heard = usableReportOf(seen, isRead);
   const engine = heard?.engine ?? null;
   const leaving = isTerminating ? TERMINATING : (heard?.leaving ?? null);
   const things = report === null ? null : report.things;
-  const mayBoot = report === null && now - createdAt < BOOTING_MS;
+  const mayBoot = report === null && now - createdAt < BOOT_GRACE_PERIOD_MS;
   return {
     id: id as MachineId,
     pool,
@@ -84,7 +84,7 @@ const hashOf = (version: string | null, { outputs }: Stack): string | null =>
 
 export interface MachinesOptions {
   readonly autoscaling: AutoScalingClient;
-  readonly looks: Looks;
+  readonly looks: AgentPoller;
   /** Returns the reported boot failure, or null, for each of `machines`. */
   readonly bootFailures: (
     cluster: ClusterName,
@@ -98,8 +98,8 @@ export interface MachinesOptions {
  * Observes the instances of a cluster's groups with their agents' reports. If an agent has not reported, checks for a
  * boot failure.
  */
-export function createMachinesLook({ autoscaling, looks, bootFailures, clock }: MachinesOptions) {
-  const launches = createLaunches(autoscaling);
+export function createMachinesObserver({ autoscaling, looks, bootFailures, clock }: MachinesOptions) {
+  const launches = createLaunchTimes(autoscaling);
 
   return async (
     ref: ClusterRef,
@@ -122,7 +122,7 @@ export function createMachinesLook({ autoscaling, looks, bootFailures, clock }: 
     const failures = await bootFailures(ref.cluster, silent, signal);
     if (!failures.ok) return failures;
     const failed = new Map(silent.map((id, i) => [id as string, failures.value[i] ?? null]));
-    return answer('the groups', signal, async () => {
+    return callAws('the groups', signal, async () => {
       const machines: Machine[] = [];
       for (const { stack, pool, group, bound, instances } of all) {
         // A terminating instance without an agent is left to the custom template's hooks.

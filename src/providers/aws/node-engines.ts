@@ -5,7 +5,7 @@ import { detailOf } from '../../model/problem.ts';
 import type { Provider } from '../provider.ts';
 
 /** Keep-alive connections per engine. */
-const KEPT_CONNECTIONS = 2;
+const MAX_IDLE_CONNECTIONS = 2;
 
 /** The Docker engines of the instances, over SSH. */
 export interface NodeEngines {
@@ -28,7 +28,7 @@ export function createNodeEngines(reach: Provider['reach'], clock: Clock): NodeE
         engines.get(key) ??
         createEngine({
           clock,
-          keep: KEPT_CONNECTIONS,
+          keep: MAX_IDLE_CONNECTIONS,
           async connect(signal) {
             const opened = await reach(cluster, machine, null, signal);
             if (opened.ok) return opened.value;

@@ -1,4 +1,4 @@
-import { NoAnswerInTime } from '../../base/limit.ts';
+import { RequestTimeoutError } from '../../base/limit.ts';
 import { fail, ok, type Result } from '../../base/result.ts';
 import type { Problem } from '../../model/problem.ts';
 
@@ -7,13 +7,13 @@ const DETAIL_LIMIT = 300;
 /**
  * Retry delay after throttling. AWS does not specify one, and the SDK has already backed off between its own attempts.
  */
-const THROTTLED_MS = 5_000;
+const THROTTLE_RETRY_MS = 5_000;
 
 /**
  * Runs `fn` and returns AWS errors as values. Rejects only if `signal` aborts or on a bug in skep.
  * @param what describes the requested resource in messages
  */
-export async function answer<T>(what: string, signal: AbortSignal, fn: () => Promise<T>): Promise<Result<T, Problem>> {
+export async function callAws<T>(what: string, signal: AbortSignal, fn: () => Promise<T>): Promise<Result<T, Problem>> {
   try {
     signal.throwIfAborted();
     return ok(await fn());
@@ -25,8 +25,8 @@ export async function answer<T>(what: string, signal: AbortSignal, fn: () => Pro
 
 /** Maps an SDK error to a problem by its code, never by its message. Only this function knows the AWS error codes. */
 export function toProblem(error: unknown, what: string): Problem {
-  if (error instanceof NoAnswerInTime) return { kind: 'unreachable', what, detail: error.message };
-  if (!(error instanceof Error) || isOurFault(error)) throw error;
+  if (error instanceof RequestTimeoutError) return { kind: 'unreachable', what, detail: error.message };
+  if (!(error instanceof Error) || isProgrammingError(error)) throw error;
   const detail = oneLine(`${error.name}: ${error.message}`);
   switch (error.name) {
     case 'ConditionalCheckFailedException':
@@ -50,7 +50,7 @@ export function toProblem(error: unknown, what: string): Problem {
     case 'RequestLimitExceeded':
     case 'UnprocessedKeys':
     case 'SlowDown':
-      return { kind: 'throttled', retryAfterMs: THROTTLED_MS };
+      return { kind: 'throttled', retryAfterMs: THROTTLE_RETRY_MS };
     case 'LimitExceededException':
     case 'LimitExceededFault':
     case 'ItemCollectionSizeLimitExceededException':
@@ -76,7 +76,7 @@ export function toProblem(error: unknown, what: string): Problem {
   return { kind: 'unreachable', what, detail };
 }
 
-const isOurFault = (error: Error): boolean =>
+const isProgrammingError = (error: Error): boolean =>
   error instanceof TypeError || error instanceof RangeError || error instanceof SyntaxError;
 
 function oneLine(text: string): string {

@@ -1,6 +1,6 @@
 import type { Failpoint } from '../../base/failpoint.ts';
 import { ok } from '../../base/result.ts';
-import type { Stranger } from '../../model/observed.ts';
+import type { UnmanagedResource } from '../../model/observed.ts';
 import type { Provider } from '../provider.ts';
 import { createTunnels } from '../remote/ssh/tunnels.ts';
 import { type AccountOptions, createAccount } from './account.ts';
@@ -40,7 +40,7 @@ export function createAwsProvider(options: AccountOptions & { readonly failpoint
       const list = await records.list(signal);
       if (!list.ok) return list;
       const kept = new Set<string>(list.value.map(({ cluster }) => cluster));
-      const left: Stranger[] = [];
+      const left: UnmanagedResource[] = [];
       for (const account of accounts.all()) {
         const look = await account.sweep(signal);
         if (!look.ok) return look;

@@ -5,13 +5,13 @@ import type { Problem } from '../../model/problem.ts';
 import type { ClusterRef, Swarm } from '../provider.ts';
 import type { Group } from './autoscaling/groups.ts';
 import { resizeGroup, terminateInstance } from './autoscaling/resize.ts';
-import { answer } from './problems.ts';
-import type { Looks } from './swarm/looks.ts';
+import { callAws } from './problems.ts';
+import type { AgentPoller } from './swarm/agent-poller.ts';
 import { TERMINATION_HOOK } from './termination-hook.ts';
 
 export interface RemovalOptions {
   readonly autoscaling: AutoScalingClient;
-  readonly looks: Looks;
+  readonly looks: AgentPoller;
   readonly leave: Swarm['leave'];
 }
 
@@ -32,7 +32,7 @@ export async function removeInstance(
   const last = await looks.last(ref.cluster, machine, signal);
   if (!last.ok) return last;
   const { report, isBehind, isSilent } = last.value;
-  if (held && (isSilent || !report?.engine)) return letGo(autoscaling, held, machine, signal);
+  if (held && (isSilent || !report?.engine)) return completeLifecycleHook(autoscaling, held, machine, signal);
   const isMember = (report?.engine?.swarm ?? 'inactive') !== 'inactive';
   // An agent that missed the last poll will not respond to this request either, and skep would wait 30 s for it.
   if ((there || held) && isMember && !isBehind) await leave(ref, machine, signal);
@@ -65,14 +65,14 @@ export async function emptyGroup(
 /**
  * Completes the lifecycle hook on behalf of an instance's agent. Auto Scaling then terminates the instance immediately.
  */
-function letGo(
+function completeLifecycleHook(
   client: AutoScalingClient,
   { name: AutoScalingGroupName }: Group,
   InstanceId: string,
   signal: AbortSignal,
 ): Promise<Result<void, Problem>> {
   const which = { AutoScalingGroupName, LifecycleHookName: TERMINATION_HOOK, InstanceId };
-  return answer(`the termination hook of ${InstanceId}`, signal, async () => {
+  return callAws(`the termination hook of ${InstanceId}`, signal, async () => {
     const command = new CompleteLifecycleActionCommand({ ...which, LifecycleActionResult: 'CONTINUE' });
     await client.send(command, { abortSignal: signal });
   });

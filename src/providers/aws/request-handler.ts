@@ -1,4 +1,4 @@
-import { OutwardAgent } from '../../base/http/agent.ts';
+import { OutboundHttpsAgent } from '../../base/http/agent.ts';
 
 /** HTTP options for SDK clients. Without `throwOnRequestTimeout`, a timeout only logs a warning. */
 export const requestHandler = ({
@@ -11,5 +11,5 @@ export const requestHandler = ({
   ...(connectMs !== undefined && { connectionTimeout: connectMs }),
   requestTimeout: requestMs,
   throwOnRequestTimeout: true,
-  httpsAgent: new OutwardAgent(),
+  httpsAgent: new OutboundHttpsAgent(),
 });

@@ -7,7 +7,7 @@ import type { Problem } from '../../model/problem.ts';
 import { type Group, listGroups } from './autoscaling/groups.ts';
 import { listStacks, type Stack } from './cloudformation/stacks.ts';
 import { isPoolStack } from './names.ts';
-import { answer } from './problems.ts';
+import { callAws } from './problems.ts';
 
 /** A snapshot of all stacks and pool groups in the account and region. */
 export interface Sweep {
@@ -22,9 +22,9 @@ export interface SweepsOptions {
 }
 
 /** Minimum interval between the starts of two sweeps. CloudFormation has low rate limits. */
-const APART_MS = 2_000;
+const MIN_SWEEP_INTERVAL_MS = 2_000;
 /** Timeout for a sweep, including SDK retries. 200 clusters take about ten calls. */
-const LIMIT_MS = 60_000;
+const SWEEP_TIMEOUT_MS = 60_000;
 
 /**
  * Reads all clusters at once. Callers that arrive during a sweep share the next one, so a result never predates its
@@ -44,10 +44,10 @@ export function createSweeps({ cloudformation, autoscaling, clock }: SweepsOptio
 
   async function begin(): Promise<Sweep> {
     await running.catch(() => {});
-    const wait = last + APART_MS - clock.monotonic();
+    const wait = last + MIN_SWEEP_INTERVAL_MS - clock.monotonic();
     if (wait > 0) await clock.sleep(wait, closing.signal);
     last = clock.monotonic();
-    const now = withLimit(clock, LIMIT_MS, closing.signal, sweep);
+    const now = withLimit(clock, SWEEP_TIMEOUT_MS, closing.signal, sweep);
     running = now;
     next = null;
     return now;
@@ -57,7 +57,7 @@ export function createSweeps({ cloudformation, autoscaling, clock }: SweepsOptio
     look(signal: AbortSignal): Promise<Result<Sweep, Problem>> {
       next ??= begin();
       const mine = next;
-      return answer('AWS', signal, () => mine);
+      return callAws('AWS', signal, () => mine);
     },
     close: () => closing.abort(new Error('closed')),
   };

@@ -7,8 +7,8 @@ import type { Clock } from '../../base/clock.ts';
 import { withLimit } from '../../base/limit.ts';
 import type { Result } from '../../base/result.ts';
 import type { Problem } from '../../model/problem.ts';
-import { keepQuietAboutNode } from './node-support.ts';
-import { answer } from './problems.ts';
+import { suppressNodeVersionWarning } from './node-support.ts';
+import { callAws } from './problems.ts';
 import { requestHandler } from './request-handler.ts';
 import type { Identity } from './role.ts';
 
@@ -26,11 +26,11 @@ export const TERMINATION_HOOK = 'skep-terminate';
 /**
  * Configured like the DynamoDB client. Auto Scaling usually responds within 0.3 s, and a late heartbeat is soon resent.
  */
-const REQUEST_MS = 3_000;
-const CONNECT_MS = 1_000;
+const REQUEST_TIMEOUT_MS = 3_000;
+const CONNECT_TIMEOUT_MS = 1_000;
 const ATTEMPTS = 3;
 /** Timeout for a call, including SDK retries. */
-const LIMIT_MS = 15_000;
+const CALL_TIMEOUT_MS = 15_000;
 
 /**
  * Uses the SDK's default credentials and endpoint, including `AWS_ENDPOINT_URL_AUTO_SCALING`.
@@ -40,12 +40,12 @@ export function createAutoScaling({
   region,
   credentials,
 }: Identity & { readonly region?: string } = {}): AutoScalingClient {
-  keepQuietAboutNode();
+  suppressNodeVersionWarning();
   return new AutoScalingClient({
     ...(region === undefined ? {} : { region }),
     ...(credentials === undefined ? {} : { credentials }),
     maxAttempts: ATTEMPTS,
-    requestHandler: requestHandler({ connectMs: CONNECT_MS, requestMs: REQUEST_MS }),
+    requestHandler: requestHandler({ connectMs: CONNECT_TIMEOUT_MS, requestMs: REQUEST_TIMEOUT_MS }),
   });
 }
 
@@ -64,7 +64,7 @@ export function createTerminationHook(options: TerminationHookOptions): Terminat
   const what = `the termination hook ${hook} of ${group}`;
   const which = { AutoScalingGroupName: group, LifecycleHookName: hook, InstanceId };
   const ask = (signal: AbortSignal, call: (abortSignal: AbortSignal) => Promise<unknown>) =>
-    answer(what, signal, async () => void (await withLimit(clock, LIMIT_MS, signal, call)));
+    callAws(what, signal, async () => void (await withLimit(clock, CALL_TIMEOUT_MS, signal, call)));
 
   return {
     heartbeat: (signal) =>

@@ -26,7 +26,7 @@ const storedSchema = z
   })
   .transform(({ orders, ...others }): StoredClaims => ({ ...others, claims: orders }));
 
-const textOf = ({ account, claims, ...others }: StoredClaims): string =>
+const serializeClaims = ({ account, claims, ...others }: StoredClaims): string =>
   `${JSON.stringify({ account, orders: claims, ...others }, null, 2)}\n`;
 
 /** Persists each cluster's machine claims. Rejects if they cannot be read or written. */
@@ -47,7 +47,7 @@ export function createClaimStore(notes: TextStore): ClaimStore {
   async function read(cluster: ClusterName): Promise<StoredClaims | null> {
     const text = await notes.read(cluster);
     if (text === null) return null;
-    const claims = parsed(text);
+    const claims = parseStoredClaims(text);
     // Unreadable claims must not be treated as empty, or skep would create every machine again.
     if (claims === null)
       throw new Error(
@@ -63,7 +63,7 @@ export function createClaimStore(notes: TextStore): ClaimStore {
     const stored = await read(cluster);
     const changed = next(stored);
     if (changed === null) await notes.remove(cluster);
-    else if (changed !== stored) await notes.write(cluster, textOf(changed));
+    else if (changed !== stored) await notes.write(cluster, serializeClaims(changed));
   }
 
   return {
@@ -84,19 +84,19 @@ export const withClaims = (stored: StoredClaims | null, claims: readonly Machine
   return { account, ...rest, claims: [...before, ...claims.filter(({ name }) => !names.has(name))] };
 };
 
-const changed = (stored: StoredClaims | null, name: MachineId, more: Partial<MachineClaim>): StoredClaims | null =>
+const updateClaim = (stored: StoredClaims | null, name: MachineId, more: Partial<MachineClaim>): StoredClaims | null =>
   stored && { ...stored, claims: stored.claims.map((claim) => (claim.name === name ? { ...claim, ...more } : claim)) };
 
 /** Never overwrites an ID: a late response may report a duplicate after the first machine has become a node. */
 export const withId = (stored: StoredClaims | null, name: MachineId, id: string): StoredClaims | null =>
-  changed(stored, name, { id: stored?.claims.find((claim) => claim.name === name)?.id ?? id });
+  updateClaim(stored, name, { id: stored?.claims.find((claim) => claim.name === name)?.id ?? id });
 
 /** Records when the listing first became suspect. */
-export const withDoubt = (stored: StoredClaims | null, at: number): StoredClaims | null =>
+export const withEmptySince = (stored: StoredClaims | null, at: number): StoredClaims | null =>
   stored && stored.emptySince === undefined ? { ...stored, emptySince: at } : stored;
 
-export const withAgain = (stored: StoredClaims | null, name: MachineId, againAt: number): StoredClaims | null =>
-  changed(stored, name, { againAt });
+export const withRetryTime = (stored: StoredClaims | null, name: MachineId, againAt: number): StoredClaims | null =>
+  updateClaim(stored, name, { againAt });
 
 /**
  * Marks a machine as being deleted, so that an empty listing is trusted once the last machine is gone.
@@ -104,14 +104,14 @@ export const withAgain = (stored: StoredClaims | null, name: MachineId, againAt:
  * @param missing machines absent from the listing that contains this one
  * @param account the account of that listing, or null if unknown
  */
-export function withGoing(
+export function withDeleting(
   stored: StoredClaims | null,
   name: MachineId,
   missing: readonly MachineId[] = [],
   account: string | null = null,
 ): StoredClaims | null {
-  const going = changed(stored, name, { isGoing: true });
-  const noted = missing.reduce((before, each) => changed(before, each, { isMissing: true }), going);
+  const going = updateClaim(stored, name, { isGoing: true });
+  const noted = missing.reduce((before, each) => updateClaim(before, each, { isMissing: true }), going);
   return noted && account !== null ? { ...noted, account } : noted;
 }
 
@@ -121,12 +121,12 @@ export const withHostKey = (
   name: MachineId,
   hostKey: string,
   id: string | null,
-): StoredClaims | null => changed(id === null ? stored : withId(stored, name, id), name, { hostKey });
+): StoredClaims | null => updateClaim(id === null ? stored : withId(stored, name, id), name, { hostKey });
 
 export const withoutClaim = (stored: StoredClaims | null, name: MachineId): StoredClaims | null =>
   stored && { ...stored, claims: stored.claims.filter((claim) => claim.name !== name) };
 
-function parsed(text: string): StoredClaims | null {
+function parseStoredClaims(text: string): StoredClaims | null {
   try {
     return storedSchema.safeParse(JSON.parse(text)).data ?? null;
   } catch {

@@ -8,17 +8,17 @@ import type { ClusterDocument, Infrastructure, Provider } from '../provider.ts';
 import type { TextStore } from '../remote/host-store.ts';
 import { type ClaimStore, createClaimStore } from './claim-store.ts';
 import type { Cloud } from './cloud.ts';
+import { createLivenessProbe, type LivenessProbeOptions } from './liveness-probe.ts';
 import { createMachines, type MachinesOptions } from './machines.ts';
 import { createObserve, type ObserveOptions } from './observe.ts';
-import { createPulse, type PulseOptions } from './pulse.ts';
-import { orphansIn } from './strangers.ts';
 import { createTracker, type Tracker } from './tracker.ts';
+import { orphansIn } from './unmanaged-machines.ts';
 import { createUpkeep } from './upkeep.ts';
 import { createWatch } from './watch.ts';
 
 export interface CloudInfrastructureOptions
   extends Pick<ObserveOptions, 'sshList' | 'visit'>,
-    Pick<PulseOptions, 'ping'>,
+    Pick<LivenessProbeOptions, 'ping'>,
     Pick<MachinesOptions, 'loginKeys' | 'startEngine' | 'ensureEngine' | 'isEngineOff'> {
   readonly owner: string;
   readonly cloud: Cloud;
@@ -58,7 +58,7 @@ export function createCloudInfrastructure(options: CloudInfrastructureOptions): 
   const hints = createHints<ClusterName>();
   const tracker = createTracker({ owner, cloud, claimStore, clock, retriedAt, onHint: hints.give });
   const watch = createWatch(tracker, hints, clock, closed);
-  const pulse = createPulse({ ping: options.ping, onSilence: watch.askSoon, clock, closed });
+  const pulse = createLivenessProbe({ ping: options.ping, onSilence: watch.askSoon, clock, closed });
   const observe = createObserve({ ...options, clusters, tracker, watch, pulse });
   return {
     infrastructure: {

@@ -1,4 +1,4 @@
-import { type Clock, NO_LONGER } from '../../base/clock.ts';
+import { type Clock, SLEEP_CANCELLED } from '../../base/clock.ts';
 import { fail, ok, type Result } from '../../base/result.ts';
 import { type CloudBlock, settingsOf } from '../../model/cluster-spec/cloud-schema.ts';
 import type { Problem } from '../../model/problem.ts';
@@ -19,23 +19,30 @@ import {
 import { ownerTag } from './tags.ts';
 
 /** How long a listing is cached. Clouds allow about one request per second per account. */
-const FRESH_MS = 5_000;
+const LISTING_TTL_MS = 5_000;
 /**
  * The cache lifetime for steps that change machines, which reuse only a listing that one of them requested. The steps
  * of one reconciliation thus share a listing that is newer than the one they were planned from.
  */
-const NEW_MS = 2_000;
+const MUTATION_LISTING_TTL_MS = 2_000;
 /** A plugin may return a retry delay of 0. */
-const LEAST_WAIT_MS = 1_000;
+const MIN_RETRY_DELAY_MS = 1_000;
 /** How long a cloud's catalog (`about`) is cached. */
-const ABOUT_MS = 600_000;
+const CATALOG_TTL_MS = 600_000;
 /** How long a listing waits for the catalog. */
-const PATIENCE_MS = 5_000;
+const CATALOG_WAIT_MS = 5_000;
 /**
  * How long each request is retried while the cloud is busy and gives a retry delay. Short for listings, which block a
  * reconciliation.
  */
-const BUSY_MS = { list: 10_000, about: 0, end: 10_000, create: 60_000, delete: 60_000, start: 60_000 } as const;
+const BUSY_RETRY_BUDGET_MS = {
+  list: 10_000,
+  about: 0,
+  end: 10_000,
+  create: 60_000,
+  delete: 60_000,
+  start: 60_000,
+} as const;
 
 export interface CloudOptions {
   readonly owner: string;
@@ -102,12 +109,12 @@ export function createCloud({ owner, ask: askProgram, clock }: CloudOptions): Cl
 
   /** Retries a request after the delay that a busy cloud specifies. */
   async function insist(program: string, settings: Settings, request: Request): Promise<ProgramAnswer> {
-    const until = clock.monotonic() + BUSY_MS[request.do];
+    const until = clock.monotonic() + BUSY_RETRY_BUDGET_MS[request.do];
     for (;;) {
       const answer = await ask(program, settings, request);
       const waitMs = 'error' in answer && answer.error.kind === 'busy' ? answer.error.retryAfterMs : null;
       if (waitMs === null || clock.monotonic() + waitMs > until) return answer;
-      const isOver = await clock.sleep(Math.max(waitMs, LEAST_WAIT_MS), closing.signal).then(
+      const isOver = await clock.sleep(Math.max(waitMs, MIN_RETRY_DELAY_MS), closing.signal).then(
         () => false,
         () => true, // skep is shutting down
       );
@@ -117,20 +124,20 @@ export function createCloud({ owner, ask: askProgram, clock }: CloudOptions): Cl
 
   async function listNow(program: string, settings: Settings): Promise<Result<Listing, Problem>> {
     const [answer, about] = await Promise.all([insist(program, settings, { do: 'list' }), offerOf(program, settings)]);
-    if ('listing' in answer) return ok(about === null ? answer.listing : priced(answer.listing, about));
+    if ('listing' in answer) return ok(about === null ? answer.listing : withPrices(answer.listing, about));
     return fail(problemOf(program, 'error' in answer ? answer.error : unclear('it gave no list').error));
   }
 
   /** Returns null if the plugin does not report its catalog in time. */
   async function offerOf(program: string, settings: Settings): Promise<About | null> {
     const last = offers.get(program);
-    const isFresh = last !== undefined && clock.monotonic() - last.at < ABOUT_MS;
+    const isFresh = last !== undefined && clock.monotonic() - last.at < CATALOG_TTL_MS;
     const asked = isFresh ? last : { at: clock.monotonic(), about: aboutNow(program, settings) };
     offers.set(program, asked);
     const over = new AbortController();
-    const patience = clock.sleep(PATIENCE_MS, over.signal).catch(() => {}); // aborted when the catalog arrives
+    const patience = clock.sleep(CATALOG_WAIT_MS, over.signal).catch(() => {}); // aborted when the catalog arrives
     const about = await Promise.race([asked.about, patience.then(() => null)]);
-    over.abort(NO_LONGER);
+    over.abort(SLEEP_CANCELLED);
     return about;
   }
 
@@ -147,9 +154,10 @@ export function createCloud({ owner, ask: askProgram, clock }: CloudOptions): Cl
       const account = accounts.of(program, machine);
       const last = lists.get(account);
       const now = clock.monotonic();
-      const isFresh = last && (isNew ? last.isNew && now - last.askedAt < NEW_MS : now - last.at < FRESH_MS);
+      const isFresh =
+        last && (isNew ? last.isNew && now - last.askedAt < MUTATION_LISTING_TTL_MS : now - last.at < LISTING_TTL_MS);
       if (last?.notBefore !== undefined && now < last.notBefore)
-        return withWait(await last.listing, last.notBefore - now);
+        return withRetryAfter(await last.listing, last.notBefore - now);
       const next = isFresh ? last : { askedAt: now, isNew, at: now, listing: listNow(program, machine) };
       lists.set(account, next);
       const listing = await unlessAborted(next.listing, signal);
@@ -178,12 +186,12 @@ export function createCloud({ owner, ask: askProgram, clock }: CloudOptions): Cl
   };
 }
 
-function withWait(listing: Result<Listing, Problem>, retryAfterMs: number): Result<Listing, Problem> {
+function withRetryAfter(listing: Result<Listing, Problem>, retryAfterMs: number): Result<Listing, Problem> {
   if (listing.ok || listing.problem.kind !== 'throttled') return listing;
   return fail({ ...listing.problem, retryAfterMs });
 }
 
-function priced(listing: Listing, about: About): Listing {
+function withPrices(listing: Listing, about: About): Listing {
   const machines = listing.machines.map((machine) => {
     const cost = costOfMachine(about, machine);
     return cost === null ? machine : { ...machine, cost };

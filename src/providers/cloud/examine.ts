@@ -1,15 +1,15 @@
 import type { Clock } from '../../base/clock.ts';
 import type { CloudBlock } from '../../model/cluster-spec/cloud-schema.ts';
-import type { MachineExam } from '../../model/hosts/survey.ts';
+import type { MachinePreflight } from '../../model/hosts/survey.ts';
 import { type Answer, describeProblem } from '../../model/problem.ts';
 import type { ClusterDocument } from '../provider.ts';
+import { checkCatalog } from './check-catalog.ts';
 import type { Cloud } from './cloud.ts';
-import { judgeOffer } from './judge-offer.ts';
-import { orphansIn } from './strangers.ts';
 import { ownerTag } from './tags.ts';
+import { orphansIn } from './unmanaged-machines.ts';
 
 /** How long an interactive command waits for a busy cloud. */
-const PATIENCE_MS = 15_000;
+const BUSY_RETRY_BUDGET_MS = 15_000;
 
 interface ExamineOptions {
   readonly owner: string;
@@ -28,7 +28,7 @@ const count = (number: number, what: string): string => `${number} ${what}${numb
  */
 export const createExamine =
   ({ owner, cloud, clusters, loginKeys, clock }: ExamineOptions) =>
-  async (document: ClusterDocument, signal: AbortSignal): Promise<readonly MachineExam[]> => {
+  async (document: ClusterDocument, signal: AbortSignal): Promise<readonly MachinePreflight[]> => {
     const block = document.spec.spec.cloud as CloudBlock;
     /** Retries if the cloud's retry delay is within the deadline. */
     async function list(until: number): ReturnType<Cloud['list']> {
@@ -38,7 +38,10 @@ export const createExamine =
       await clock.sleep(waitMs, signal);
       return list(until);
     }
-    const [listed, keys] = await Promise.all([list(clock.monotonic() + PATIENCE_MS), loginKeys(document, signal)]);
+    const [listed, keys] = await Promise.all([
+      list(clock.monotonic() + BUSY_RETRY_BUDGET_MS),
+      loginKeys(document, signal),
+    ]);
     const ours = listed.ok
       ? listed.value.machines.filter(({ tags }) => tags['skep-owner'] === ownerTag(owner)).length
       : 0;
@@ -57,7 +60,7 @@ export const createExamine =
                 ? 'try again then'
                 : 'correct that, or the credentials in the environment of skep',
           },
-      ...(listed.ok && listed.value.about ? judgeOffer(listed.value.about, document.spec) : []),
+      ...(listed.ok && listed.value.about ? checkCatalog(listed.value.about, document.spec) : []),
       keys.ok
         ? { machine: 'ssh', level: 'ok', saw: `new machines let ${count(keys.value.length, 'key')} in`, cure: null }
         : { machine: 'ssh', level: 'trouble', saw: describeProblem(keys.problem), cure: 'make or name a key' },

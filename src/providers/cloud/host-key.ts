@@ -19,7 +19,7 @@ const CURVE = 'prime256v1';
 const NAMES = ['ecdsa-sha2-nistp256', 'nistp256'] as const;
 /** The lengths of an uncompressed and a compressed curve point. */
 const POINT_LENGTH = 65;
-const SHORT_LENGTH = 33;
+const COMPRESSED_POINT_LENGTH = 33;
 
 export function newHostKey(): HostKey {
   const { privateKey, publicKey } = generateKeyPairSync('ec', { namedCurve: CURVE });
@@ -27,22 +27,22 @@ export function newHostKey(): HostKey {
   return {
     privateKey: privateKey.export({ type: 'sec1', format: 'pem' }).toString(),
     publicKey: publicKeyOf(point),
-    tag: toBase32(converted(point, 'compressed')),
+    tag: toBase32(convertPoint(point, 'compressed')),
   };
 }
 
 /** Decodes a tag to a public key in `known_hosts` format. Returns null if the tag is invalid. */
-export function hostKeyIn(tag: string): string | null {
+export function hostKeyFromTag(tag: string): string | null {
   const short = fromBase32(tag);
-  if (short === null || short.length !== SHORT_LENGTH) return null;
+  if (short === null || short.length !== COMPRESSED_POINT_LENGTH) return null;
   try {
-    return publicKeyOf(converted(short, 'uncompressed'));
+    return publicKeyOf(convertPoint(short, 'uncompressed'));
   } catch {
     return null; // not a point on the curve
   }
 }
 
-const converted = (point: Buffer, form: 'compressed' | 'uncompressed'): Buffer =>
+const convertPoint = (point: Buffer, form: 'compressed' | 'uncompressed'): Buffer =>
   Buffer.from(ECDH.convertKey(point, CURVE, undefined, undefined, form) as Buffer);
 
 function publicKeyOf(point: Buffer): string {

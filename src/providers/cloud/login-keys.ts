@@ -3,10 +3,10 @@ import { homedir } from 'node:os';
 import { ok, type Result } from '../../base/result.ts';
 import type { RunProgram } from '../../base/run-program.ts';
 import type { SshSettings } from '../../model/cluster-spec/ssh-schema.ts';
-import { HERE } from '../../model/commands.ts';
+import { ON_CONTROLLER_HOST } from '../../model/commands.ts';
 import { type Problem, refused } from '../../model/problem.ts';
 
-const LIMIT_MS = 10_000;
+const COMMAND_TIMEOUT_MS = 10_000;
 const PUBLIC_KEY = /^(ssh|ecdsa|sk)-\S+ \S+/;
 
 /** Finds the public keys that the system's ssh logs in with, to authorize them on new machines. */
@@ -14,7 +14,7 @@ export type LoginKeys = (ssh: SshSettings, signal: AbortSignal) => Promise<Resul
 
 export function createLoginKeys(run: RunProgram, env: Readonly<Record<string, string>>): LoginKeys {
   async function said(program: string, args: readonly string[], signal: AbortSignal): Promise<readonly string[]> {
-    const ran = await run(program, args, { env, limitMs: LIMIT_MS }, signal).catch(() => null);
+    const ran = await run(program, args, { env, limitMs: COMMAND_TIMEOUT_MS }, signal).catch(() => null);
     return ran?.code === 0 ? ran.stdout.toString('utf8').split('\n') : [];
   }
 
@@ -36,7 +36,7 @@ export function createLoginKeys(run: RunProgram, env: Readonly<Record<string, st
     if (keys.length > 0) return ok([...new Set(keys.map((line) => line.trim()))]);
     const detail =
       identityFile === null
-        ? `ssh has no key here with which skep could log in to new machines: make one with ${HERE.makeKey()}, or name one in spec.cloud.ssh.identityFile`
+        ? `ssh has no key here with which skep could log in to new machines: make one with ${ON_CONTROLLER_HOST.makeKey()}, or name one in spec.cloud.ssh.identityFile`
         : `${identityFile} holds no key that skep can read`;
     return refused(detail, 'spec.cloud.ssh');
   };

@@ -1,7 +1,7 @@
 import type { MachineId } from '../../model/ids.ts';
 
 /** How long a listing may still include a deleted machine, or lack a newly created one. */
-export const LATE_MS = 60_000;
+export const MAX_LISTING_LAG_MS = 60_000;
 
 /** A machine that skep wants. Persisted before the create request, and until the machine is gone. */
 export interface MachineClaim {
@@ -44,8 +44,8 @@ export interface StoredClaims {
 }
 
 /** Whether a deleted machine can no longer appear: its only create request completed, or enough time has passed. */
-export const isOver = ({ isGoing, id, at, againAt }: MachineClaim, now: number): boolean =>
-  isGoing === true && ((id !== undefined && againAt === undefined) || now - (againAt ?? at) >= LATE_MS);
+export const isDeletionSettled = ({ isGoing, id, at, againAt }: MachineClaim, now: number): boolean =>
+  isGoing === true && ((id !== undefined && againAt === undefined) || now - (againAt ?? at) >= MAX_LISTING_LAG_MS);
 
 /** Whether the machine may have been a node, and so may hold the only copy of some data. */
 export const mayBeNode = (claim: MachineClaim | undefined): boolean =>

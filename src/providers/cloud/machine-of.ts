@@ -1,13 +1,13 @@
-import { otherEngine } from '../../model/hosts/stale-engine.ts';
+import { engineVersionMismatch } from '../../model/hosts/stale-engine.ts';
 import type { Machine } from '../../model/observed.ts';
-import type { LocalThing } from '../../model/swarm/local-thing.ts';
+import type { LocalDataItem } from '../../model/swarm/local-data-item.ts';
 import type { ClusterRef } from '../provider.ts';
 import { isPublic } from './public-address.ts';
 import type { TrackedMachine } from './track-machines.ts';
 import type { Operation } from './tracker.ts';
 
 /** How long an unreachable new machine is reported as booting. Clouds take up to two minutes. */
-const BOOTING_MS = 180_000;
+const MAX_BOOT_MS = 180_000;
 
 /** What skep knows about a machine besides its claim, the listing and its own response. */
 export interface MachineContext {
@@ -22,7 +22,7 @@ export interface MachineContext {
   /** The cloud reports the machine as stopped or deleted, and it is unreachable. */
   readonly isDead: boolean;
   /** The local data that its engine last reported. Null if there was no report since this process started. */
-  readonly held: readonly LocalThing[] | null;
+  readonly held: readonly LocalDataItem[] | null;
   /** Why the last request failed. Null if it did not. */
   readonly trouble: string | null;
   /** Whether the cloud refused the last request. */
@@ -44,7 +44,7 @@ export function machineOf(
   const { name: id, pool, hash, at } = claim;
   const engine = visited?.engine ?? null;
   const wanted = spec.spec.engine.version;
-  const lack = visited ? engineLack(visited, wanted) : null;
+  const lack = visited ? engineProblemOf(visited, wanted) : null;
   const facts = {
     id,
     pool,
@@ -60,10 +60,11 @@ export function machineOf(
     ...(claim.isFound && { isFound: true as const }),
     ...(listed?.ends && { leaving: { cause: 'spot', at: Date.parse(listed.ends) } as const }),
   };
-  if (isAmbiguous) return { ...facts, state: 'unknown', detail: TWINS };
+  if (isAmbiguous) return { ...facts, state: 'unknown', detail: AMBIGUOUS_DETAIL };
   const isOpen = facts.address !== null && isPublic(facts.address) && spec.spec.cloud?.publicSwarm === false;
   const isNode = engine !== null && engine.nodeId !== null;
-  if (isOpen && !isNode && (engine !== null || lack !== null)) return { ...facts, state: 'unknown', detail: OPEN };
+  if (isOpen && !isNode && (engine !== null || lack !== null))
+    return { ...facts, state: 'unknown', detail: PUBLIC_ADDRESS_DETAIL };
   if (!isNode && operation === 'install')
     return { ...facts, state: 'booting', detail: `Docker ${wanted} is being installed` };
   // A machine that responds exists, whatever the cloud reports.
@@ -74,33 +75,35 @@ export function machineOf(
   if (doubt !== null) return { ...facts, state: 'unknown', detail: doubt };
   if (listed?.state === 'stopped') return { ...facts, state: 'stopped', detail: 'it is switched off' };
   if (listed?.state === 'failed') return { ...facts, state: 'stopped', detail: 'its cloud calls it failed' };
-  if (lack !== null && wanted === null) return { ...facts, state: 'unknown', detail: BARE };
+  if (lack !== null && wanted === null) return { ...facts, state: 'unknown', detail: NO_DOCKER_DETAIL };
   if (lack !== null) return { ...facts, state: 'stopped', neverStarted: true, detail: trouble ?? lack };
   if (visited?.state === 'stopped') return { ...facts, state: 'stopped', detail: visited.detail };
-  if (listed && now - at < BOOTING_MS) return { ...facts, state: 'booting', detail: 'it boots' };
-  if (listed) return { ...facts, ...silentOf(visited) };
+  if (listed && now - at < MAX_BOOT_MS) return { ...facts, state: 'booting', detail: 'it boots' };
+  if (listed) return { ...facts, ...unreachableStateOf(visited) };
   if (operation !== null || isNew) return { ...facts, state: 'booting', detail: 'it is being made' };
-  if (isUnlisted) return { ...facts, state: 'stopped', neverStarted: true, detail: UNLISTED };
+  if (isUnlisted) return { ...facts, state: 'stopped', neverStarted: true, detail: UNLISTED_DETAIL };
   if (claim.id !== undefined) return { ...facts, state: 'unknown', detail: 'the cloud does not list it any more' };
   const detail = trouble ?? 'the cloud did not make it';
   return { ...facts, state: 'stopped', neverStarted: true, detail, ...(isRefused && { isRefused }) };
 }
 
-const TWINS =
+const AMBIGUOUS_DETAIL =
   'the cloud has two machines of this name, and neither has said yet that it is the node: if that lasts, look which of them is, and delete the other one at the cloud';
-const OPEN =
+const PUBLIC_ADDRESS_DETAIL =
   'the cloud gives it no private address, and the swarm would speak over the internet: set spec.cloud.publicSwarm: true if a firewall protects it';
-const BARE = 'there is no Docker in its image: declare spec.engine.version, and skep installs it';
-const UNLISTED = 'the cloud made it, and does not list it';
+const NO_DOCKER_DETAIL = 'there is no Docker in its image: declare spec.engine.version, and skep installs it';
+const UNLISTED_DETAIL = 'the cloud made it, and does not list it';
 
 /** Why a new machine cannot join: it has no engine, or not the declared version. Null if it can. */
-function engineLack({ engine, neverStarted }: Machine, wanted: string | null): string | null {
+function engineProblemOf({ engine, neverStarted }: Machine, wanted: string | null): string | null {
   if (neverStarted) return 'there is no Docker yet';
-  return engine === null || engine.nodeId !== null || engine.swarm !== 'inactive' ? null : otherEngine(engine, wanted);
+  return engine === null || engine.nodeId !== null || engine.swarm !== 'inactive'
+    ? null
+    : engineVersionMismatch(engine, wanted);
 }
 
 /** The state of a machine that is listed but unreachable. */
-function silentOf(visited: Machine | undefined): Pick<Machine, 'state' | 'detail' | 'silence'> {
+function unreachableStateOf(visited: Machine | undefined): Pick<Machine, 'state' | 'detail' | 'silence'> {
   const { state = 'running', detail = 'nothing is known of it yet', silence } = visited ?? {};
   // skep assigned the host key, so an operator cannot approve a different one.
   if (silence?.kind === 'host-key-changed') return { state, detail: null, silence: { kind: 'another-machine' } };

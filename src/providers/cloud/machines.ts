@@ -1,7 +1,7 @@
 import type { Clock } from '../../base/clock.ts';
 import type { Failpoint } from '../../base/failpoint.ts';
 import { fail, ok, type Result } from '../../base/result.ts';
-import { answer } from '../../docker/problems.ts';
+import { tryEngineCall } from '../../docker/problems.ts';
 import { type CloudBlock, choicesOf } from '../../model/cluster-spec/cloud-schema.ts';
 import { SKEP } from '../../model/commands.ts';
 import { expand } from '../../model/desired.ts';
@@ -11,19 +11,27 @@ import type { MachineRequest } from '../../model/step.ts';
 import type { ClusterRef, Infrastructure } from '../provider.ts';
 import type { EnsureEngine } from '../remote/engine/ensure-engine.ts';
 import { unlessAborted } from '../remote/ssh/unless-aborted.ts';
-import { type ClaimStore, withAgain, withClaims, withDoubt, withGoing, withId, withoutClaim } from './claim-store.ts';
+import {
+  type ClaimStore,
+  withClaims,
+  withDeleting,
+  withEmptySince,
+  withId,
+  withoutClaim,
+  withRetryTime,
+} from './claim-store.ts';
 import type { Cloud } from './cloud.ts';
 import { newHostKey } from './host-key.ts';
-import { isOver, type MachineClaim } from './machine-claim.ts';
+import { isDeletionSettled, type MachineClaim } from './machine-claim.ts';
 import { tagsFor } from './tags.ts';
 import { deletable, type TrackedMachine } from './track-machines.ts';
 import type { Operation, Tracker } from './tracker.ts';
 import { userDataOf } from './user-data.ts';
 
 /** How long a reconciliation waits for the cloud. A later observation picks up the result. */
-const PATIENCE_MS = 5_000;
+const MAX_WAIT_MS = 5_000;
 /** Headroom above the pools' maximum: one machine that is being replaced, and one that is partially created. */
-const SPARE = 2;
+const EXTRA_MACHINES = 2;
 
 export interface MachinesOptions {
   readonly owner: string;
@@ -44,7 +52,7 @@ export interface MachinesOptions {
 }
 
 const FIELD = 'spec.cloud';
-interface ListedBeside extends TrackedMachine {
+interface MachineInListing extends TrackedMachine {
   /** Machines absent from the listing that contains this one. */
   readonly missing: readonly MachineId[];
   /** The account of that listing. Null if the machine is unlisted or the account is not reported. */
@@ -85,7 +93,7 @@ export function createMachines(options: MachinesOptions): Machines {
   /** Resolves as successful after a short wait if the cloud takes longer. */
   async function soon(work: Answer, signal: AbortSignal): Answer {
     const over = new AbortController();
-    const patience = clock.sleep(PATIENCE_MS, over.signal).then(() => ok(undefined));
+    const patience = clock.sleep(MAX_WAIT_MS, over.signal).then(() => ok(undefined));
     patience.catch(() => {}); // aborted when the work finishes
     try {
       return await unlessAborted(Promise.race([work, patience]), signal);
@@ -136,7 +144,7 @@ export function createMachines(options: MachinesOptions): Machines {
    *   replacements exist
    */
   function objection({ spec }: ClusterRef, count: number, there: number, leaving: number): Problem | null {
-    const limit = spec.spec.cloud?.limit ?? needed(spec) + SPARE + leaving;
+    const limit = spec.spec.cloud?.limit ?? peakMachineCount(spec) + EXTRA_MACHINES + leaving;
     if (there + count <= limit) return null;
     const what = `${there} machines are there, and spec.cloud.limit allows ${limit}`;
     return { kind: 'no-capacity', what };
@@ -149,7 +157,7 @@ export function createMachines(options: MachinesOptions): Machines {
     const { machines, doubt, others, listedCount } = seen.value.tracked;
     const [other] = others;
     if (doubt !== null) return refused(doubt, FIELD);
-    if (other !== undefined && machines.length === 0) return refused(keptBy(cluster, other), FIELD);
+    if (other !== undefined && machines.length === 0) return refused(otherOwnerMessage(cluster, other), FIELD);
     const there = new Set(machines.filter(({ listed }) => listed).map((each) => each.claim.name));
     const missing = requests.filter(({ id }) => !there.has(id));
     if (missing.some(({ address }) => address !== undefined))
@@ -168,7 +176,7 @@ export function createMachines(options: MachinesOptions): Machines {
     const made = await Promise.all(claims.map((each) => ask(ref, each, signal)));
     // The previous machine with this name is being deleted, and a stale listing would not show the new one yet.
     const isReplaced = seen.value.stored?.claims.some(({ name, isGoing }) => isGoing && names.has(name));
-    if (isReplaced) await clock.sleep(PATIENCE_MS, signal);
+    if (isReplaced) await clock.sleep(MAX_WAIT_MS, signal);
     return made.find((each) => !each.ok) ?? ok(undefined);
   }
 
@@ -178,7 +186,7 @@ export function createMachines(options: MachinesOptions): Machines {
     if (found.value === null) return fail({ kind: 'gone', what: machine });
     const { listed, claim: known } = found.value;
     if (listed === null && known.id === undefined) {
-      await claimStore.change(ref.cluster, (stored) => withAgain(stored, machine, clock.now()));
+      await claimStore.change(ref.cluster, (stored) => withRetryTime(stored, machine, clock.now()));
       return ask(ref, known, signal);
     }
     if (listed?.state !== 'stopped' && listed?.state !== 'failed') {
@@ -205,23 +213,23 @@ export function createMachines(options: MachinesOptions): Machines {
       if (!found.ok || found.value === null) return found.ok ? ok(undefined) : found;
       const { claim, missing, account } = found.value;
       const thing = deletable(found.value);
-      await claimStore.change(cluster, (stored) => withGoing(stored, machine, missing, account));
+      await claimStore.change(cluster, (stored) => withDeleting(stored, machine, missing, account));
       const deleted = thing === null ? ok(undefined) : await tracker.discard(ref, thing);
       failpoint('remove-machine:during');
       // Retain the claim while the machine may still appear, because nothing else tracks it.
-      if (deleted.ok && isOver({ ...claim, isGoing: true }, clock.now()))
+      if (deleted.ok && isDeletionSettled({ ...claim, isGoing: true }, clock.now()))
         await claimStore.change(cluster, (stored) => withoutClaim(stored, machine));
       return deleted;
     };
     return act(ref, machine, 'delete', run, signal);
   }
 
-  async function find(ref: ClusterRef, machine: MachineId): Promise<Result<ListedBeside | null, Problem>> {
+  async function find(ref: ClusterRef, machine: MachineId): Promise<Result<MachineInListing | null, Problem>> {
     const seen = await tracker.look(ref, closed, true);
     if (!seen.ok) return seen;
     const { machines, doubt } = seen.value.tracked;
     if (doubt !== null) {
-      await claimStore.change(ref.cluster, (stored) => withDoubt(stored, clock.now()));
+      await claimStore.change(ref.cluster, (stored) => withEmptySince(stored, clock.now()));
       return refused(doubt, FIELD);
     }
     const found = machines.find((each) => each.claim.name === machine);
@@ -233,7 +241,7 @@ export function createMachines(options: MachinesOptions): Machines {
 
   /** Reports a failure to read or write the claims as an ordinary problem. */
   const noted = async (cluster: ClusterName, signal: AbortSignal, act: () => Answer): Answer => {
-    const done = await answer(`the notes about machines of ${cluster}`, signal, act);
+    const done = await tryEngineCall(`the notes about machines of ${cluster}`, signal, act);
     return done.ok ? done.value : done;
   };
 
@@ -250,8 +258,8 @@ const zonesOf = ({ spec }: ClusterRef, name: string): readonly string[] =>
   poolsOf(spec).find((pool) => pool.name === name)?.zones ?? [];
 
 /** The cluster's maximum number of machines while all its pools are being rolled out. */
-const needed = (spec: ClusterRef['spec']): number =>
+const peakMachineCount = (spec: ClusterRef['spec']): number =>
   poolsOf(spec).reduce((sum, { count, range, rollout }) => sum + (range?.max ?? count) + rollout.maxSurge, 0);
 
-export const keptBy = (cluster: ClusterName, owner: string): string =>
+export const otherOwnerMessage = (cluster: ClusterName, owner: string): string =>
   `${owner} has machines of a cluster ${cluster} in this account: go on with ${SKEP.runAs(owner)}, or choose another name`;

@@ -1,26 +1,26 @@
 import type { Clock } from '../../base/clock.ts';
 import { ok, type Result } from '../../base/result.ts';
 import type { ClusterName, MachineId } from '../../model/ids.ts';
-import type { InfrastructureView, Machine, Stranger } from '../../model/observed.ts';
+import type { InfrastructureView, Machine, UnmanagedResource } from '../../model/observed.ts';
 import type { Problem } from '../../model/problem.ts';
-import type { LocalThing } from '../../model/swarm/local-thing.ts';
+import type { LocalDataItem } from '../../model/swarm/local-data-item.ts';
 import type { ClusterRef } from '../provider.ts';
-import type { Patience } from '../remote/observe.ts';
-import { LATE_MS, mayBeNode } from './machine-claim.ts';
+import type { HostTimeouts } from '../remote/observe.ts';
+import type { LivenessProbe } from './liveness-probe.ts';
+import { MAX_LISTING_LAG_MS, mayBeNode } from './machine-claim.ts';
 import { type MachineContext, machineOf } from './machine-of.ts';
 import { pricesOf } from './prices.ts';
-import type { Pulse } from './pulse.ts';
-import { sharedOf } from './shared-of.ts';
+import { sharedInfrastructureOf } from './shared-infrastructure.ts';
 import type { SshList } from './ssh-list.ts';
-import { orphansIn, othersIn } from './strangers.ts';
 import type { TrackedMachine } from './track-machines.ts';
 import type { ClusterMachines, Tracker } from './tracker.ts';
+import { foreignMachinesIn, orphansIn } from './unmanaged-machines.ts';
 import type { Watch } from './watch.ts';
 
 /** How long an unreachable machine must be unlisted before it counts as gone. */
-const GONE_MS = 30_000;
+const GONE_AFTER_MS = 30_000;
 /** Timeout for a machine that the cloud reports as stopped or deleted. A running engine responds in a tenth of this. */
-const BRIEFLY_MS = 1_000;
+const STOPPED_MACHINE_TIMEOUT_MS = 1_000;
 
 export interface ObserveOptions {
   readonly owner: string;
@@ -30,12 +30,12 @@ export interface ObserveOptions {
   readonly sshList: SshList;
   /** Called at every observation. */
   readonly watch: Watch;
-  readonly pulse: Pulse;
+  readonly pulse: LivenessProbe;
   /** Queries the machines directly. */
   readonly visit: (
     ref: ClusterRef,
     signal: AbortSignal,
-    patience: Patience,
+    patience: HostTimeouts,
   ) => Promise<Result<InfrastructureView, Problem>>;
   readonly clock: Clock;
 }
@@ -58,13 +58,13 @@ export function createObserve(options: ObserveOptions): Observe {
   /** Machines whose engines responded at the last observation. */
   const heard = new Set<string>();
   /** The local data that each machine's engine last reported. */
-  const held = new Map<string, readonly LocalThing[]>();
+  const held = new Map<string, readonly LocalDataItem[]>();
   const keyOf = (cluster: ClusterName, { claim }: TrackedMachine): string => `${cluster}/${claim.name}`;
 
   function isAway(cluster: ClusterName, tracked: TrackedMachine): boolean {
     if (tracked.listed !== null) return false;
     const since = away.get(keyOf(cluster, tracked));
-    return since !== undefined && clock.monotonic() - since >= GONE_MS;
+    return since !== undefined && clock.monotonic() - since >= GONE_AFTER_MS;
   }
 
   /** A machine that never was a node is removed only by the planner, which counts failed machines. */
@@ -79,7 +79,9 @@ export function createObserve(options: ObserveOptions): Observe {
 
   /** Whether the machine is so new that a listing may lack it. */
   const isYoung = (cluster: ClusterName, { claim: { name, at } }: TrackedMachine): boolean =>
-    tracker.operationOn(cluster, name) !== null || tracker.isNew(cluster, name) || clock.now() - at < LATE_MS;
+    tracker.operationOn(cluster, name) !== null ||
+    tracker.isNew(cluster, name) ||
+    clock.now() - at < MAX_LISTING_LAG_MS;
 
   /** Whether the cloud reports the machine as stopped or deleted. False if the listing may be wrong or stale. */
   function isCalledOff(cluster: ClusterName, tracked: TrackedMachine, doubt: string | null): boolean {
@@ -101,9 +103,12 @@ export function createObserve(options: ObserveOptions): Observe {
     else if (!away.has(key)) away.set(key, clock.monotonic());
   }
 
-  async function strangersBeside({ cluster }: ClusterRef, { listing }: ClusterMachines): Promise<readonly Stranger[]> {
+  async function strangersBeside(
+    { cluster }: ClusterRef,
+    { listing }: ClusterMachines,
+  ): Promise<readonly UnmanagedResource[]> {
     const { machines } = listing;
-    const others = othersIn(machines, owner, cluster);
+    const others = foreignMachinesIn(machines, owner, cluster);
     // Most accounts have one cluster, so skip loading the cluster names.
     if (orphansIn(machines, owner, (name) => name === cluster).length === 0) return others;
     const known = new Set<string>([cluster, ...(await clusters())]);
@@ -125,7 +130,7 @@ export function createObserve(options: ObserveOptions): Observe {
     sshList.set(ref, tracked.machines);
     for (const machine of tracked.machines) noteRunning(cluster, machine);
     const calledOff = tracked.machines.flatMap((each) => (isCalledOff(cluster, each, doubt) ? each.claim.name : []));
-    const patience = new Map(calledOff.map((id) => [id, pulse.isSilent(cluster, id) ? 0 : BRIEFLY_MS]));
+    const patience = new Map(calledOff.map((id) => [id, pulse.isSilent(cluster, id) ? 0 : STOPPED_MACHINE_TIMEOUT_MS]));
     const until = news && !isAgain ? AbortSignal.any([signal, news]) : signal;
     const visited = await visit(ref, until, patience).catch((error: unknown) => {
       if (signal.aborted || !until.aborted) throw error;
@@ -173,7 +178,7 @@ export function createObserve(options: ObserveOptions): Observe {
       machines: there
         .map((machine) => machineOf(ref, machine, answers.get(machine.claim.name), contextOf(machine)))
         .sort((a, b) => (a.id < b.id ? -1 : 1)),
-      shared: sharedOf(ref, seen.value, {
+      shared: sharedInfrastructureOf(ref, seen.value, {
         isGone: (machine) => isGone(cluster, machine),
         isStaying: (machine) => isStaying(cluster, machine),
         isAsked: (name) => tracker.operationOn(cluster, name) !== null,

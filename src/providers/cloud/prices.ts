@@ -7,17 +7,19 @@ import type { About, ListedMachine, Size } from './program/protocol.ts';
 import type { TrackedMachine } from './track-machines.ts';
 
 /** A year has 8,760 hours. */
-const HOURS_A_MONTH = 730;
+const HOURS_PER_MONTH = 730;
 
 /** Some clouds cap the monthly price below the sum of its hours. Null if the cloud reports no price. */
-const monthOf = ({ perHour, perMonth }: Size): number | null => perMonth ?? (perHour && perHour * HOURS_A_MONTH);
+const monthlyPriceOf = ({ perHour, perMonth }: Size): number | null =>
+  perMonth ?? (perHour && perHour * HOURS_PER_MONTH);
 
-const isIn = (zone: string | null, size: Size): boolean => zone === null || size.zone === null || size.zone === zone;
+const isOfferedIn = (zone: string | null, size: Size): boolean =>
+  zone === null || size.zone === null || size.zone === zone;
 
 /** A machine's cost. Null if unknown. */
 export function costOfMachine(about: About, { size, zone }: Pick<ListedMachine, 'size' | 'zone'>): Cost | null {
-  const found = about.sizes.find((each) => each.name === size && isIn(zone, each));
-  const perMonth = found ? monthOf(found) : null;
+  const found = about.sizes.find((each) => each.name === size && isOfferedIn(zone, each));
+  const perMonth = found ? monthlyPriceOf(found) : null;
   return found?.currency && perMonth !== null ? { perMonth, currency: found.currency } : null;
 }
 
@@ -36,7 +38,7 @@ export function pricesOf(
   const names = new Set([...declared, ...machines.flatMap(({ listed }) => listed?.size ?? [])]);
   const sizes: Record<string, Record<string, number>> = {};
   for (const size of about.sizes) {
-    const perMonth = monthOf(size);
+    const perMonth = monthlyPriceOf(size);
     if (!names.has(size.name) || perMonth === null || size.currency !== currency) continue;
     sizes[size.name] = { ...sizes[size.name], [size.zone ?? '']: perMonth };
   }

@@ -2,23 +2,23 @@ import type { Clock } from '../../base/clock.ts';
 import type { Failpoint } from '../../base/failpoint.ts';
 import type { Random } from '../../base/random.ts';
 import { runProgram } from '../../base/run-program.ts';
-import { only } from '../../docker/client-env.ts';
-import { answer } from '../../docker/problems.ts';
-import { HERE } from '../../model/commands.ts';
+import { filterEnv } from '../../docker/client-env.ts';
+import { tryEngineCall } from '../../docker/problems.ts';
+import { ON_CONTROLLER_HOST } from '../../model/commands.ts';
 import type { ClusterName, MachineId } from '../../model/ids.ts';
 import type { ClusterDocument, Provider } from '../provider.ts';
 import { createConnections } from '../remote/connections.ts';
 import type { TextStore } from '../remote/host-store.ts';
 import { createRemote } from '../remote/remote.ts';
-import { asTyped, wayTo } from '../remote/ssh/ssh-args.ts';
+import { sshCommandLine, sshTargetOf } from '../remote/ssh/ssh-args.ts';
 import { createTunnels } from '../remote/ssh/tunnels.ts';
 import { createCloud } from './cloud.ts';
 import { createCloudInfrastructure } from './cloud-infrastructure.ts';
 import { createExamine } from './examine.ts';
 import { createLoginKeys } from './login-keys.ts';
-import { programsIn } from './program/find-program.ts';
+import { createPluginRunner } from './program/find-program.ts';
 import { createCloudRecords } from './records.ts';
-import { withOwnKeys } from './renew-key.ts';
+import { withHostKeyRotation } from './renew-key.ts';
 import { createSshList, sshOf } from './ssh-list.ts';
 
 export interface CloudProviderOptions {
@@ -44,7 +44,7 @@ export function createCloudProvider({ specs, orders, env, ...options }: CloudPro
   const { places } = sshList;
   const tunnels = createTunnels(clock);
   const connections = createConnections(places, tunnels, clock);
-  const cloud = createCloud({ owner, clock, ask: programsIn(env, clock) });
+  const cloud = createCloud({ owner, clock, ask: createPluginRunner(env, clock) });
   const inventory = {
     declare: (document: ClusterDocument) => rented.learn(document),
     async claims(cluster: ClusterName) {
@@ -60,7 +60,7 @@ export function createCloudProvider({ specs, orders, env, ...options }: CloudPro
   const { infrastructure, swarm, records, data, dial, reach, ensureEngine } = remote;
   const readKeys = createLoginKeys(
     runProgram,
-    only(env, () => true),
+    filterEnv(env, () => true),
   );
   const loginKeys = (document: ClusterDocument, signal: AbortSignal) => readKeys(sshOf(document, specs), signal);
 
@@ -79,7 +79,7 @@ export function createCloudProvider({ specs, orders, env, ...options }: CloudPro
     visit: infrastructure.observe,
     async ping(cluster, machine, limitMs) {
       const call = { method: 'GET', path: '/version', limitMs } as const;
-      const said = await answer(machine, closing.signal, () =>
+      const said = await tryEngineCall(machine, closing.signal, () =>
         connections.to(cluster, machine).call(call, closing.signal),
       ).catch(() => null); // skep is shutting down
       return said?.ok === true;
@@ -87,7 +87,7 @@ export function createCloudProvider({ specs, orders, env, ...options }: CloudPro
     startEngine: infrastructure.startMachine,
     async isEngineOff(cluster, machine, signal) {
       const place = places.find(cluster, machine);
-      const off = place && (await answer(machine, signal, () => tunnels.isOff(wayTo(place), signal)));
+      const off = place && (await tryEngineCall(machine, signal, () => tunnels.isOff(sshTargetOf(place), signal)));
       return off?.ok === true && off.value;
     },
   });
@@ -103,7 +103,7 @@ export function createCloudProvider({ specs, orders, env, ...options }: CloudPro
         infrastructure.hints(onHint, signal);
       },
     },
-    swarm: withOwnKeys(swarm, sshList, tunnels, claimStore),
+    swarm: withHostKeyRotation(swarm, sshList, tunnels, claimStore),
     records: createCloudRecords({ records, places, documents, tracker, sshList }),
     data,
     dial,
@@ -111,7 +111,7 @@ export function createCloudProvider({ specs, orders, env, ...options }: CloudPro
     examineNetworks: remote.examineNetworks,
     typedFor(cluster, machine, command) {
       const place = places.find(cluster, machine);
-      return place && HERE.asRootBySsh(asTyped(wayTo(place)), command);
+      return place && ON_CONTROLLER_HOST.asRootBySsh(sshCommandLine(sshTargetOf(place)), command);
     },
     learn,
     strangers,

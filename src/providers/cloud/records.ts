@@ -1,11 +1,11 @@
 import { fail, ok, type Result } from '../../base/result.ts';
-import type { SshMachines } from '../../model/hosts/host-places.ts';
+import type { SshMachines } from '../../model/hosts/ssh-machines.ts';
 import type { ClusterName } from '../../model/ids.ts';
 import type { Problem } from '../../model/problem.ts';
 import type { ClusterRecord } from '../../model/record.ts';
 import type { ClusterDocument } from '../provider.ts';
 import type { Records } from '../records.ts';
-import { keptBy } from './machines.ts';
+import { otherOwnerMessage } from './machines.ts';
 import type { SshList } from './ssh-list.ts';
 import type { Tracker } from './tracker.ts';
 
@@ -47,7 +47,7 @@ export function createCloudRecords({ records, places, documents, tracker, sshLis
     const { machines, others } = seen.value.tracked;
     const [other] = others;
     if (other === undefined || machines.length > 0) return null;
-    return { kind: 'refused', field: 'spec.cloud', detail: keptBy(cluster, other) };
+    return { kind: 'refused', field: 'spec.cloud', detail: otherOwnerMessage(cluster, other) };
   }
 
   return {

@@ -1,16 +1,16 @@
 import { ok } from '../../base/result.ts';
-import { answer, oneLine } from '../../docker/problems.ts';
+import { oneLine, tryEngineCall } from '../../docker/problems.ts';
 import { isWholeHostKey } from '../../model/hosts/host-key.ts';
 import type { ClusterName, MachineId } from '../../model/ids.ts';
 import { type Answer, refused } from '../../model/problem.ts';
 import type { Swarm } from '../provider.ts';
 import { ScriptFailed } from '../remote/ssh/run-script.ts';
-import { wayTo } from '../remote/ssh/ssh-args.ts';
+import { sshTargetOf } from '../remote/ssh/ssh-args.ts';
 import type { Tunnels } from '../remote/ssh/tunnels.ts';
 import { type ClaimStore, withHostKey } from './claim-store.ts';
 import type { SshList } from './ssh-list.ts';
 
-const LIMIT_MS = 30_000;
+const KEYGEN_TIMEOUT_MS = 30_000;
 
 /**
  * Generates a second host key, whose private key never leaves the machine, and prints its public key last. The initial
@@ -26,14 +26,19 @@ cut -d ' ' -f 1,2 $key.pub
  * On many clouds, containers can read their machine's user data, which contains the initial host key. A machine
  * therefore switches to a key that it generated itself before it initializes or joins a swarm.
  */
-export function withOwnKeys(swarm: Swarm, { places, idOf }: SshList, tunnels: Tunnels, claimStore: ClaimStore): Swarm {
+export function withHostKeyRotation(
+  swarm: Swarm,
+  { places, idOf }: SshList,
+  tunnels: Tunnels,
+  claimStore: ClaimStore,
+): Swarm {
   async function renew(cluster: ClusterName, machine: MachineId, signal: AbortSignal): Answer {
     const place = places.find(cluster, machine);
     const known = (await claimStore.read(cluster))?.claims.find(({ name }) => name === machine);
     if (place === null || known === undefined || known.hostKey !== undefined) return ok(undefined);
     // A later listing may select a different machine with this name.
     const id = idOf(cluster, machine);
-    const key = await tunnels.run(wayTo(place), SCRIPT, LIMIT_MS, signal);
+    const key = await tunnels.run(sshTargetOf(place), SCRIPT, KEYGEN_TIMEOUT_MS, signal);
     if (!isWholeHostKey(key)) return refused(`${machine} made no host key: ${oneLine(key)}`);
     await claimStore.change(cluster, (stored) => withHostKey(stored, machine, key, id));
     const lines = places.of(cluster).map(({ line }) => (line.name === machine ? { ...line, hostKey: key } : line));
@@ -42,7 +47,7 @@ export function withOwnKeys(swarm: Swarm, { places, idOf }: SshList, tunnels: Tu
   }
 
   async function first(cluster: ClusterName, machine: MachineId, signal: AbortSignal, act: () => Answer): Answer {
-    const renewed = await answer(
+    const renewed = await tryEngineCall(
       machine,
       signal,
       () => renew(cluster, machine, signal),

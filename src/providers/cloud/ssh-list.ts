@@ -1,14 +1,14 @@
 import { isIPv4 } from 'node:net';
 import { resolve } from 'node:path';
 import type { CloudBlock } from '../../model/cluster-spec/cloud-schema.ts';
-import type { HostLine } from '../../model/cluster-spec/hosts-schema.ts';
+import type { HostEntry } from '../../model/cluster-spec/hosts-schema.ts';
 import type { SshSettings } from '../../model/cluster-spec/ssh-schema.ts';
-import { createPlaces, type SshMachines } from '../../model/hosts/host-places.ts';
+import { createSshMachines, type SshMachines } from '../../model/hosts/ssh-machines.ts';
 import type { ClusterName, MachineId } from '../../model/ids.ts';
 import type { ClusterDocument, ClusterRef } from '../provider.ts';
 import { sshFile } from '../remote/ssh/ssh-file.ts';
-import { hostKeyIn } from './host-key.ts';
-import { factsOf } from './tags.ts';
+import { hostKeyFromTag } from './host-key.ts';
+import { parseTags } from './tags.ts';
 import type { TrackedMachine } from './track-machines.ts';
 import { LOGIN } from './user-data.ts';
 import { IN_CLOUD } from './words.ts';
@@ -22,7 +22,7 @@ export interface SshList {
 }
 
 export function createSshList(specs: string): SshList {
-  const all = createPlaces(IN_CLOUD);
+  const all = createSshMachines(IN_CLOUD);
   /** Each cluster's machines as of the last listing. */
   const there = new Map<ClusterName, ReadonlySet<string>>();
   const ids = new Map<ClusterName, ReadonlyMap<string, string>>();
@@ -49,7 +49,7 @@ export function createSshList(specs: string): SshList {
       const lines = machines.flatMap((tracked) => {
         // A machine that is currently unlisted may still be reachable.
         const last = before.find(({ line }) => line.name === tracked.claim.name)?.line;
-        return lineOf(tracked) ?? last ?? [];
+        return hostEntryOf(tracked) ?? last ?? [];
       });
       there.set(cluster, new Set(machines.map(({ claim }) => claim.name)));
       const names = new Set(lines.map(({ name }) => name));
@@ -61,9 +61,9 @@ export function createSshList(specs: string): SshList {
 }
 
 /** Returns null if the machine has no address yet, is stopped, or has no known host key. */
-function lineOf({ claim, listed }: TrackedMachine): HostLine | null {
+function hostEntryOf({ claim, listed }: TrackedMachine): HostEntry | null {
   if (!listed?.address || listed.state === 'stopped') return null;
-  const hostKey = claim.hostKey ?? hostKeyIn(factsOf(listed).key);
+  const hostKey = claim.hostKey ?? hostKeyFromTag(parseTags(listed).key);
   if (hostKey === null) return null;
   const { name, pool, zone } = claim;
   const address = listed.private ?? listed.address;

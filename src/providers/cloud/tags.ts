@@ -15,21 +15,23 @@ const TAG = {
   key: 'skep-key',
 } as const;
 
-const KEPT_BY_ALL = /^[a-z0-9-]{1,63}$/;
+const PORTABLE_TAG_VALUE = /^[a-z0-9-]{1,63}$/;
 
 /** The prefix of a name that is base32-encoded because some clouds would reject it. */
-const CODED = 'x-';
+const ENCODED_PREFIX = 'x-';
 
 /** Encodes an owner name as a tag value. The name may be long or contain uppercase letters. */
 export function ownerTag(owner: string): string {
-  if (KEPT_BY_ALL.test(owner) && !owner.startsWith(CODED)) return owner;
-  const coded = `${CODED}${toBase32(Buffer.from(owner))}`;
-  return KEPT_BY_ALL.test(coded) ? coded : sha256(owner).slice(0, 12);
+  if (PORTABLE_TAG_VALUE.test(owner) && !owner.startsWith(ENCODED_PREFIX)) return owner;
+  const coded = `${ENCODED_PREFIX}${toBase32(Buffer.from(owner))}`;
+  return PORTABLE_TAG_VALUE.test(coded) ? coded : sha256(owner).slice(0, 12);
 }
 
 /** Decodes an owner tag to the name that `--owner` takes. Names over 38 characters are available only as a hash. */
-export function ownerIn(tag: string): string {
-  const name = tag.startsWith(CODED) ? fromBase32(tag.slice(CODED.length))?.toString('utf8') : undefined;
+export function ownerFromTag(tag: string): string {
+  const name = tag.startsWith(ENCODED_PREFIX)
+    ? fromBase32(tag.slice(ENCODED_PREFIX.length))?.toString('utf8')
+    : undefined;
   // Tags are untrusted input.
   return name && !/\p{C}/u.test(name) ? name : tag;
 }
@@ -53,7 +55,7 @@ export function tagsFor(
 }
 
 /** Parses a machine's tags. A missing tag yields an empty string. */
-export const factsOf = ({ tags }: Pick<ListedMachine, 'tags'>) => ({
+export const parseTags = ({ tags }: Pick<ListedMachine, 'tags'>) => ({
   owner: tags[TAG.owner] ?? '',
   cluster: tags[TAG.cluster] ?? '',
   pool: tags[TAG.pool] ?? '',

@@ -1,8 +1,8 @@
 import type { ClusterName, MachineId } from '../../model/ids.ts';
 import { classify, type NodeAnswer } from './classify-machines.ts';
-import { isOver, LATE_MS, type MachineClaim, type StoredClaims } from './machine-claim.ts';
+import { isDeletionSettled, MAX_LISTING_LAG_MS, type MachineClaim, type StoredClaims } from './machine-claim.ts';
 import type { ListedMachine, Listing } from './program/protocol.ts';
-import { factsOf, ownerIn, ownerTag } from './tags.ts';
+import { ownerFromTag, ownerTag, parseTags } from './tags.ts';
 
 /** Compares the claimed machines with the cloud's listing. Pure. */
 
@@ -65,8 +65,8 @@ export interface TrackedMachines {
 
 export function trackMachines(facts: TrackingFacts): TrackedMachines {
   const { owner, cluster, stored, listing, deleted, answers, isAsked } = facts;
-  const ofCluster = listing.machines.filter((machine) => factsOf(machine).cluster === cluster);
-  const isOurs = (machine: ListedMachine): boolean => factsOf(machine).owner === ownerTag(owner);
+  const ofCluster = listing.machines.filter((machine) => parseTags(machine).cluster === cluster);
+  const isOurs = (machine: ListedMachine): boolean => parseTags(machine).owner === ownerTag(owner);
   const [ours, theirs] = [ofCluster.filter(isOurs), ofCluster.filter((machine) => !isOurs(machine))];
   const staying = ours.filter(({ id, state }) => state !== 'deleting' && !deleted.has(id));
   const claims = stored?.claims ?? [];
@@ -93,26 +93,26 @@ export function trackMachines(facts: TrackingFacts): TrackedMachines {
     impostors: [...classified.values()].flatMap(({ impostors }) => impostors),
     listedCount: ours.filter(({ id }) => !deleted.has(id)).length,
     undeleted: ours.filter(({ id, state }) => deleted.has(id) && state !== 'deleting'),
-    others: [...new Set(theirs.map((machine) => ownerIn(factsOf(machine).owner)))],
-    doubt: doubtOf(facts, claimed),
+    others: [...new Set(theirs.map((machine) => ownerFromTag(parseTags(machine).owner)))],
+    doubt: reasonToDistrust(facts, claimed),
     isEmpty: isEmpty(facts, claimed),
   };
 }
 
 /** Builds a claim from a machine's tags, if its claim was lost or the cloud created it very late. */
 function claimFrom(listed: ListedMachine): MachineClaim {
-  const { pool, zone, hash } = factsOf(listed);
+  const { pool, zone, hash } = parseTags(listed);
   const at = listed.createdAt === null ? 0 : Date.parse(listed.createdAt);
   const claim = { name: listed.name as MachineId, pool, zone, hash, at, isFound: true } as const;
-  return { ...claim, ...factsToNote(claim, listed) };
+  return { ...claim, ...listedFieldsOf(claim, listed) };
 }
 
 /** The listed fields that are persisted, in case a later listing lacks the machine. */
-export const factsToNote = (claim: MachineClaim, { id, zone }: ListedMachine) =>
+export const listedFieldsOf = (claim: MachineClaim, { id, zone }: ListedMachine) =>
   ({ id, zone: zone ?? claim.zone, isListed: true }) as const;
 
 /** Whether the listing is from a different account than the last one that had the cluster's machines. */
-export const isElsewhere = (stored: StoredClaims | null, { account }: Listing): boolean =>
+export const isDifferentAccount = (stored: StoredClaims | null, { account }: Listing): boolean =>
   stored !== null && stored.account !== null && account !== null && stored.account !== account;
 
 /**
@@ -124,7 +124,7 @@ function isEmpty({ now, listedBefore }: TrackingFacts, claimed: readonly Tracked
     ({ claim: { id, isListed, hostKey, isGoing, isMissing, at } }) =>
       id !== undefined &&
       (isListed || listedBefore.has(id) || hostKey !== undefined) &&
-      !(isGoing || isMissing || now - at < LATE_MS),
+      !(isGoing || isMissing || now - at < MAX_LISTING_LAG_MS),
   );
   return wereThere.length > 0 && wereThere.every(({ listed }) => listed === null);
 }
@@ -133,17 +133,17 @@ function isEmpty({ now, listedBefore }: TrackingFacts, claimed: readonly Tracked
  * Why the listing cannot be trusted, or null. Different credentials or a cloud fault may change the listing without any
  * machine being gone. If it includes a claimed machine ID, it is the same account under a new name.
  */
-function doubtOf(facts: TrackingFacts, claimed: readonly TrackedMachine[]): string | null {
+function reasonToDistrust(facts: TrackingFacts, claimed: readonly TrackedMachine[]): string | null {
   const { stored, listing, retriedAt } = facts;
   const isSame = claimed.some(({ claim, listed }) => listed !== null && listed.id === claim.id);
   const isAgreed = stored?.emptySince !== undefined && retriedAt > stored.emptySince;
   if (isAgreed || isSame) return null;
-  if (isElsewhere(stored, listing))
+  if (isDifferentAccount(stored, listing))
     return `the machines are in account ${stored?.account}, and the credentials lead to ${listing.account}`;
   return isEmpty(facts, claimed) ? 'the cloud lists none of its machines any more' : null;
 }
 
-interface Look {
+interface ClaimObservation {
   readonly tracked: TrackedMachines;
   readonly account: string | null;
   readonly isGone: (machine: TrackedMachine) => boolean;
@@ -155,9 +155,9 @@ interface Look {
  * Updates the claims from an observation: adds the listed fields, and drops the machines that are gone. Claims added
  * since the observation are unchanged.
  */
-export function claimsAfter(
+export function updatedClaims(
   stored: StoredClaims | null,
-  { tracked, account, isGone, isStaying }: Look,
+  { tracked, account, isGone, isStaying }: ClaimObservation,
   now: number,
 ): StoredClaims {
   const { claims = [], account: last = null, emptySince } = stored ?? {};
@@ -165,10 +165,10 @@ export function claimsAfter(
   const machines = new Map(tracked.machines.map((machine) => [machine.claim.name, machine]));
   const kept = claims.flatMap((claim): readonly MachineClaim[] => {
     const machine = machines.get(claim.name);
-    if (machine ? isGone(machine) : isOver(claim, now)) return [];
+    if (machine ? isGone(machine) : isDeletionSettled(claim, now)) return [];
     if (!machine?.listed || machine.isAmbiguous) return [claim];
     const { isGoing, isMissing: _, ...rest } = claim;
-    return [{ ...rest, ...(isGoing && !isStaying(machine) && { isGoing }), ...factsToNote(claim, machine.listed) }];
+    return [{ ...rest, ...(isGoing && !isStaying(machine) && { isGoing }), ...listedFieldsOf(claim, machine.listed) }];
   });
   const names = new Set(claims.map(({ name }) => name));
   const found = tracked.machines.filter(

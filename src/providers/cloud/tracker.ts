@@ -1,6 +1,6 @@
 import type { Clock } from '../../base/clock.ts';
 import { ok, type Result } from '../../base/result.ts';
-import { answer } from '../../docker/problems.ts';
+import { tryEngineCall } from '../../docker/problems.ts';
 import type { CloudBlock } from '../../model/cluster-spec/cloud-schema.ts';
 import type { ClusterName, MachineId } from '../../model/ids.ts';
 import { type Answer, detailOf, type Problem } from '../../model/problem.ts';
@@ -8,7 +8,7 @@ import type { ClusterRef } from '../provider.ts';
 import type { ClaimStore } from './claim-store.ts';
 import type { NodeAnswer } from './classify-machines.ts';
 import type { Cloud } from './cloud.ts';
-import { LATE_MS, type StoredClaims } from './machine-claim.ts';
+import { MAX_LISTING_LAG_MS, type StoredClaims } from './machine-claim.ts';
 import type { ListedMachine, Listing } from './program/protocol.ts';
 import { type TrackedMachines, trackMachines } from './track-machines.ts';
 
@@ -66,14 +66,16 @@ export function createTracker(options: TrackerOptions): Tracker {
   /** The machines' responses and their times, by ID. */
   const answers = new Map<string, { readonly what: NodeAnswer; readonly at: number }>();
   const keyOf = (cluster: ClusterName, machine: string): string => `${cluster}/${machine}`;
-  const isLate = (at: number): boolean => clock.monotonic() - at < LATE_MS;
+  const isLate = (at: number): boolean => clock.monotonic() - at < MAX_LISTING_LAG_MS;
 
   return {
     async look(ref, signal, isNew = false) {
       const { cluster, spec } = ref;
       const listed = await cloud.list(spec.spec.cloud as CloudBlock, signal, isNew);
       if (!listed.ok) return listed;
-      const stored = await answer(`the notes about machines of ${cluster}`, signal, () => claimStore.read(cluster));
+      const stored = await tryEngineCall(`the notes about machines of ${cluster}`, signal, () =>
+        claimStore.read(cluster),
+      );
       if (!stored.ok) return stored;
       for (const [id, at] of deleted) if (!isLate(at)) deleted.delete(id);
       // Expire old responses, so that an unreachable machine is queried again.

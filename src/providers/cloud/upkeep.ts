@@ -1,20 +1,20 @@
 import type { Clock } from '../../base/clock.ts';
 import type { Failpoint } from '../../base/failpoint.ts';
 import { ok } from '../../base/result.ts';
-import { answer } from '../../docker/problems.ts';
+import { tryEngineCall } from '../../docker/problems.ts';
 import type { CloudBlock } from '../../model/cluster-spec/cloud-schema.ts';
 import { type Answer, refused } from '../../model/problem.ts';
 import type { ClusterRef, Infrastructure } from '../provider.ts';
 import type { ClaimStore } from './claim-store.ts';
 import type { Cloud } from './cloud.ts';
-import { isOver } from './machine-claim.ts';
-import { keptBy } from './machines.ts';
+import { isDeletionSettled } from './machine-claim.ts';
+import { otherOwnerMessage } from './machines.ts';
 import type { Observe } from './observe.ts';
-import { claimsAfter, deletable, type TrackedMachine } from './track-machines.ts';
+import { deletable, type TrackedMachine, updatedClaims } from './track-machines.ts';
 import type { Tracker } from './tracker.ts';
 
 /** How long a reconciliation waits for pending deletions before the next observation. */
-const PATIENCE_MS = 5_000;
+const DELETION_WAIT_MS = 5_000;
 
 export interface UpkeepOptions {
   readonly cloud: Cloud;
@@ -25,7 +25,7 @@ export interface UpkeepOptions {
   readonly failpoint: Failpoint;
 }
 
-/** Notes which machines the cloud made, and has deleted what is left of machines. */
+/** Persists which machines the cloud created, and deletes leftover ones. */
 export function createUpkeep(options: UpkeepOptions): Pick<Infrastructure, 'ensure' | 'destroy'> {
   const { cloud, tracker, claimStore, seen: last, clock, failpoint } = options;
 
@@ -41,7 +41,7 @@ export function createUpkeep(options: UpkeepOptions): Pick<Infrastructure, 'ensu
     const { tracked, listing, stored } = seen.value;
     const [other] = tracked.others;
     if (stored === null && other !== undefined && tracked.machines.length === 0)
-      return refused(keptBy(cluster, other), 'spec.cloud');
+      return refused(otherOwnerMessage(cluster, other), 'spec.cloud');
     const discarded = tracked.doubt === null ? await discardAll(ref, tracked.duplicates) : ok(undefined);
     failpoint('ensure-carriers:during');
     const found = {
@@ -50,7 +50,7 @@ export function createUpkeep(options: UpkeepOptions): Pick<Infrastructure, 'ensu
       isGone: (tracked: TrackedMachine) => last.isGone(cluster, tracked),
       isStaying: (tracked: TrackedMachine) => last.isStaying(cluster, tracked),
     };
-    await claimStore.change(cluster, (now) => claimsAfter(now, found, clock.now()));
+    await claimStore.change(cluster, (now) => updatedClaims(now, found, clock.now()));
     return discarded;
   }
 
@@ -64,11 +64,12 @@ export function createUpkeep(options: UpkeepOptions): Pick<Infrastructure, 'ensu
     const surplus = [...tracked.duplicates, ...tracked.impostors];
     const discarded = await discardAll(ref, [...surplus, ...machines.flatMap((each) => deletable(each) ?? [])]);
     if (!discarded.ok) return discarded;
-    // A cloud may accept a deletion and then fail to do it. A machine that is still being deleted may be in a network that goes next.
+    // A cloud may accept a deletion and then fail. A machine that is still being deleted may also be attached to a
+    // network that is deleted next.
     const isLeaving =
       undeleted.length > 0 || listedCount > surplus.length + machines.filter(({ listed }) => listed).length;
-    const mayCome = stored?.claims.some((claim) => claim.isGoing && !isOver(claim, clock.now()));
-    if (isLeaving || mayCome) await clock.sleep(PATIENCE_MS, signal);
+    const mayCome = stored?.claims.some((claim) => claim.isGoing && !isDeletionSettled(claim, clock.now()));
+    if (isLeaving || mayCome) await clock.sleep(DELETION_WAIT_MS, signal);
     if (isLeaving || mayCome || stored === null) return ok(undefined);
     const block = spec.spec.cloud as CloudBlock;
     const ended = await cloud.act(block, { do: 'end', cluster });
@@ -78,7 +79,7 @@ export function createUpkeep(options: UpkeepOptions): Pick<Infrastructure, 'ensu
   }
 
   const noted = async (ref: ClusterRef, signal: AbortSignal, act: () => Answer): Answer => {
-    const done = await answer(`the notes about machines of ${ref.cluster}`, signal, act);
+    const done = await tryEngineCall(`the notes about machines of ${ref.cluster}`, signal, act);
     return done.ok ? done.value : done;
   };
   return {

@@ -1,4 +1,4 @@
-import { BRIDGES } from '../remote/engine/install-script.ts';
+import { COMPAT_DROP_IN } from '../remote/engine/install-script.ts';
 
 /** The SSH user on the machines that skep creates. */
 export const LOGIN = 'skep';
@@ -20,7 +20,7 @@ interface UserData {
 const BEFORE_DOCKER = `getent group docker >/dev/null || groupadd --system docker
 version=$(dockerd --version 2>/dev/null | sed 's/^[^0-9]*//')
 version=\${version:-0}
-${BRIDGES}`;
+${COMPAT_DROP_IN}`;
 
 /**
  * The cloud-init configuration of a new machine, applied before the first SSH login. Written as JSON, which is valid

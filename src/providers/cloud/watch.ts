@@ -7,14 +7,14 @@ import type { Tracker } from './tracker.ts';
  * How often the cloud is polled for changes, unless its plugin specifies a longer interval. The swarm detects a dead
  * node sooner.
  */
-const EVERY_MS = 30_000;
+const POLL_INTERVAL_MS = 30_000;
 /** Delays between polls after a machine becomes unreachable. Clouds take a moment to report it as stopped. */
-const AFTER_SILENCE_MS = [0, 1_000, 2_000, 4_000, 8_000];
+const FAST_POLL_DELAYS_MS = [0, 1_000, 2_000, 4_000, 8_000];
 /**
  * Cooldown for a machine after a failed probe that the cloud could not explain. Busy machines miss probes, and listings
  * are slow.
  */
-const REST_MS = 5_000;
+const COOLDOWN_MS = 5_000;
 
 /** Triggers a reconciliation when the cloud's listing differs from the last observation. */
 export interface Watch {
@@ -38,12 +38,12 @@ export function createWatch(
   const restsUntil = new Map<string, number>();
 
   async function look(cluster: ClusterName): Promise<void> {
-    for (let everyMs = EVERY_MS; ; ) {
+    for (let everyMs = POLL_INTERVAL_MS; ; ) {
       await clock.sleep(everyMs, closed);
       const before = known.get(cluster);
       if (!before) return;
       const now = await tracker.look(before.ref, closed);
-      if (now.ok) everyMs = Math.max(EVERY_MS, (now.value.listing.about?.every ?? 0) * 1_000);
+      if (now.ok) everyMs = Math.max(POLL_INTERVAL_MS, (now.value.listing.about?.every ?? 0) * 1_000);
       // Stop polling a deleted cluster.
       if (now.ok && now.value.stored === null) return void known.delete(cluster);
       if (now.ok && before === known.get(cluster) && now.value.fingerprint !== before.seen) hints.give(cluster);
@@ -52,7 +52,7 @@ export function createWatch(
 
   async function lookSoon(cluster: ClusterName, key: string, isStill: () => boolean): Promise<void> {
     const seen = known.get(cluster)?.seen;
-    for (const ms of AFTER_SILENCE_MS) {
+    for (const ms of FAST_POLL_DELAYS_MS) {
       if (ms > 0) await clock.sleep(ms, closed);
       const before = known.get(cluster);
       if (!before || before.seen !== seen) return;
@@ -65,7 +65,7 @@ export function createWatch(
       news.abort(new Error('the cloud lists the machines otherwise'));
       return hints.give(cluster);
     }
-    restsUntil.set(key, clock.monotonic() + REST_MS);
+    restsUntil.set(key, clock.monotonic() + COOLDOWN_MS);
   }
 
   return {

@@ -1,7 +1,7 @@
-import type { InventoryWords } from '../../model/hosts/inventory.ts';
+import type { InventoryMessages } from '../../model/hosts/inventory.ts';
 
 /** Message fragments for cloud machines. */
-export const IN_CLOUD: InventoryWords = {
+export const IN_CLOUD: InventoryMessages = {
   field: 'spec.cloud',
   entryOf: (machine) => `the machine ${machine}`,
   lacks: (machine) => `the cloud does not say how ${machine} is reached`,

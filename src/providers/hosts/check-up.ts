@@ -2,7 +2,7 @@ import type { Clock } from '../../base/clock.ts';
 import { createGate } from '../../base/gate.ts';
 import { ok, type Result } from '../../base/result.ts';
 import { createEngine } from '../../docker/engine.ts';
-import { answer } from '../../docker/problems.ts';
+import { tryEngineCall } from '../../docker/problems.ts';
 import { withDisplacements } from '../../model/data/volume-locations.ts';
 import type { CheckedServer, CheckUp } from '../../model/hosts/check-up.ts';
 import { HOST_CHECKS, skipAll } from '../../model/hosts/skipped-check.ts';
@@ -10,21 +10,21 @@ import type { SurveyOptions } from '../../model/hosts/survey.ts';
 import type { NodeId } from '../../model/ids.ts';
 import { type NetworkFindings, noFindings } from '../../model/network.ts';
 import { detailOf, type Problem } from '../../model/problem.ts';
-import { askNetwork } from '../remote/care/ask-network.ts';
-import { parseSigns, skippedIn } from '../remote/care/parse-signs.ts';
+import { parseSigns, parseSkippedChecks } from '../remote/care/parse-signs.ts';
+import { probeNetwork } from '../remote/care/probe-network.ts';
 import { SIGNS_SCRIPT } from '../remote/care/signs-script.ts';
-import { withHere } from '../remote/ssh/here.ts';
+import { withLocalHost } from '../remote/ssh/local-host.ts';
 import { NeedsRoot } from '../remote/ssh/run-script.ts';
 import type { SshTarget } from '../remote/ssh/ssh-args.ts';
 import type { Tunnels } from '../remote/ssh/tunnels.ts';
 import { examineNetworks } from '../swarm/network/examine-networks.ts';
 import { readNetworks } from '../swarm/networks-view.ts';
-import { recordedVolumes, thingsOnServer } from './check-volumes.ts';
+import { readServerLocalData, recordedVolumes } from './check-volumes.ts';
 import { surveySwarm } from './survey.ts';
 
 /** Each probe is a local ssh process. */
-const AT_ONCE = 8;
-const SIGNS_LIMIT_MS = 30_000;
+const MAX_CONCURRENT_PROBES = 8;
+const HOST_CHECK_TIMEOUT_MS = 30_000;
 
 /** Checks a swarm through one of its managers, and then each of its servers. Read-only. */
 export async function checkUp(
@@ -34,11 +34,11 @@ export async function checkUp(
   signal: AbortSignal,
 ): Promise<Result<CheckUp, Problem>> {
   const { at: here, socket } = options;
-  const tunnels = socket === undefined ? remote : withHere(remote, here, socket, clock);
+  const tunnels = socket === undefined ? remote : withLocalHost(remote, here, socket, clock);
   const survey = await surveySwarm(options, tunnels, clock, signal, true);
   if (!survey.ok) return survey;
   const { swarm, hosts, ssh, keptBy } = survey.value;
-  const gate = createGate(AT_ONCE);
+  const gate = createGate(MAX_CONCURRENT_PROBES);
   const ways = new Map<NodeId, SshTarget>(
     hosts.flatMap((host) =>
       host.trouble === null ? [[host.node, { ssh: host.ssh, hostKey: host.newKey, options: ssh }] as const] : [],
@@ -52,19 +52,19 @@ export async function checkUp(
   const read = () => readNetworks(engine, signal);
 
   async function signsAt(way: SshTarget) {
-    const asked = await answer(way.ssh, signal, async () => {
+    const asked = await tryEngineCall(way.ssh, signal, async () => {
       try {
-        return await tunnels.run(way, SIGNS_SCRIPT, SIGNS_LIMIT_MS, signal);
+        return await tunnels.run(way, SIGNS_SCRIPT, HOST_CHECK_TIMEOUT_MS, signal);
       } catch (error) {
         if (!(error instanceof NeedsRoot)) throw error;
-        return await tunnels.runAsUser(way, SIGNS_SCRIPT, SIGNS_LIMIT_MS, signal);
+        return await tunnels.runAsUser(way, SIGNS_SCRIPT, HOST_CHECK_TIMEOUT_MS, signal);
       }
     });
     if (!asked.ok) return { signs: [], skippedChecks: skipAll(HOST_CHECKS, 'no-result', detailOf(asked.problem)) };
-    return { signs: parseSigns(asked.value, clock.now()), skippedChecks: skippedIn(asked.value) };
+    return { signs: parseSigns(asked.value, clock.now()), skippedChecks: parseSkippedChecks(asked.value) };
   }
 
-  const examined = await answer(options.at, signal, async () => {
+  const examined = await tryEngineCall(options.at, signal, async () => {
     try {
       const { SystemTime = '' } = await engine.call<{ readonly SystemTime?: string }>(
         { method: 'GET', path: '/info' },
@@ -81,8 +81,8 @@ export async function checkUp(
           async ask(server, question) {
             const way = ways.get(server);
             if (!way || failed.has(server)) return failed.get(server) ?? null;
-            const said = await answer(way.ssh, signal, () =>
-              gate(() => askNetwork(tunnels, way, question, clock, signal), signal),
+            const said = await tryEngineCall(way.ssh, signal, () =>
+              gate(() => probeNetwork(tunnels, way, question, clock, signal), signal),
             );
             if (said.ok) return said.value;
             const nothing = noFindings('no-result', detailOf(said.problem));
@@ -95,7 +95,8 @@ export async function checkUp(
       );
       const things = await Promise.all(
         [...ways].map(
-          async ([node, way]) => [node, await gate(() => thingsOnServer(way, tunnels, clock, signal), signal)] as const,
+          async ([node, way]) =>
+            [node, await gate(() => readServerLocalData(way, tunnels, clock, signal), signal)] as const,
         ),
       );
       const volumes = await recordedVolumes(engine, signal);

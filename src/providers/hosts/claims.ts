@@ -1,9 +1,9 @@
 import type { Clock } from '../../base/clock.ts';
 import type { Engine } from '../../docker/engine.ts';
-import { type LabelledVolume, removeVolume, saysSomething } from '../../docker/label-volume.ts';
-import { answer, isStatus } from '../../docker/problems.ts';
-import type { Claim } from '../../model/hosts/seen-host.ts';
-import { needsClaim } from '../../model/hosts/whose-host.ts';
+import { hasAnyLabel, type LabelledVolume, removeVolume } from '../../docker/label-volume.ts';
+import { isStatus, tryEngineCall } from '../../docker/problems.ts';
+import { needsClaim } from '../../model/hosts/host-ownership.ts';
+import type { Claim } from '../../model/hosts/observed-host.ts';
 import type { ClusterName } from '../../model/ids.ts';
 import type { MachineRequest } from '../../model/step.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
@@ -15,7 +15,7 @@ import type { Inventory } from '../remote/inventory.ts';
  * on the host's engine. Volume names are unique, so only one of two competing clusters gets the host. Swarm members
  * need no claim, because the record in the swarm identifies their owner.
  */
-const NAME = 'skep-host';
+const CLAIM_VOLUME = 'skep-host';
 
 const claimOf = ({ Labels }: LabelledVolume): Claim => ({
   owner: Labels?.[LABEL.owner] ?? '',
@@ -29,8 +29,8 @@ const claimOf = ({ Labels }: LabelledVolume): Claim => ({
 /** Returns null if the host is unclaimed. */
 export async function readClaim(engine: Engine, signal: AbortSignal): Promise<Claim | null> {
   try {
-    const volume = await engine.call<LabelledVolume>({ method: 'GET', path: `/volumes/${NAME}` }, signal);
-    return saysSomething(volume) ? claimOf(volume) : null;
+    const volume = await engine.call<LabelledVolume>({ method: 'GET', path: `/volumes/${CLAIM_VOLUME}` }, signal);
+    return hasAnyLabel(volume) ? claimOf(volume) : null;
   } catch (error) {
     if (isStatus(error, 404)) return null;
     throw error;
@@ -55,22 +55,23 @@ export async function claim(
     [LABEL.data]: 'discard',
   };
   const make = (): Promise<LabelledVolume> =>
-    engine.call({ method: 'POST', path: '/volumes/create', body: { Name: NAME, Labels } }, signal);
+    engine.call({ method: 'POST', path: '/volumes/create', body: { Name: CLAIM_VOLUME, Labels } }, signal);
   const made = await make();
-  if (saysSomething(made)) return claimOf(made);
+  if (hasAnyLabel(made)) return claimOf(made);
   // If the engine was killed during a claim, the volume exists without labels.
   await unclaim(engine, signal);
   return claimOf(await make());
 }
 
-export const unclaim = (engine: Engine, signal: AbortSignal): Promise<void> => removeVolume(engine, NAME, signal);
+export const unclaim = (engine: Engine, signal: AbortSignal): Promise<void> =>
+  removeVolume(engine, CLAIM_VOLUME, signal);
 
 /** Implements the claim methods of `Inventory` for the shared SSH provider code. */
 export const createClaims = (connections: Connections, owner: string, clock: Clock): Omit<Inventory, 'declare'> => ({
   async claims(cluster, { hosts, ...swarm }, signal) {
     const unclear = hosts.filter((host) => needsClaim(host, swarm));
     const read = unclear.map(async ({ id }) => {
-      const found = await answer(id, signal, () => readClaim(connections.to(cluster, id), signal));
+      const found = await tryEngineCall(id, signal, () => readClaim(connections.to(cluster, id), signal));
       return [id, found.ok ? found.value : null] as const;
     });
     return new Map(await Promise.all(read));

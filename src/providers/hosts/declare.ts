@@ -1,7 +1,7 @@
 import { resolve } from 'node:path';
 import type { HostsBlock } from '../../model/cluster-spec/hosts-schema.ts';
 import type { SshSettings } from '../../model/cluster-spec/ssh-schema.ts';
-import type { SshMachines } from '../../model/hosts/host-places.ts';
+import type { SshMachines } from '../../model/hosts/ssh-machines.ts';
 import type { ClusterName } from '../../model/ids.ts';
 import type { ClusterDocument } from '../provider.ts';
 import { sshFile } from '../remote/ssh/ssh-file.ts';

@@ -1,23 +1,23 @@
-import { answer } from '../../docker/problems.ts';
+import { tryEngineCall } from '../../docker/problems.ts';
 import type { ClusterSpec } from '../../model/cluster-spec/schema.ts';
-import { bringIn, END_LIVE_RESTORE, HERE } from '../../model/commands.ts';
-import type { SshMachine, SshMachines } from '../../model/hosts/host-places.ts';
-import { otherEngine } from '../../model/hosts/stale-engine.ts';
-import type { MachineExam } from '../../model/hosts/survey.ts';
+import { DISABLE_LIVE_RESTORE, manualJoinHint, ON_CONTROLLER_HOST } from '../../model/commands.ts';
+import type { SshMachine, SshMachines } from '../../model/hosts/ssh-machines.ts';
+import { engineVersionMismatch } from '../../model/hosts/stale-engine.ts';
+import type { MachinePreflight } from '../../model/hosts/survey.ts';
 import type { ClusterName, MachineId } from '../../model/ids.ts';
 import { detailOf } from '../../model/problem.ts';
 import type { ClusterDocument } from '../provider.ts';
 import type { Connections } from '../remote/connections.ts';
 import type { UpgradeBlockers } from '../remote/engine/upgrade-blockers.ts';
-import { asTyped, wayTo } from '../remote/ssh/ssh-args.ts';
+import { sshCommandLine, sshTargetOf } from '../remote/ssh/ssh-args.ts';
 import type { Tunnels } from '../remote/ssh/tunnels.ts';
 import type { Info } from '../swarm/engine-view.ts';
 import type { Declare } from './declare.ts';
 
-const LIMIT_MS = 5_000;
+const INFO_TIMEOUT_MS = 5_000;
 
 /** Additional fields that this file reads from `GET /info`. */
-interface More extends Info {
+interface ExtendedInfo extends Info {
   readonly LiveRestoreEnabled?: boolean;
 }
 
@@ -35,14 +35,14 @@ export function createExamine({ declare, places, connections, tunnels, blockers 
     { metadata, spec }: ClusterSpec,
     place: SshMachine,
     signal: AbortSignal,
-  ): Promise<Omit<MachineExam, 'machine'>> {
+  ): Promise<Omit<MachinePreflight, 'machine'>> {
     const { name } = place.line;
     const engine = connections.to(metadata.name as ClusterName, name as MachineId);
     await connections.tried(metadata.name as ClusterName, name as MachineId, signal);
     const want = spec.engine.version;
-    const lack = await tunnels.lack(wayTo(place), signal);
+    const lack = await tunnels.lack(sshTargetOf(place), signal);
     if (lack?.engine === 'bare' && want !== null) {
-      const { said, awaits } = await blockers.of(wayTo(place), want, 0, signal);
+      const { said, awaits } = await blockers.of(sshTargetOf(place), want, 0, signal);
       if (awaits) {
         const saw = `no Docker yet, and the check whether ${want} can be installed has not finished`;
         return { level: 'warning', saw, cure: 'run this again in some minutes' };
@@ -55,22 +55,24 @@ export function createExamine({ declare, places, connections, tunnels, blockers 
             cure: 'do that, or remove its line',
           };
     }
-    const info = await answer(name, signal, () =>
-      engine.call<More>({ method: 'GET', path: '/info', limitMs: LIMIT_MS }, signal),
+    const info = await tryEngineCall(name, signal, () =>
+      engine.call<ExtendedInfo>({ method: 'GET', path: '/info', limitMs: INFO_TIMEOUT_MS }, signal),
     );
     if (!info.ok) {
       const why = detailOf(info.problem);
       return {
         level: 'trouble',
         saw: why,
-        cure: /skep trust .*/.exec(why)?.[0] ?? `until this works: ${HERE.askEngine(asTyped(wayTo(place)))}`,
+        cure:
+          /skep trust .*/.exec(why)?.[0] ??
+          `until this works: ${ON_CONTROLLER_HOST.askEngine(sshCommandLine(sshTargetOf(place)))}`,
       };
     }
     const { Name, ServerVersion, Swarm, ContainersRunning = 0, LiveRestoreEnabled } = info.value;
     if (Name !== name)
       return { level: 'trouble', saw: `its host name is ${Name}`, cure: `write name: ${Name} in its line` };
-    const isCurrent = otherEngine({ version: ServerVersion }, want) === null;
-    const asked = want === null || isCurrent ? null : await blockers.of(wayTo(place), want, 0, signal);
+    const isCurrent = engineVersionMismatch({ version: ServerVersion }, want) === null;
+    const asked = want === null || isCurrent ? null : await blockers.of(sshTargetOf(place), want, 0, signal);
     if (asked?.awaits) return { level: 'warning', saw: `it ${asked.awaits}`, cure: 'run this again in some minutes' };
     if (asked && asked.said !== null)
       return {
@@ -82,19 +84,19 @@ export function createExamine({ declare, places, connections, tunnels, blockers 
       return {
         level: 'warning',
         saw: 'live-restore is on: in a swarm its engine does not start again',
-        cure: END_LIVE_RESTORE,
+        cure: DISABLE_LIVE_RESTORE,
       };
     if (Swarm.NodeID === '' && ContainersRunning > 0)
       return {
         level: 'warning',
         saw: `it is in no swarm, and ${ContainersRunning} containers run on it: skep does not take it`,
-        cure: `stop them, or ${bringIn(name, metadata.name)}`,
+        cure: `stop them, or ${manualJoinHint(name, metadata.name)}`,
       };
     const where = Swarm.NodeID === '' ? 'in no swarm' : Swarm.ControlAvailable ? 'a manager' : 'in a swarm';
     return { level: 'ok', saw: `Docker ${ServerVersion}, ${where}`, cure: null };
   }
 
-  return (document: ClusterDocument, signal: AbortSignal): Promise<readonly MachineExam[]> => {
+  return (document: ClusterDocument, signal: AbortSignal): Promise<readonly MachinePreflight[]> => {
     const cluster = document.spec.metadata.name as ClusterName;
     declare(document);
     const declared = places.of(cluster).filter(({ isDeclared }) => isDeclared);

@@ -1,6 +1,6 @@
 import type { Clock } from '../../base/clock.ts';
 import { createEngine } from '../../docker/engine.ts';
-import { answer } from '../../docker/problems.ts';
+import { tryEngineCall } from '../../docker/problems.ts';
 import type { SshSettings } from '../../model/cluster-spec/ssh-schema.ts';
 import type { FreeEngine, FreeServer, TcpPort } from '../../model/hosts/free-server.ts';
 import { detailOf } from '../../model/problem.ts';
@@ -11,10 +11,10 @@ import { TCP_PROBE } from '../swarm/network/tcp-probe.ts';
 
 /** The TCP ports between swarm nodes. Nothing listens on them yet, so a refused connection counts as reachable. */
 const PORTS = [2377, 7946];
-const LIMIT_MS = 20_000;
+const PROBE_TIMEOUT_MS = 20_000;
 
 /** Additional fields that this file reads from `GET /info`. */
-interface More extends Info {
+interface ExtendedInfo extends Info {
   readonly LiveRestoreEnabled?: boolean;
   readonly SystemTime?: string;
 }
@@ -30,7 +30,7 @@ export async function lookAtServers(
   async function infoOf(way: SshTarget): Promise<FreeEngine> {
     const engine = createEngine({ clock, keep: 1, connect: (inner) => tunnels.connect(way, inner) });
     try {
-      const info = await engine.call<More>({ method: 'GET', path: '/info', limitMs: LIMIT_MS }, signal);
+      const info = await engine.call<ExtendedInfo>({ method: 'GET', path: '/info', limitMs: PROBE_TIMEOUT_MS }, signal);
       return {
         hostname: info.Name ?? way.ssh,
         version: info.ServerVersion,
@@ -48,7 +48,7 @@ export async function lookAtServers(
   const met = await Promise.all(
     servers.map(async (ssh) => {
       const way = await tunnels.meet({ ssh, hostKey: null, options }, signal);
-      return { way, seen: await answer(ssh, signal, () => infoOf(way)) };
+      return { way, seen: await tryEngineCall(ssh, signal, () => infoOf(way)) };
     }),
   );
   const addresses = met.flatMap(({ seen }) => (seen.ok ? seen.value.address : []));
@@ -58,7 +58,7 @@ export async function lookAtServers(
       if (!seen.ok) return { ssh, trouble: detailOf(seen.problem), engine: null };
       const others = addresses.filter((address) => address !== seen.value.address);
       const script = portsScript(others.flatMap((address) => PORTS.map((port) => ({ address, port }))));
-      const said = await answer(ssh, signal, () => tunnels.runAsUser(way, script, LIMIT_MS, signal));
+      const said = await tryEngineCall(ssh, signal, () => tunnels.runAsUser(way, script, PROBE_TIMEOUT_MS, signal));
       return { ssh, trouble: null, engine: { ...seen.value, unanswered: said.ok ? parsePorts(said.value) : null } };
     }),
   );

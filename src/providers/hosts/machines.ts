@@ -1,8 +1,8 @@
 import type { Clock } from '../../base/clock.ts';
 import type { Failpoint } from '../../base/failpoint.ts';
 import { ok } from '../../base/result.ts';
-import { answer, isNotInSwarm } from '../../docker/problems.ts';
-import type { SshMachine, SshMachines } from '../../model/hosts/host-places.ts';
+import { isNotInSwarm, tryEngineCall } from '../../docker/problems.ts';
+import type { SshMachine, SshMachines } from '../../model/hosts/ssh-machines.ts';
 import type { ClusterName, MachineId } from '../../model/ids.ts';
 import { type Answer, refused } from '../../model/problem.ts';
 import type { MachineRequest } from '../../model/step.ts';
@@ -17,8 +17,8 @@ import { send } from '../swarm/send.ts';
 import { claim, readClaim, unclaim } from './claims.ts';
 
 /** A manager contacts the other managers before it leaves. */
-const LEAVE_LIMIT_MS = 15_000;
-const LIMIT_MS = 5_000;
+const LEAVE_TIMEOUT_MS = 15_000;
+const INFO_TIMEOUT_MS = 5_000;
 
 export interface MachinesOptions {
   readonly owner: string;
@@ -47,8 +47,8 @@ export function createMachines(options: MachinesOptions): Machines {
 
   async function claimFor(cluster: ClusterName, request: MachineRequest, signal: AbortSignal): Answer {
     const engine = connections.to(cluster, request.id);
-    const taken = await answer(request.id, signal, async (): Promise<string | null> => {
-      const view = await readEngineView(engine, [], LIMIT_MS, signal);
+    const taken = await tryEngineCall(request.id, signal, async (): Promise<string | null> => {
+      const view = await readEngineView(engine, [], INFO_TIMEOUT_MS, signal);
       // An engine with locked keys or an old certificate cannot say which member it is, and is one all the same.
       if (view.swarm !== 'inactive') return `${request.id} is in a swarm already, and skep leaves it alone`;
       const running = await engine.call<readonly { Names: readonly string[] }[]>(
@@ -76,14 +76,19 @@ export function createMachines(options: MachinesOptions): Machines {
     async removeMachine({ cluster }, machine, signal) {
       const engine = connections.to(cluster, machine);
       const leave = async (): Promise<void> => {
-        const call = { method: 'POST', path: '/swarm/leave', query: { force: true }, limitMs: LEAVE_LIMIT_MS } as const;
+        const call = {
+          method: 'POST',
+          path: '/swarm/leave',
+          query: { force: true },
+          limitMs: LEAVE_TIMEOUT_MS,
+        } as const;
         await send<void>(failpoint, 'remove-machine', engine, call, signal).catch((error: unknown) => {
           if (!isNotInSwarm(error)) throw error;
         });
         await unclaim(engine, signal);
       };
       const may = await mayLeave(engine, machine, places.find(cluster, machine), signal);
-      const left = may.ok ? await answer(machine, signal, leave) : may;
+      const left = may.ok ? await tryEngineCall(machine, signal, leave) : may;
       return !left.ok && left.problem.kind === 'unreachable' ? exclude(cluster, machine, signal) : left;
     },
     /**
@@ -93,7 +98,7 @@ export function createMachines(options: MachinesOptions): Machines {
       const free = async ({ line }: SshMachine): Promise<void> => {
         const machine = line.name as MachineId;
         const engine = connections.to(cluster, machine);
-        await answer(machine, signal, async () => {
+        await tryEngineCall(machine, signal, async () => {
           const stands = await readClaim(engine, signal);
           if (stands?.owner === owner && stands.cluster === cluster) await unclaim(engine, signal);
         });

@@ -2,9 +2,9 @@ import type { Clock } from '../../base/clock.ts';
 import type { Failpoint } from '../../base/failpoint.ts';
 import type { Random } from '../../base/random.ts';
 import { ok } from '../../base/result.ts';
-import { answer } from '../../docker/problems.ts';
-import { createPlaces } from '../../model/hosts/host-places.ts';
-import { IN_DOCUMENT } from '../../model/hosts/inventory.ts';
+import { tryEngineCall } from '../../docker/problems.ts';
+import { SPEC_INVENTORY_MESSAGES } from '../../model/hosts/inventory.ts';
+import { createSshMachines } from '../../model/hosts/ssh-machines.ts';
 import { MANAGERS } from '../../model/ids.ts';
 import { detailOf, refused } from '../../model/problem.ts';
 import type { Provider } from '../provider.ts';
@@ -13,7 +13,7 @@ import { createUpgradeInPlace } from '../remote/engine/upgrade-in-place.ts';
 import type { TextStore } from '../remote/host-store.ts';
 import { createRemote } from '../remote/remote.ts';
 import type { Spawn } from '../remote/ssh/engine-by-ssh.ts';
-import { wayTo } from '../remote/ssh/ssh-args.ts';
+import { sshTargetOf } from '../remote/ssh/ssh-args.ts';
 import { createTunnels } from '../remote/ssh/tunnels.ts';
 import { checkUp } from './check-up.ts';
 import { createClaims } from './claims.ts';
@@ -39,7 +39,7 @@ export interface HostsProviderOptions {
 /** The provider for existing servers, which skep reaches with the system's ssh client. */
 export function createHostsProvider({ specs, spawn, ...options }: HostsProviderOptions): Provider {
   const { owner, clock, failpoint } = options;
-  const places = createPlaces(IN_DOCUMENT);
+  const places = createSshMachines(SPEC_INVENTORY_MESSAGES);
   const declare = createDeclare(places, specs);
   const tunnels = createTunnels(clock, spawn);
   const connections = createConnections(places, tunnels, clock);
@@ -78,8 +78,8 @@ export function createHostsProvider({ specs, spawn, ...options }: HostsProviderO
         machines.map(async (machine) => {
           const line = document.spec.spec.hosts?.machines.find(({ name }) => name === machine);
           if (!line) return { machine, key: null, trouble: 'it has no line in spec.hosts.machines' };
-          const way = wayTo({ line, ssh: sshOf(document, specs), isDeclared: true });
-          const key = await answer(machine, signal, () => tunnels.shownKey(way, signal));
+          const way = sshTargetOf({ line, ssh: sshOf(document, specs), isDeclared: true });
+          const key = await tryEngineCall(machine, signal, () => tunnels.shownKey(way, signal));
           if (key.ok) return { machine, key: key.value, trouble: null };
           return { machine, key: null, trouble: detailOf(key.problem) };
         }),

@@ -1,27 +1,27 @@
 import type { Clock } from '../../base/clock.ts';
 import { fail, ok, type Result } from '../../base/result.ts';
 import { createEngine, type Engine } from '../../docker/engine.ts';
-import { answer } from '../../docker/problems.ts';
+import { tryEngineCall } from '../../docker/problems.ts';
 import { destinationText, parseDestination } from '../../model/cluster-spec/ssh-destination.ts';
 import type { SshSettings } from '../../model/cluster-spec/ssh-schema.ts';
 import { ON_SERVER } from '../../model/commands.ts';
-import type { Silence } from '../../model/hosts/silence.ts';
 import type { Survey, SurveyedHost, SurveyOptions } from '../../model/hosts/survey.ts';
+import type { UnreachableCause } from '../../model/hosts/unreachable-cause.ts';
 import type { MachineId, NodeId } from '../../model/ids.ts';
 import { detailOf, type Problem, refused } from '../../model/problem.ts';
 import type { Member } from '../../model/swarm/swarm-view.ts';
-import { keeperIn } from '../remote/record-config.ts';
-import { asTyped, type SshTarget } from '../remote/ssh/ssh-args.ts';
+import { readRecordOwner } from '../remote/record-config.ts';
+import { type SshTarget, sshCommandLine } from '../remote/ssh/ssh-args.ts';
 import type { Tunnels } from '../remote/ssh/tunnels.ts';
 import type { Info } from '../swarm/engine-view.ts';
-import { lookThrough } from '../swarm/swarm.ts';
-import { findWays } from './ways-in.ts';
+import { observeViaManager } from '../swarm/swarm.ts';
+import { findSshRoutes } from './ssh-routes.ts';
 
 /**
  * Generous because this is a one-off interactive request, and the manager may be busy or its sshd may do a reverse DNS
  * lookup.
  */
-const LIMIT_MS = 20_000;
+const SURVEY_TIMEOUT_MS = 20_000;
 
 /**
  * Observes a swarm through a manager, and checks whether the other members are reachable with the same SSH settings.
@@ -44,7 +44,12 @@ export async function surveySwarm(
   /** Runs `ask` against the engine at an address, then closes the connection. */
   async function through<T>(to: string, by: SshSettings, ask: (engine: Engine) => Promise<T>): Promise<T> {
     const way = await wayTo(to, by);
-    const engine = createEngine({ clock, keep: 4, limitMs: LIMIT_MS, connect: (inner) => tunnels.connect(way, inner) });
+    const engine = createEngine({
+      clock,
+      keep: 4,
+      limitMs: SURVEY_TIMEOUT_MS,
+      connect: (inner) => tunnels.connect(way, inner),
+    });
     try {
       return await ask(engine);
     } finally {
@@ -54,19 +59,19 @@ export async function surveySwarm(
   const infoOf = (engine: Engine): Promise<Info> => engine.call<Info>({ method: 'GET', path: '/info' }, signal);
 
   let behind: string | null = null;
-  const begun = await answer(at, signal, () =>
+  const begun = await tryEngineCall(at, signal, () =>
     through(at, ssh, async (engine) => {
       const { Swarm } = await infoOf(engine);
       behind = isQuick && !Swarm.ControlAvailable ? (managersOf(Swarm)[0] ?? null) : null;
-      if (!Swarm.ControlAvailable) return fail<Problem>(notThere(at, Swarm));
-      const swarm = await lookThrough(clock, engine, at as MachineId, signal, LIMIT_MS);
+      if (!Swarm.ControlAvailable) return fail<Problem>(notManagerProblem(at, Swarm));
+      const swarm = await observeViaManager(clock, engine, at as MachineId, signal, SURVEY_TIMEOUT_MS);
       return swarm.ok
-        ? ok({ swarm: swarm.value, self: Swarm.NodeID as NodeId, keptBy: await keeperIn(engine, signal) })
+        ? ok({ swarm: swarm.value, self: Swarm.NodeID as NodeId, keptBy: await readRecordOwner(engine, signal) })
         : swarm;
     }),
   );
   if (!begun.ok)
-    return refused(`skep cannot look at ${at}: ${detailOf(begun.problem)}${whatToTry(begun.problem, options)}`);
+    return refused(`skep cannot look at ${at}: ${detailOf(begun.problem)}${connectionHint(begun.problem, options)}`);
   if (behind !== null) {
     const manager = destinationText({ ...parseDestination(at), host: behind });
     const there = await surveySwarm({ at: manager, ssh }, tunnels, clock, signal, isQuick);
@@ -77,7 +82,7 @@ export async function surveySwarm(
 
   /** Returns null if the address reaches the expected member. */
   async function troubleAt(member: Member, to: string, by: SshSettings): Promise<string | null> {
-    const seen = await answer(to, signal, () => through(to, by, infoOf));
+    const seen = await tryEngineCall(to, signal, () => through(to, by, infoOf));
     if (!seen.ok) return detailOf(seen.problem);
     const { Name, Swarm } = seen.value;
     return Swarm.NodeID === member.id ? null : `${to} leads to ${Name ?? 'another host'}, which is another member`;
@@ -89,21 +94,21 @@ export async function surveySwarm(
   }
 
   const members = swarm.members.filter(({ id, state }) => !isQuick || id === self || state === 'ready');
-  return ok({ swarm, self, keptBy, ...(await findWays({ ...options, members, self }, lookAt)) });
+  return ok({ swarm, self, keptBy, ...(await findSshRoutes({ ...options, members, self }, lookAt)) });
 }
 
 /** Failures that occur before SSH authentication: the address may be mistyped or blocked. */
-const NOBODY_THERE: readonly Silence['kind'][] = ['ssh-not-started', 'connection-refused', 'no-answer'];
+const CONNECT_FAILURES: readonly UnreachableCause['kind'][] = ['ssh-not-started', 'connection-refused', 'no-answer'];
 
-const whatToTry = (problem: Problem, { at, ssh }: SurveyOptions): string =>
-  problem.kind === 'unreachable' && problem.silence && NOBODY_THERE.includes(problem.silence.kind)
-    ? `. Is that the address of a server? This has to work from here: ${asTyped({ ssh: at, hostKey: null, options: ssh })}`
+const connectionHint = (problem: Problem, { at, ssh }: SurveyOptions): string =>
+  problem.kind === 'unreachable' && problem.silence && CONNECT_FAILURES.includes(problem.silence.kind)
+    ? `. Is that the address of a server? This has to work from here: ${sshCommandLine({ ssh: at, hostKey: null, options: ssh })}`
     : '';
 
 const managersOf = ({ RemoteManagers }: Info['Swarm']): readonly string[] =>
   (RemoteManagers ?? []).flatMap(({ Addr }) => Addr?.replace(/:\d+$/, '') ?? []);
 
-function notThere(at: string, swarm: Info['Swarm']): Problem {
+function notManagerProblem(at: string, swarm: Info['Swarm']): Problem {
   const managers = managersOf(swarm);
   const detail =
     swarm.NodeID === ''

@@ -1,16 +1,16 @@
 import type { Clock } from '../../base/clock.ts';
 import type { Failpoint } from '../../base/failpoint.ts';
 import type { Result } from '../../base/result.ts';
-import { unless } from '../../docker/containers.ts';
+import { ignoreStatus } from '../../docker/containers.ts';
 import type { Engine } from '../../docker/engine.ts';
-import { answer, hasActiveEndpoints } from '../../docker/problems.ts';
+import { hasActiveEndpoints, tryEngineCall } from '../../docker/problems.ts';
 import type { Problem } from '../../model/problem.ts';
 import type { ClusterRef } from '../provider.ts';
 import { isOurs, labelsOf } from './names.ts';
-import { listContainers, listNetworks, listVolumes } from './world.ts';
+import { listContainers, listNetworks, listVolumes } from './resources.ts';
 
 /** A network may briefly retain the endpoints of force-removed containers, although it lists none. */
-const NETWORK_TRIES = 20;
+const NETWORK_REMOVE_ATTEMPTS = 20;
 const NETWORK_RETRY_MS = 100;
 
 /**
@@ -19,21 +19,21 @@ const NETWORK_RETRY_MS = 100;
  */
 export function createDestroy(host: Engine, owner: string, clock: Clock, failpoint: Failpoint) {
   const remove = (path: string, query: Record<string, unknown>, signal: AbortSignal): Promise<void> =>
-    host.call<void>({ method: 'DELETE', path, query, limitMs: 30_000 }, signal).catch(unless(404));
+    host.call<void>({ method: 'DELETE', path, query, limitMs: 30_000 }, signal).catch(ignoreStatus(404));
 
   async function removeNetwork(id: string, signal: AbortSignal): Promise<void> {
     for (let tries = 1; ; tries += 1) {
       try {
         return await remove(`/networks/${id}`, {}, signal);
       } catch (error) {
-        if (!hasActiveEndpoints(error) || tries === NETWORK_TRIES) throw error;
+        if (!hasActiveEndpoints(error) || tries === NETWORK_REMOVE_ATTEMPTS) throw error;
         await clock.sleep(NETWORK_RETRY_MS, signal);
       }
     }
   }
 
   return ({ cluster }: ClusterRef, signal: AbortSignal): Promise<Result<void, Problem>> =>
-    answer(`what is left of ${cluster}`, signal, async () => {
+    tryEngineCall(`what is left of ${cluster}`, signal, async () => {
       const labels = labelsOf(owner, cluster, 'disk');
       const [forwarders, ports, networks, volumes] = await Promise.all([
         listContainers(host, labelsOf(owner, cluster, 'forwarder'), signal),

@@ -10,17 +10,20 @@ import type { MachineId } from '../../model/ids.ts';
 /**
  * Maximum streams being opened at once. Forty once hung for 100 s on two cores, for an unknown reason; eight never did.
  */
-const AT_ONCE = 8;
+const MAX_CONCURRENT_DIALS = 8;
 /** Opening one stream takes 77–114 ms, or 3–4 s when forty are opened at once on two cores. */
-const LIMIT_MS = 5_000;
+const DIAL_TIMEOUT_MS = 5_000;
 
 /** Opens a stream to the engine inside a machine, through the host's engine. No port is opened. */
 export type Dial = (machine: MachineId, signal: AbortSignal) => Promise<Duplex>;
 
 export function createDial(host: Engine, clock: Clock): Dial {
-  const gate = createGate(AT_ONCE);
+  const gate = createGate(MAX_CONCURRENT_DIALS);
   return (machine, signal) =>
-    gate(() => withLimit(clock, LIMIT_MS, signal, (inner) => open(host, machine, inner).catch(asUnreachable)), signal);
+    gate(
+      () => withLimit(clock, DIAL_TIMEOUT_MS, signal, (inner) => open(host, machine, inner).catch(asUnreachable)),
+      signal,
+    );
 }
 
 async function open(host: Engine, machine: MachineId, signal: AbortSignal): Promise<Duplex> {

@@ -11,7 +11,7 @@ import { parseFindings } from '../swarm/network/parse-findings.ts';
 import type { Connections } from './connections.ts';
 
 /** The same timeout as for a server reached over SSH. */
-const LIMIT_MS = 30_000;
+const PROBE_TIMEOUT_MS = 30_000;
 
 /** Runs the network probes in a shell in each node's container. */
 export const createExamineNetworks =
@@ -21,7 +21,7 @@ export const createExamineNetworks =
       machines,
       (id) => connections.to(cluster, id),
       (id, question) =>
-        withLimit(clock, LIMIT_MS, signal, async (inner) => {
+        withLimit(clock, PROBE_TIMEOUT_MS, signal, async (inner) => {
           const shell = createExecStream(await execIn(host, id, ['sh', '-c', networkScript(question)], inner));
           return parseFindings(await text(shell), question);
         }),

@@ -2,21 +2,21 @@ import { mapLimit } from '../../base/concurrency.ts';
 import { ok, type Result } from '../../base/result.ts';
 import { highestAddress } from '../../docker/addresses.ts';
 import type { Engine } from '../../docker/engine.ts';
-import { answer, isPortTaken, isStatus, oneLine, PORT_TAKEN } from '../../docker/problems.ts';
-import { HERE } from '../../model/commands.ts';
+import { isPortTaken, isStatus, oneLine, PORT_TAKEN, tryEngineCall } from '../../docker/problems.ts';
+import { ON_CONTROLLER_HOST } from '../../model/commands.ts';
 import type { PortsView } from '../../model/observed.ts';
 import type { Problem } from '../../model/problem.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
 import type { ClusterRef } from '../provider.ts';
-import { bringUp, nameTaken, refused, targetsOf } from './forwarder-container.ts';
+import { nameTaken, reconcileForwarder, refused, targetsOf } from './forwarder-container.ts';
 import { forwarderLabel } from './forwarder-rules.ts';
 import { forwarderName, labelsOf } from './names.ts';
-import { type ContainerRow, listContainers, nameOf } from './world.ts';
+import { type ContainerRow, listContainers, nameOf } from './resources.ts';
 
 /** Maximum forwarders created at once, while their target tasks are also starting. */
-const AT_ONCE = 4;
+const MAX_CONCURRENT_CREATES = 4;
 /** A forwarder logs its targets within a second. If it has not after this time, it counts as broken. */
-const SILENT_MS = 10_000;
+const FORWARDER_START_TIMEOUT_MS = 10_000;
 
 const HOST = '127.0.0.1';
 /** As in `local.publish`. */
@@ -55,8 +55,9 @@ export function createFollowedPorts(host: Engine, owner: string, now: () => numb
       return PORT_TAKEN.test(State.Error) ? 'something else on this host uses that port' : oneLine(State.Error);
     }
     const targets = await targetsOf(host, row, signal);
-    const isBroken = targets === null && row.State === 'running' && now() - row.Created * 1_000 > SILENT_MS;
-    return isBroken ? `its forwarder does not work: ${HERE.showLog(nameOf(row))} says why` : targets;
+    const isBroken =
+      targets === null && row.State === 'running' && now() - row.Created * 1_000 > FORWARDER_START_TIMEOUT_MS;
+    return isBroken ? `its forwarder does not work: ${ON_CONTROLLER_HOST.showLog(nameOf(row))} says why` : targets;
   }
 
   async function view(rows: readonly ContainerRow[], signal: AbortSignal): Promise<PortsView> {
@@ -88,7 +89,7 @@ export function createFollowedPorts(host: Engine, owner: string, now: () => numb
     for (const { Id } of rows.filter((row) => !isKept(row))) {
       await host.call({ method: 'DELETE', path: `/containers/${Id}`, query: { force: true, v: true } }, signal);
     }
-    const results = await mapLimit(request.ports, AT_ONCE, async (each) => {
+    const results = await mapLimit(request.ports, MAX_CONCURRENT_CREATES, async (each) => {
       const port = each.replace('/tcp', '');
       const found = rows.find((row) => portOf(row) === port && isKept(row));
       const address = found?.Labels?.[LABEL.address] ?? highestAddress(subnet, taken);
@@ -97,12 +98,14 @@ export function createFollowedPorts(host: Engine, owner: string, now: () => numb
       const name = `${forwarderName(cluster)}.${port}`;
       const run = async (): Promise<void> => {
         const forwarder = { name, labels, publish: publishOf(port), address };
-        await bringUp(host, ref, forwarder, { found, targets: request.forwardTo }, signal).catch((error: unknown) => {
-          // Docker stores the error on the container, where the next observation finds it.
-          if (!isPortTaken(error)) throw error;
-        });
+        await reconcileForwarder(host, ref, forwarder, { found, targets: request.forwardTo }, signal).catch(
+          (error: unknown) => {
+            // Docker stores the error on the container, where the next observation finds it.
+            if (!isPortTaken(error)) throw error;
+          },
+        );
       };
-      return answer(name, signal, run, (error) => {
+      return tryEngineCall(name, signal, run, (error) => {
         if (isStatus(error, 400, 500)) return refused('spec.local', error);
         return isStatus(error, 409) ? nameTaken(name) : null;
       });
@@ -113,7 +116,7 @@ export function createFollowedPorts(host: Engine, owner: string, now: () => numb
   return {
     view,
     async follow(ref, subnet, request, signal) {
-      const done = await answer('the ports of services', signal, () => follow(ref, subnet, request, signal));
+      const done = await tryEngineCall('the ports of services', signal, () => follow(ref, subnet, request, signal));
       return done.ok ? done.value : done;
     },
   };

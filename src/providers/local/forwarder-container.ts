@@ -1,13 +1,13 @@
 import { createContainer, putFiles, removeContainer, startContainer } from '../../docker/containers.ts';
 import type { Engine } from '../../docker/engine.ts';
 import { createFrameSplitter } from '../../docker/exec-stream.ts';
-import { answer, oneLine } from '../../docker/problems.ts';
+import { oneLine, tryEngineCall } from '../../docker/problems.ts';
 import type { Problem } from '../../model/problem.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
 import type { ClusterRef } from '../provider.ts';
 import { FORWARDER_SCRIPT, forwarderLabel, parseTargets, published } from './forwarder-rules.ts';
 import { type Labels, networkName } from './names.ts';
-import type { ContainerRow } from './world.ts';
+import type { ContainerRow } from './resources.ts';
 
 /** A container that forwards connections from host ports to nodes. */
 interface ForwarderOptions {
@@ -48,7 +48,7 @@ function options(
  * Creates, updates or removes the container, and routes new connections to `targets`. Rejects with the engine's error.
  * @param found the existing container, if any
  */
-export async function bringUp(
+export async function reconcileForwarder(
   host: Engine,
   ref: ClusterRef,
   request: ForwarderOptions,
@@ -73,13 +73,13 @@ export async function targetsOf(
 ): Promise<readonly string[] | null> {
   if (row.State !== 'running') return null;
   const query = { stdout: true, tail: 1 };
-  const said = await answer(row.Id, signal, () =>
+  const said = await tryEngineCall(row.Id, signal, () =>
     host.call<Buffer | string>({ method: 'GET', path: `/containers/${row.Id}/logs`, query }, signal),
   );
-  return said.ok && Buffer.isBuffer(said.value) ? parseTargets(unframed(said.value)) : null;
+  return said.ok && Buffer.isBuffer(said.value) ? parseTargets(demuxLog(said.value)) : null;
 }
 
-function unframed(bytes: Buffer): string {
+function demuxLog(bytes: Buffer): string {
   let text = '';
   createFrameSplitter((_, payload) => {
     text += payload.toString('utf8');

@@ -1,12 +1,12 @@
 import type { Result } from '../../base/result.ts';
 import { forwarderAddress } from '../../docker/addresses.ts';
 import type { Engine } from '../../docker/engine.ts';
-import { answer, isPortTaken, isStatus } from '../../docker/problems.ts';
+import { isPortTaken, isStatus, tryEngineCall } from '../../docker/problems.ts';
 import type { Problem } from '../../model/problem.ts';
 import type { ClusterRef } from '../provider.ts';
-import { bringUp, nameTaken, refused, targetsOf } from './forwarder-container.ts';
+import { nameTaken, reconcileForwarder, refused, targetsOf } from './forwarder-container.ts';
 import { forwarderName, isOurs, labelsOf } from './names.ts';
-import { type ContainerRow, listContainers } from './world.ts';
+import { type ContainerRow, listContainers } from './resources.ts';
 
 export interface Forwarder {
   /**
@@ -33,9 +33,9 @@ export function createForwarder(host: Engine, owner: string): Forwarder {
       const run = async (): Promise<void> => {
         const [found] = await listContainers(host, labels, signal);
         const request = { name, labels, publish, address: forwarderAddress(subnet) };
-        await bringUp(host, ref, request, { found, targets }, signal);
+        await reconcileForwarder(host, ref, request, { found, targets }, signal);
       };
-      return answer(name, signal, run, (error) => {
+      return tryEngineCall(name, signal, run, (error) => {
         if (isPortTaken(error)) return refused('spec.local.publish', error);
         if (isStatus(error, 400, 500)) return refused('spec.local', error);
         return isStatus(error, 409) ? nameTaken(name) : null;

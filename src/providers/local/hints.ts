@@ -46,7 +46,7 @@ export function createEngineHints(
       const lines = (rest + String(chunk)).split('\n');
       rest = lines.pop() ?? '';
       for (const line of lines) {
-        const paused = pausedBy(line);
+        const paused = pausedMachineIn(line);
         if (paused !== null) onPause(paused);
         const cluster = parseEvent(line);
         if (cluster !== null) onHint(cluster);
@@ -64,7 +64,7 @@ export function createEngineHints(
   };
 }
 
-function pausedBy(line: string): MachineId | null {
+function pausedMachineIn(line: string): MachineId | null {
   if (!line.includes('"pause"')) return null;
   const { Actor } = JSON.parse(line) as { Actor?: { Attributes?: Labels } };
   return (Actor?.Attributes?.name as MachineId | undefined) ?? null;

@@ -2,17 +2,17 @@ import { release } from 'node:os';
 import process from 'node:process';
 import type { Clock } from '../../base/clock.ts';
 import type { Engine } from '../../docker/engine.ts';
-import type { HostRoom } from '../../model/hosts/host-facts.ts';
+import type { HostCapacity } from '../../model/hosts/host-facts.ts';
 import { dataRootsOf, readHostFacts, type StorageInfo } from './doctor/host-facts.ts';
 
 /** A disk takes minutes to fill up, not seconds. */
-const KEPT_MS = 60_000;
+const CACHE_TTL_MS = 60_000;
 
 /** The host's free disk space and inotify limits, read at most once a minute for all clusters. Never rejects. */
-export function createHostRoom(host: Engine, clock: Clock): (signal: AbortSignal) => Promise<HostRoom | null> {
-  let seen: { readonly at: number; readonly room: Promise<HostRoom | null> } | null = null;
+export function createHostRoom(host: Engine, clock: Clock): (signal: AbortSignal) => Promise<HostCapacity | null> {
+  let seen: { readonly at: number; readonly room: Promise<HostCapacity | null> } | null = null;
 
-  async function look(signal: AbortSignal): Promise<HostRoom | null> {
+  async function look(signal: AbortSignal): Promise<HostCapacity | null> {
     const info = await host.call<StorageInfo & { KernelVersion: string }>({ method: 'GET', path: '/info' }, signal);
     if (process.platform !== 'linux' || info.KernelVersion !== release()) return null;
     const { disk, inotify } = await readHostFacts({
@@ -24,7 +24,7 @@ export function createHostRoom(host: Engine, clock: Clock): (signal: AbortSignal
   }
 
   return (signal) => {
-    if (seen === null || clock.monotonic() - seen.at > KEPT_MS) {
+    if (seen === null || clock.monotonic() - seen.at > CACHE_TTL_MS) {
       seen = { at: clock.monotonic(), room: look(signal).catch(() => null) };
     }
     return seen.room;

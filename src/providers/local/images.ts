@@ -6,21 +6,21 @@ import { fail, ok, type Result } from '../../base/result.ts';
 import type { Engine } from '../../docker/engine.ts';
 import { segment } from '../../docker/engine.ts';
 import { imageNames } from '../../docker/image-names.ts';
-import { answer, isStatus, oneLine, toProblem } from '../../docker/problems.ts';
+import { isStatus, oneLine, toProblem, tryEngineCall } from '../../docker/problems.ts';
 import { pullImage, readProgress } from '../../docker/pull.ts';
 import type { ClusterName, MachineId } from '../../model/ids.ts';
 import { type Problem, refused } from '../../model/problem.ts';
 import type { ClusterRef } from '../provider.ts';
 
 /** A node image is 100–350 MB, which takes minutes on a slow link. */
-const PULL_LIMIT_MS = 30 * 60_000;
+const PULL_TIMEOUT_MS = 30 * 60_000;
 /** A pull that fails within this time returns its error directly. A longer one is reported as in progress. */
-const PULL_PATIENCE_MS = 1_500;
+const PULL_WAIT_MS = 1_500;
 /** Copying 300 MB through an exec stream takes about 10 s (measured). */
-const LOAD_LIMIT_MS = 10 * 60_000;
-const TAG_LIMIT_MS = 30_000;
+const LOAD_TIMEOUT_MS = 10 * 60_000;
+const TAG_TIMEOUT_MS = 30_000;
 /** Maximum concurrent image loads. Each reads from and unpacks to the host's disk. */
-const LOADS_AT_ONCE = 3;
+const MAX_CONCURRENT_LOADS = 3;
 
 export interface Images {
   /** Ensures that the host's engine has the node image, and starts a pull if not. */
@@ -41,7 +41,7 @@ export interface ImagesOptions {
 
 export function createImages({ host, clock, closed, onPulled, failpoint }: ImagesOptions): Images {
   const pulls = new Map<string, Promise<Result<void, Problem>>>();
-  const loads = createGate(LOADS_AT_ONCE);
+  const loads = createGate(MAX_CONCURRENT_LOADS);
 
   async function idOf(reference: string, signal: AbortSignal): Promise<string | null> {
     try {
@@ -55,7 +55,7 @@ export function createImages({ host, clock, closed, onPulled, failpoint }: Image
 
   async function pull(image: string): Promise<Result<void, Problem>> {
     try {
-      await withLimit(clock, PULL_LIMIT_MS, closed, (signal) => pullImage(host, image, signal));
+      await withLimit(clock, PULL_TIMEOUT_MS, closed, (signal) => pullImage(host, image, signal));
       return ok(undefined);
     } catch (error) {
       const why = oneLine(error instanceof Error ? error.message : String(error));
@@ -75,7 +75,7 @@ export function createImages({ host, clock, closed, onPulled, failpoint }: Image
       going.then(() => onPulled(ref.cluster)).catch(() => {}); // it never rejects
     }
     try {
-      const result = await withLimit(clock, PULL_PATIENCE_MS, signal, () => going);
+      const result = await withLimit(clock, PULL_WAIT_MS, signal, () => going);
       pulls.delete(image);
       return result;
     } catch (error) {
@@ -88,7 +88,7 @@ export function createImages({ host, clock, closed, onPulled, failpoint }: Image
   return {
     async ensure(ref, signal) {
       const { image } = ref.spec.spec.local;
-      const found = await answer(image, signal, () => idOf(image, signal));
+      const found = await tryEngineCall(image, signal, () => idOf(image, signal));
       if (!found.ok) return found;
       return found.value === null ? pulled(ref, image, signal) : ok(undefined);
     },
@@ -103,24 +103,24 @@ export function createImages({ host, clock, closed, onPulled, failpoint }: Image
     load(machine, engine, image, signal) {
       const copy = async (inner: AbortSignal): Promise<void> => {
         const path = `/images/${segment(image)}/get`;
-        const body = await host.stream({ method: 'GET', path, limitMs: LOAD_LIMIT_MS }, inner);
+        const body = await host.stream({ method: 'GET', path, limitMs: LOAD_TIMEOUT_MS }, inner);
         failpoint('load-image:during');
         const query = { quiet: true };
         const loaded = await readProgress(
-          await engine.stream({ method: 'POST', path: '/images/load', query, body, limitMs: LOAD_LIMIT_MS }, inner),
+          await engine.stream({ method: 'POST', path: '/images/load', query, body, limitMs: LOAD_TIMEOUT_MS }, inner),
         );
         const { tag, others } = imageNames(image);
         const id = segment(loaded[0] ?? '');
         for (const name of [...others, tag].filter((each) => loaded.length === 1 && !loaded.includes(each))) {
           const [, repo, given] = /^(.+):(.+)$/.exec(name) ?? [];
           const query = { repo, tag: given };
-          await engine.call({ method: 'POST', path: `/images/${id}/tag`, query, limitMs: TAG_LIMIT_MS }, inner);
+          await engine.call({ method: 'POST', path: `/images/${id}/tag`, query, limitMs: TAG_TIMEOUT_MS }, inner);
         }
       };
-      return answer(
+      return tryEngineCall(
         `${machine}'s engine`,
         signal,
-        () => loads(() => withLimit(clock, LOAD_LIMIT_MS, signal, copy), signal),
+        () => loads(() => withLimit(clock, LOAD_TIMEOUT_MS, signal, copy), signal),
         (error) =>
           isStatus(error, 404)
             ? {

@@ -9,7 +9,7 @@ type LocalSpec = ClusterSpec['spec']['local'];
 type Body = Readonly<Record<string, unknown>>;
 
 /** See `spec.local`. */
-interface EngineNeeds {
+interface DindOptions {
   readonly privileged: boolean;
   readonly capAdd: readonly string[];
   readonly securityOpt: readonly string[];
@@ -45,7 +45,7 @@ const LOGS = { Type: 'json-file', Config: { 'max-size': '10m', 'max-file': '2' }
  * (moby, daemon/daemon_unix.go). With the host's namespace on v2, the entrypoint of `docker:dind` would move the host's
  * processes.
  */
-export async function engineNeeds(local: EngineNeeds): Promise<Body> {
+export async function engineNeeds(local: DindOptions): Promise<Body> {
   return {
     Privileged: local.privileged,
     // An engine with `userns-remap` rejects `Privileged` without this (moby, daemon/daemon_unix.go). Other engines

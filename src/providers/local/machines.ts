@@ -5,7 +5,7 @@ import { fail, ok, type Result } from '../../base/result.ts';
 import { createReservations, nextAddress, type Reservations } from '../../docker/addresses.ts';
 import { createContainer, putFiles, removeContainer, startContainer } from '../../docker/containers.ts';
 import type { Engine } from '../../docker/engine.ts';
-import { answer, isAddressTaken, isStatus, oneLine } from '../../docker/problems.ts';
+import { isAddressTaken, isStatus, oneLine, tryEngineCall } from '../../docker/problems.ts';
 import { SKEP } from '../../model/commands.ts';
 import type { ClusterName, MachineId } from '../../model/ids.ts';
 import { type Answer, type Problem, refused } from '../../model/problem.ts';
@@ -15,22 +15,22 @@ import type { ClusterRef, Infrastructure } from '../provider.ts';
 import type { Images } from './images.ts';
 import { machineOptions } from './machine-options.ts';
 import { isOurs, type Labels, labelsOf, networkName } from './names.ts';
-import { type ContainerRow, listContainers, listVolumes, type NetworkRow, nameOf } from './world.ts';
+import { type ContainerRow, listContainers, listVolumes, type NetworkRow, nameOf } from './resources.ts';
 
 /**
  * Maximum machines created at once. Docker creates them in parallel, and four saturate two cores, so more would only
  * queue in Docker.
  */
-const AT_ONCE = 16;
+const MAX_CONCURRENT_CREATES = 16;
 /** Removing a disk takes 0.1 s, or several seconds when forty are removed at once. */
-const LIMIT_MS = 60_000;
+const DISK_REMOVAL_TIMEOUT_MS = 60_000;
 
 /**
  * How many times skep polls for a container whose name is already reserved. Creation took under 0.5 s when two callers
  * requested the same container.
  */
-const SHOWN_TRIES = 20;
-const SHOWN_RETRY_MS = 100;
+const INSPECT_ATTEMPTS = 20;
+const INSPECT_RETRY_MS = 100;
 
 export interface MachinesOptions {
   readonly host: Engine;
@@ -79,23 +79,23 @@ export function createMachines({ host, owner, clock, images, failpoint, forget }
     const facts = { owner, cluster: ref.cluster, request, address, createdAt: clock.now() };
     const body = await machineOptions(facts, local, engine.config).catch((error: Error) => error);
     if (body instanceof Error) return refused(body.message, 'spec.local.securityOpt');
-    const created = await answer(request.id, signal, () => createContainer(host, request.id, body, signal));
+    const created = await tryEngineCall(request.id, signal, () => createContainer(host, request.id, body, signal));
     if (!created.ok && created.problem.kind === 'gone') return missing(ref, signal);
     if (!created.ok && created.problem.kind === 'conflict') return beingMade(ref.cluster, request.id, signal);
     if (!created.ok) return created;
     failpoint('grow-pool:during');
     let addressTaken = false;
-    const started = await answer(
+    const started = await tryEngineCall(
       request.id,
       signal,
       () => start(request.id, (body.Labels as Labels)[LABEL.config], signal),
       (error) => {
         addressTaken = isAddressTaken(error);
-        return addressTaken ? { kind: 'conflict', what: `address ${address}` } : cannotRun(error);
+        return addressTaken ? { kind: 'conflict', what: `address ${address}` } : startProblemOf(error);
       },
     );
     if (addressTaken)
-      await answer(request.id, signal, () => host.call({ method: 'DELETE', path, query: { v: true } }, signal));
+      await tryEngineCall(request.id, signal, () => host.call({ method: 'DELETE', path, query: { v: true } }, signal));
     return started;
   }
 
@@ -116,7 +116,7 @@ export function createMachines({ host, owner, clock, images, failpoint, forget }
 
   async function labelsOfContainer(machine: MachineId, signal: AbortSignal): Promise<Result<Labels, Problem>> {
     const path = `/containers/${machine}/json`;
-    const found = await answer(machine, signal, () =>
+    const found = await tryEngineCall(machine, signal, () =>
       host.call<{ Config: { Labels: Labels | null } }>({ method: 'GET', path }, signal),
     );
     return found.ok ? ok(found.value.Config.Labels ?? {}) : found;
@@ -128,8 +128,8 @@ export function createMachines({ host, owner, clock, images, failpoint, forget }
       const shown = await namesake(cluster, machine, signal);
       if (shown.ok) return ok(undefined);
       if (shown.problem.kind !== 'gone') return shown;
-      if (tries === SHOWN_TRIES) return fail({ kind: 'conflict', what: machine });
-      await clock.sleep(SHOWN_RETRY_MS, signal);
+      if (tries === INSPECT_ATTEMPTS) return fail({ kind: 'conflict', what: machine });
+      await clock.sleep(INSPECT_RETRY_MS, signal);
     }
   }
 
@@ -145,26 +145,30 @@ export function createMachines({ host, owner, clock, images, failpoint, forget }
   /** Removes the disk of a machine that an operator removed manually. */
   async function removeLeftDisk(cluster: ClusterName, machine: MachineId, signal: AbortSignal): Answer {
     const labels = labelsOf(owner, cluster, 'disk', { [LABEL.machine]: machine });
-    const removed = await answer(`the disk of ${machine}`, signal, async () => {
+    const removed = await tryEngineCall(`the disk of ${machine}`, signal, async () => {
       for (const { Name } of await listVolumes(host, labels, signal, true))
-        await host.call<void>({ method: 'DELETE', path: `/volumes/${Name}`, limitMs: LIMIT_MS }, signal);
+        await host.call<void>({ method: 'DELETE', path: `/volumes/${Name}`, limitMs: DISK_REMOVAL_TIMEOUT_MS }, signal);
     });
     return !removed.ok && removed.problem.kind === 'gone' ? ok(undefined) : removed;
   }
 
   return {
     async resize(ref, { machines }, signal) {
-      const plots = await answer(networkName(ref.cluster), signal, () => plot(ref, machines, signal));
+      const plots = await tryEngineCall(networkName(ref.cluster), signal, () => plot(ref, machines, signal));
       if (!plots.ok) return plots;
       if (plots.value === null)
         return refused(
           `another network, which does not belong to this cluster, has the name ${networkName(ref.cluster)}`,
         );
-      const results = await mapLimit(plots.value, AT_ONCE, async ({ request, address, settle }): Answer => {
-        if (address === null)
-          return fail({ kind: 'no-capacity', what: `no free address in ${networkName(ref.cluster)}` });
-        return make(ref, request, address, signal).finally(settle);
-      });
+      const results = await mapLimit(
+        plots.value,
+        MAX_CONCURRENT_CREATES,
+        async ({ request, address, settle }): Answer => {
+          if (address === null)
+            return fail({ kind: 'no-capacity', what: `no free address in ${networkName(ref.cluster)}` });
+          return make(ref, request, address, signal).finally(settle);
+        },
+      );
       return results.find((result) => !result.ok) ?? ok(undefined);
     },
 
@@ -172,14 +176,14 @@ export function createMachines({ host, owner, clock, images, failpoint, forget }
       const ours = await namesake(ref.cluster, machine, signal);
       if (!ours.ok) return ours;
       failpoint('start-machine:during');
-      return answer(machine, signal, () => start(machine, ours.value[LABEL.config], signal), cannotRun);
+      return tryEngineCall(machine, signal, () => start(machine, ours.value[LABEL.config], signal), startProblemOf);
     },
 
     async removeMachine(ref, machine, signal) {
       const ours = await namesake(ref.cluster, machine, signal);
       if (!ours.ok) return ours.problem.kind === 'gone' ? removeLeftDisk(ref.cluster, machine, signal) : ours;
       forget(machine);
-      const removed = await answer(machine, signal, () => removeContainer(host, machine, signal));
+      const removed = await tryEngineCall(machine, signal, () => removeContainer(host, machine, signal));
       failpoint('remove-machine:during');
       return removed;
     },
@@ -201,7 +205,7 @@ function addressFor(
 }
 
 /** A 400, 403 or 500 on start carries the runtime's message, e.g. about a capability that the host denies. */
-function cannotRun(error: unknown): Problem | null {
+function startProblemOf(error: unknown): Problem | null {
   if (!isStatus(error, 400, 403, 500)) return null;
   const detail = `${oneLine((error as Error).message)} (to see what nodes need here, type: ${SKEP.doctor('FILE')})`;
   return { kind: 'refused', field: 'spec.local', detail };

@@ -1,19 +1,19 @@
 import type { Duplex } from 'node:stream';
 import { fail, type Result } from '../../base/result.ts';
 import type { Engine } from '../../docker/engine.ts';
-import { answer } from '../../docker/problems.ts';
+import { tryEngineCall } from '../../docker/problems.ts';
 import type { ClusterName } from '../../model/ids.ts';
 import type { Problem } from '../../model/problem.ts';
 import { readEngineView } from '../swarm/engine-view.ts';
 import type { Connections } from './connections.ts';
 import type { Dial } from './dial.ts';
 import { asMachineId, labelsOf } from './names.ts';
-import { listContainers, nameOf } from './world.ts';
+import { listContainers, nameOf } from './resources.ts';
 
 /** Timeout for a machine to report whether it is a manager. */
-const LIMIT_MS = 3_000;
+const INFO_TIMEOUT_MS = 3_000;
 
-interface Means {
+interface DialDependencies {
   readonly host: Engine;
   readonly owner: string;
   readonly connections: Connections;
@@ -22,12 +22,12 @@ interface Means {
 
 /** Opens a new stream to the engine of the first manager that reports no error, or else of the first manager. */
 export async function dialManager(
-  { host, owner, connections, dial }: Means,
+  { host, owner, connections, dial }: DialDependencies,
   cluster: ClusterName,
   signal: AbortSignal,
 ): Promise<Result<Duplex, Problem>> {
   const what = `a manager of ${cluster}`;
-  const rows = await answer("the host's Docker engine", signal, () =>
+  const rows = await tryEngineCall("the host's Docker engine", signal, () =>
     listContainers(host, labelsOf(owner, cluster, 'machine'), signal),
   );
   if (!rows.ok) return rows;
@@ -35,7 +35,9 @@ export async function dialManager(
   const views = await Promise.all(
     running.map(async (id) => ({
       id,
-      view: await answer(id, signal, () => readEngineView(connections.to(cluster, id), [], LIMIT_MS, signal)),
+      view: await tryEngineCall(id, signal, () =>
+        readEngineView(connections.to(cluster, id), [], INFO_TIMEOUT_MS, signal),
+      ),
     })),
   );
   const managers = views.filter(({ view }) => view.ok && view.value.isManager);
@@ -48,5 +50,5 @@ export async function dialManager(
         : `${running.length} of its machines run, and none of them is a manager`;
     return fail({ kind: 'unreachable', what, detail });
   }
-  return answer(what, signal, () => dial(manager.id, signal));
+  return tryEngineCall(what, signal, () => dial(manager.id, signal));
 }

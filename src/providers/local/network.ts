@@ -1,20 +1,20 @@
 import { networkInterfaces } from 'node:os';
 import { fail, ok, type Result } from '../../base/result.ts';
 import type { Engine } from '../../docker/engine.ts';
-import { answer, isSubnetTaken } from '../../docker/problems.ts';
+import { isSubnetTaken, tryEngineCall } from '../../docker/problems.ts';
 import { type Network, networkText, overlap, parseNetwork } from '../../model/cluster-spec/network.ts';
 import { type Problem, refused } from '../../model/problem.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
 import type { ClusterRef } from '../provider.ts';
 import { isOurs, labelsOf, networkName } from './names.ts';
+import { listContainers, type NetworkRow } from './resources.ts';
 import { routedNetworks } from './routes.ts';
-import { listContainers, type NetworkRow } from './world.ts';
 
 /**
  * The ranges that are searched for a free subnet: the last of Docker's default pools in 172.16.0.0/12 (moby,
  * libnetwork/ipamutils). A /24 holds 240 nodes.
  */
-const SEARCH: readonly string[] = ['172.30.0.0/16', '172.31.0.0/16'];
+const SUBNET_SEARCH_RANGES: readonly string[] = ['172.30.0.0/16', '172.31.0.0/16'];
 const PREFIX = 24;
 
 /** Ensures that the cluster's network exists, and returns its subnet. Never modifies a network that is not skep's. */
@@ -25,17 +25,17 @@ export async function ensureNetwork(
   signal: AbortSignal,
 ): Promise<Result<string, Problem>> {
   const name = networkName(ref.cluster);
-  const seen = await answer("the host's Docker engine", signal, () =>
+  const seen = await tryEngineCall("the host's Docker engine", signal, () =>
     host.call<readonly NetworkRow[]>({ method: 'GET', path: '/networks' }, signal),
   );
   if (!seen.ok) return seen;
   const there = seen.value.find((row) => row.Name === name);
   if (there) return subnetOf(there, owner, ref);
   const declared = ref.spec.spec.local.subnet ?? (await subnetOfMachines(host, owner, ref, signal));
-  const candidates = declared === null ? candidatesBeside(takenNetworks(seen.value, ref)) : [declared];
+  const candidates = declared === null ? candidateSubnets(takenNetworks(seen.value, ref)) : [declared];
   for (const subnet of candidates) {
     let taken = false;
-    const made = await answer(
+    const made = await tryEngineCall(
       name,
       signal,
       () => create(host, owner, ref, subnet, signal),
@@ -48,7 +48,10 @@ export async function ensureNetwork(
     if (made.ok) return ok(subnet);
     if (!taken || declared !== null) return made;
   }
-  return fail({ kind: 'no-capacity', what: `no free /${PREFIX} in ${SEARCH.join(' or ')}: set spec.local.subnet` });
+  return fail({
+    kind: 'no-capacity',
+    what: `no free /${PREFIX} in ${SUBNET_SEARCH_RANGES.join(' or ')}: set spec.local.subnet`,
+  });
 }
 
 /**
@@ -94,7 +97,7 @@ function takenNetworks(rows: readonly NetworkRow[], ref: ClusterRef): readonly N
 }
 
 /** Prefers subnets that the host has no route to, because another engine or a VPN may be using the others. */
-function candidatesBeside(taken: readonly Network[]): readonly string[] {
+function candidateSubnets(taken: readonly Network[]): readonly string[] {
   const routed = routedNetworks().flatMap((text) => parseNetwork(text) ?? []);
   return [...new Set([...freeSubnets([...taken, ...routed]), ...freeSubnets(taken)])];
 }
@@ -102,7 +105,7 @@ function candidatesBeside(taken: readonly Network[]): readonly string[] {
 /** Every /24 of the search space that overlaps with none of `taken`, lowest first. */
 export function freeSubnets(taken: readonly Network[]): readonly string[] {
   const size = 2 ** (32 - PREFIX);
-  return SEARCH.flatMap((text) => {
+  return SUBNET_SEARCH_RANGES.flatMap((text) => {
     const space = parseNetwork(text);
     if (space === null) return [];
     return Array.from({ length: (space.last - space.first + 1) / size }, (_, i): Network => {

@@ -3,13 +3,13 @@ import type { Hints } from '../../base/hints.ts';
 import type { Result } from '../../base/result.ts';
 import type { Engine } from '../../docker/engine.ts';
 import type { LabelledVolume } from '../../docker/label-volume.ts';
-import { answer } from '../../docker/problems.ts';
-import { CURES } from '../../model/commands.ts';
+import { tryEngineCall } from '../../docker/problems.ts';
+import { REMEDIATION_COMMANDS } from '../../model/commands.ts';
 import { type ClusterName, MANAGERS, type MachineId } from '../../model/ids.ts';
 import type { EngineView, InfrastructureView, LeftDisk, Machine } from '../../model/observed.ts';
 import type { Problem } from '../../model/problem.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
-import type { LocalThing } from '../../model/swarm/local-thing.ts';
+import type { LocalDataItem } from '../../model/swarm/local-data-item.ts';
 import type { ClusterRef } from '../provider.ts';
 import { readEngineView } from '../swarm/engine-view.ts';
 import { orLeaderless } from '../swarm/leaderless.ts';
@@ -21,22 +21,22 @@ import type { Forwarder } from './forwarder.ts';
 import type { Images } from './images.ts';
 import { asMachineId, isOurs, labelsOf, networkName, poolInName } from './names.ts';
 import type { Readiness } from './readiness.ts';
-import { sharedInfrastructure } from './shared-infrastructure.ts';
-import { strangersOf } from './strangers.ts';
 import {
   type ContainerRow,
+  listByNamePrefix,
   listContainers,
-  listNamesakes,
   listNetworks,
   listOnNetwork,
   listVolumes,
   nameOf,
-} from './world.ts';
+} from './resources.ts';
+import { sharedInfrastructure } from './shared-infrastructure.ts';
+import { unmanagedResourcesOf } from './unmanaged-resources.ts';
 
 /** How long an unresponsive new machine is reported as booting. An engine starts in 0.5–2 s. */
-const BOOTING_MS = 120_000;
+const MAX_BOOT_MS = 120_000;
 /** Timeout per machine. Up to forty other connections may be opened before its own (3–4 s on two cores). */
-const ENGINE_LIMIT_MS = 8_000;
+const ENGINE_TIMEOUT_MS = 8_000;
 
 export interface ObserveOptions {
   readonly host: Engine;
@@ -68,7 +68,7 @@ export function createObserve(options: ObserveOptions): Observe {
     const { image, preloadImages } = spec.spec.local;
     const [labelled, namesakes, neighbours, networks, volumes, resolved] = await Promise.all([
       listContainers(host, label, signal),
-      listNamesakes(host, cluster, signal),
+      listByNamePrefix(host, cluster, signal),
       listOnNetwork(host, networkName(cluster), signal),
       listNetworks(host, label, signal),
       listVolumes(host, label, signal),
@@ -96,7 +96,7 @@ export function createObserve(options: ObserveOptions): Observe {
         forwardTo,
         images: resolved,
       }),
-      strangers: strangersOf(ref, owner, {
+      strangers: unmanagedResourcesOf(ref, owner, {
         containers: [...labelled, ...namesakes, ...neighbours],
         networks,
         volumes,
@@ -147,11 +147,11 @@ export function createObserve(options: ObserveOptions): Observe {
     const ended = facts.neverStarted ? 'never started' : row.Status || row.State;
     if (!isUp(row)) return { ...facts, state: 'stopped', engine: null, detail: ended };
     if (row.State === 'paused') {
-      const detail = `it is paused, and ${CURES.unpause(id)} ends that`;
+      const detail = `it is paused, and ${REMEDIATION_COMMANDS.unpause(id)} ends that`;
       return { ...facts, state: 'running', engine: null, detail, isPaused: true };
     }
     const engine = await engineOf(ref, row, signal);
-    const state = engine.ok || clock.now() - createdAt > BOOTING_MS ? 'running' : 'booting';
+    const state = engine.ok || clock.now() - createdAt > MAX_BOOT_MS ? 'running' : 'booting';
     if (engine.ok) {
       // On a manager, GET /volumes also queries the swarm (moby, volume_routes.go, getVolumesList), and blocks while
       // there is no leader.
@@ -183,9 +183,9 @@ export function createObserve(options: ObserveOptions): Observe {
       return { ok: false, problem: { kind: 'unreachable', what, detail: 'it is starting' } };
     }
     const engine = connections.to(ref.cluster, id);
-    const view = await answer(what, signal, () =>
+    const view = await tryEngineCall(what, signal, () =>
       orLeaderless(
-        (inner) => readEngineView(engine, ref.spec.spec.local.preloadImages, ENGINE_LIMIT_MS, inner),
+        (inner) => readEngineView(engine, ref.spec.spec.local.preloadImages, ENGINE_TIMEOUT_MS, inner),
         engine,
         clock,
         signal,
@@ -200,13 +200,13 @@ export function createObserve(options: ObserveOptions): Observe {
     { cluster }: ClusterRef,
     id: MachineId,
     signal: AbortSignal,
-  ): Promise<readonly LocalThing[] | null> {
-    const read = () => readLocalThings(connections.to(cluster, id), ENGINE_LIMIT_MS, signal);
-    const things = await answer(`what lies on ${id}`, signal, read);
+  ): Promise<readonly LocalDataItem[] | null> {
+    const read = () => readLocalThings(connections.to(cluster, id), ENGINE_TIMEOUT_MS, signal);
+    const things = await tryEngineCall(`what lies on ${id}`, signal, read);
     return things.ok ? things.value : null;
   }
 
-  return async (ref, signal) => answer("the host's Docker engine", signal, () => look(ref, signal));
+  return async (ref, signal) => tryEngineCall("the host's Docker engine", signal, () => look(ref, signal));
 }
 
 const isUp = (row: ContainerRow): boolean => ['running', 'paused', 'restarting'].includes(row.State);

@@ -2,13 +2,13 @@ import type { Clock } from '../../base/clock.ts';
 import type { Failpoint } from '../../base/failpoint.ts';
 import type { Random } from '../../base/random.ts';
 import type { Engine } from '../../docker/engine.ts';
-import { answer } from '../../docker/problems.ts';
-import { HERE } from '../../model/commands.ts';
+import { tryEngineCall } from '../../docker/problems.ts';
+import { ON_CONTROLLER_HOST } from '../../model/commands.ts';
 import type { ClusterName, MachineId } from '../../model/ids.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
 import type { Infrastructure, Provider } from '../provider.ts';
 import { createServiceData } from '../swarm/data/service-data.ts';
-import { withKeysKept } from '../swarm/locked-keys.ts';
+import { withLockedKeysGuard } from '../swarm/locked-keys.ts';
 import { createSwarm } from '../swarm/swarm.ts';
 import { createSwarmEvents } from '../swarm/swarm-events.ts';
 import { createConnections } from './connections.ts';
@@ -99,7 +99,7 @@ export function createLocalProvider({ owner, dockerHost, clock, random, failpoin
   return {
     kind: 'local',
     infrastructure,
-    swarm: withKeysKept(
+    swarm: withLockedKeysGuard(
       createSwarm({
         engineOf: connections.to,
         addressOf: (_: ClusterName, machine, signal) => addressOf(host, machine, signal),
@@ -114,10 +114,12 @@ export function createLocalProvider({ owner, dockerHost, clock, random, failpoin
     strangers: (signal) => observeUnrecorded(host, owner, records, signal),
     hostRoom: createHostRoom(host, clock),
     examineNetworks: createExamineNetworks(host, connections, clock),
-    typedFor: (_, machine, command) => HERE.inContainer(machine, command),
+    typedFor: (_, machine, command) => ON_CONTROLLER_HOST.inContainer(machine, command),
     dial: (cluster, signal) => dialManager({ host, owner, connections, dial }, cluster, signal),
     reach: (_, machine, port, signal) =>
-      answer(machine, signal, () => (port === null ? dial(machine, signal) : dialPort(host, machine, port, signal))),
+      tryEngineCall(machine, signal, () =>
+        port === null ? dial(machine, signal) : dialPort(host, machine, port, signal),
+      ),
     async close() {
       closing.abort(new Error('closed'));
       connections.close();

@@ -4,24 +4,24 @@ import type { Engine } from '../../docker/engine.ts';
 import type { ClusterName, MachineId } from '../../model/ids.ts';
 import type { Connections } from './connections.ts';
 import { asMachineId } from './names.ts';
-import { type ContainerRow, nameOf } from './world.ts';
+import { type ContainerRow, nameOf } from './resources.ts';
 
 /** dockerd logs this when its socket is open, in every version since 1.x (moby, cmd/dockerd/daemon.go). */
-const LISTENS = 'API listen on';
+const LISTENING_MESSAGE = 'API listen on';
 /**
  * That message has level `info`, so an engine with a higher `log-level` never logs it. skep therefore also probes at
  * this interval. An engine starts in 0.5–2 s.
  */
-const SILENT_MS = 3_000;
+const FALLBACK_PROBE_INTERVAL_MS = 3_000;
 /**
  * How long skep waits for one engine, the same as a machine is reported as booting. After that, only the periodic
  * observation finds it.
  */
-const PATIENCE_MS = 120_000;
+const READY_TIMEOUT_MS = 120_000;
 /** Delay between probes if the log cannot be read, or the engine is listening but does not respond yet. */
 const RETRY_MS = 150;
 /** Maximum concurrent probes. Each costs 0.1 s of CPU, which the starting engines need. */
-const TRIES_AT_ONCE = 3;
+const MAX_CONCURRENT_PROBES = 3;
 
 export interface Readiness {
   /** False until a newly started machine's engine has responded. The machine is watched meanwhile. */
@@ -41,10 +41,10 @@ export interface ReadinessOptions {
 /** Follows an engine's log until it is listening, then connects to it and emits a hint. */
 export function createReadiness({ host, clock, connections, closed, onReady }: ReadinessOptions): Readiness {
   const watched = new Set<string>();
-  const tries = createGate(TRIES_AT_ONCE);
+  const tries = createGate(MAX_CONCURRENT_PROBES);
 
   async function wait(cluster: ClusterName, container: string, machine: MachineId): Promise<void> {
-    const giveUpAt = clock.monotonic() + PATIENCE_MS;
+    const giveUpAt = clock.monotonic() + READY_TIMEOUT_MS;
     const ended = new AbortController();
     const stop = (): void => ended.abort();
     closed.addEventListener('abort', stop, { once: true });
@@ -54,7 +54,7 @@ export function createReadiness({ host, clock, connections, closed, onReady }: R
       .then(() => {
         listens = true;
       });
-    const untilTold = (): Promise<void> => Promise.race([told, clock.sleep(SILENT_MS, ended.signal)]);
+    const untilTold = (): Promise<void> => Promise.race([told, clock.sleep(FALLBACK_PROBE_INTERVAL_MS, ended.signal)]);
     try {
       await untilTold();
       while (clock.monotonic() < giveUpAt && !closed.aborted) {
@@ -78,8 +78,8 @@ export function createReadiness({ host, clock, connections, closed, onReady }: R
     let tail = '';
     for await (const chunk of log) {
       tail += String(chunk);
-      if (tail.includes(LISTENS)) return;
-      tail = tail.slice(-LISTENS.length);
+      if (tail.includes(LISTENING_MESSAGE)) return;
+      tail = tail.slice(-LISTENING_MESSAGE.length);
     }
   }
 
@@ -111,7 +111,7 @@ export function createReadiness({ host, clock, connections, closed, onReady }: R
 
   return {
     isWorthAsking(cluster, row) {
-      if (!isYoung(row.Status)) return true;
+      if (!isRecentlyStarted(row.Status)) return true;
       const isAnswering = connections.answered(asMachineId(nameOf(row)));
       if (!isAnswering) watch(cluster, row);
       return isAnswering;
@@ -121,7 +121,7 @@ export function createReadiness({ host, clock, connections, closed, onReady }: R
 }
 
 /** Matches Docker's status text for an uptime of under a minute (go-units, HumanDuration). */
-export const isYoung = (status: string): boolean => /^Up (Less than a|\d+) seconds?\b/.test(status);
+export const isRecentlyStarted = (status: string): boolean => /^Up (Less than a|\d+) seconds?\b/.test(status);
 
 /**
  * Converts RFC 3339 with nanoseconds to Docker's `since`, in fractional seconds. Subtracts 1 ms to allow for rounding.

@@ -4,8 +4,8 @@ import { fail, ok, type Result } from '../../base/result.ts';
 import type { Engine } from '../../docker/engine.ts';
 import type { LabelledVolume } from '../../docker/label-volume.ts';
 import { claimVolume, removeVolume } from '../../docker/label-volume.ts';
-import { answer } from '../../docker/problems.ts';
-import { type Keeper, nameTakenBy } from '../../model/another-owner.ts';
+import { tryEngineCall } from '../../docker/problems.ts';
+import { type ClusterOwnership, nameTakenBy } from '../../model/another-owner.ts';
 import type { ClusterName } from '../../model/ids.ts';
 import { type Problem, refused } from '../../model/problem.ts';
 import { readRecord } from '../../model/read-record.ts';
@@ -13,7 +13,7 @@ import type { ClusterRecord } from '../../model/record.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
 import type { FoundRecord, Records } from '../records.ts';
 import { isOurs, labelsOf, recordName } from './names.ts';
-import { listVolumes } from './world.ts';
+import { listVolumes } from './resources.ts';
 
 /** The text of a removed record. It is stored briefly, so that a concurrent writer detects the removal. */
 const REMOVED = '';
@@ -55,7 +55,7 @@ export function createRecords(host: Engine, owner: string, random: Random, failp
     return claimVolume(host, recordName(cluster, revision), labels, random.id(16), signal);
   }
 
-  type Swapped = 'done' | 'conflict' | Keeper;
+  type Swapped = 'done' | 'conflict' | ClusterOwnership;
 
   async function swap(
     cluster: ClusterName,
@@ -88,15 +88,15 @@ export function createRecords(host: Engine, owner: string, random: Random, failp
   return {
     async list(signal) {
       const labels = { [LABEL.owner]: owner, [LABEL.kind]: 'record' };
-      return answer('the records', signal, async () => newestOfEach(await listVolumes(host, labels, signal)));
+      return tryEngineCall('the records', signal, async () => newestOfEach(await listVolumes(host, labels, signal)));
     },
     async read(cluster, signal) {
-      const found = await answer(what(cluster), signal, () => stored(cluster, signal));
+      const found = await tryEngineCall(what(cluster), signal, () => stored(cluster, signal));
       if (!found.ok) return found;
       return found.value.newest === null ? ok(null) : recordOf(cluster, found.value.newest);
     },
     async swap(cluster, seen, next, signal): Promise<Result<void, Problem>> {
-      const done = await answer(what(cluster), signal, () => swap(cluster, seen, next, signal));
+      const done = await tryEngineCall(what(cluster), signal, () => swap(cluster, seen, next, signal));
       if (!done.ok) return done;
       if (done.value === 'done') return ok(undefined);
       if (done.value === 'conflict') return fail({ kind: 'conflict', what: what(cluster) });

@@ -4,8 +4,8 @@ import { LABEL } from '../../model/swarm/labels.ts';
 import type { ClusterRef } from '../provider.ts';
 import { forwarderLabel } from './forwarder-rules.ts';
 import { isOurs } from './names.ts';
-import { cutOff } from './reconnect.ts';
-import { type ContainerRow, type NetworkRow, nameOf } from './world.ts';
+import { detachedContainers } from './reconnect.ts';
+import { type ContainerRow, type NetworkRow, nameOf } from './resources.ts';
 
 interface Listing {
   readonly containers: readonly ContainerRow[];
@@ -33,7 +33,7 @@ export function sharedInfrastructure(
   const differences: string[] = [];
   if (networks.length === 0) differences.push('the network is missing');
   for (const network of networks) {
-    for (const row of cutOff(network, [...machines, ...forwarders]))
+    for (const row of detachedContainers(network, [...machines, ...forwarders]))
       differences.push(`${nameOf(row)} is not connected to the network, which was made again`);
   }
   if (publish.length === 0 && forwarder) differences.push('a forwarder is left, although no port is published');

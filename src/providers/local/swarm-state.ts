@@ -2,12 +2,12 @@ import { buffer } from 'node:stream/consumers';
 import { finished } from 'node:stream/promises';
 import { ok, type Result } from '../../base/result.ts';
 import { execIn } from '../../docker/exec-in.ts';
-import { answer, isStatus } from '../../docker/problems.ts';
+import { isStatus, tryEngineCall } from '../../docker/problems.ts';
 import { onlyFileOf, tarOf } from '../../docker/tar.ts';
 import type { ClusterName, MachineId } from '../../model/ids.ts';
 import { type Problem, refused } from '../../model/problem.ts';
 import type { Infrastructure } from '../provider.ts';
-import { isLocked, isOfManager, unlocked } from '../swarm/manager-key.ts';
+import { isLocked, isManagerCertificate, unlockKeyFile } from '../swarm/manager-key.ts';
 import type { MachinesOptions } from './machines.ts';
 import { isOurs, type Labels } from './names.ts';
 
@@ -18,15 +18,15 @@ const STATE = `${PARENT}/swarm`;
  * Exists while an engine is in a swarm. Without it, the engine starts outside any swarm (moby,
  * daemon/cluster/utils.go).
  */
-const PROOF = `${STATE}/docker-state.json`;
+const MEMBERSHIP_FILE = `${STATE}/docker-state.json`;
 const KEYS = `${STATE}/certificates`;
 const KEY = 'swarm-node.key';
 const CERTIFICATE = `${KEYS}/swarm-node.crt`;
 /** Grace period for an engine to stop. Its tasks get 10 s each, in parallel. */
 const GRACE_S = 30;
-const STOP_LIMIT_MS = 60_000;
+const STOP_TIMEOUT_MS = 60_000;
 /** The Raft state alone is at least 64 MB, which takes 2 s (measured). The timeout allows for a slow disk. */
-const COPY_LIMIT_MS = 10 * 60_000;
+const COPY_TIMEOUT_MS = 10 * 60_000;
 
 interface Container {
   readonly Config: { readonly Labels: Labels | null };
@@ -50,7 +50,7 @@ export function createSwarmStates({ host, owner, forget, failpoint }: MachinesOp
     signal: AbortSignal,
   ): Promise<Result<boolean, Problem>> {
     const path = `/containers/${machine}/json`;
-    const found = await answer(machine, signal, () => host.call<Container>({ method: 'GET', path }, signal));
+    const found = await tryEngineCall(machine, signal, () => host.call<Container>({ method: 'GET', path }, signal));
     if (!found.ok) return found;
     const { Config, State } = found.value;
     return isOurs(Config.Labels, owner, cluster, 'machine')
@@ -88,7 +88,7 @@ export function createSwarmStates({ host, owner, forget, failpoint }: MachinesOp
   return {
     async managed(machine, signal) {
       if (!(await has(machine, CERTIFICATE, signal))) return false;
-      return isOfManager(await readFile(machine, CERTIFICATE, signal));
+      return isManagerCertificate(await readFile(machine, CERTIFICATE, signal));
     },
 
     async hasLockedKeys(machine, signal) {
@@ -102,13 +102,13 @@ export function createSwarmStates({ host, owner, forget, failpoint }: MachinesOp
       if (!running.value) return ok(undefined);
       forget(machine);
       const path = `/containers/${machine}/stop`;
-      const call = { method: 'POST', path, query: { t: GRACE_S }, limitMs: STOP_LIMIT_MS } as const;
-      return answer(machine, signal, async () => {
+      const call = { method: 'POST', path, query: { t: GRACE_S }, limitMs: STOP_TIMEOUT_MS } as const;
+      return tryEngineCall(machine, signal, async () => {
         if (setsAside) {
           // Use a shell, because minimal images provide `mv` only as a part of it.
-          const move = await execIn(host, machine, ['sh', '-c', 'mv -f "$0" "$0.aside"', PROOF], signal);
+          const move = await execIn(host, machine, ['sh', '-c', 'mv -f "$0" "$0.aside"', MEMBERSHIP_FILE], signal);
           await finished(move.resume(), { writable: false });
-          if (await has(machine, PROOF, signal)) throw new Error(`${PROOF} could not be renamed`);
+          if (await has(machine, MEMBERSHIP_FILE, signal)) throw new Error(`${MEMBERSHIP_FILE} could not be renamed`);
         }
         failpoint('stop-machine:during');
         return host.call<void>(call, signal);
@@ -118,34 +118,34 @@ export function createSwarmStates({ host, owner, forget, failpoint }: MachinesOp
     readSwarmState: ({ cluster }, machine, signal) =>
       whenStopped(cluster, machine, signal, () => {
         const path = `/containers/${machine}/archive`;
-        const call = { method: 'GET', path, query: { path: STATE }, limitMs: COPY_LIMIT_MS } as const;
-        return answer(machine, signal, () => host.stream(call, signal));
+        const call = { method: 'GET', path, query: { path: STATE }, limitMs: COPY_TIMEOUT_MS } as const;
+        return tryEngineCall(machine, signal, () => host.stream(call, signal));
       }),
 
     writeSwarmState: ({ cluster }, machine, state, signal) =>
       whenStopped(cluster, machine, signal, async () => {
-        const isThere = await answer(machine, signal, () => has(machine, PROOF, signal));
+        const isThere = await tryEngineCall(machine, signal, () => has(machine, MEMBERSHIP_FILE, signal));
         if (!isThere.ok) return isThere;
         if (isThere.value) return refused(`${machine} has swarm state already`);
         const path = `/containers/${machine}/archive`;
         const query = { path: PARENT };
-        const call = { method: 'PUT', path, query, body: state, limitMs: COPY_LIMIT_MS } as const;
-        return answer(machine, signal, () => host.call<void>(call, signal));
+        const call = { method: 'PUT', path, query, body: state, limitMs: COPY_TIMEOUT_MS } as const;
+        return tryEngineCall(machine, signal, () => host.call<void>(call, signal));
       }),
 
     async unlockManager({ cluster }, machine, unlockKey, signal) {
       const running = await runs(cluster, machine, signal);
       if (!running.ok) return running;
-      const found = await answer(machine, signal, () => readFile(machine, `${KEYS}/${KEY}`, signal));
+      const found = await tryEngineCall(machine, signal, () => readFile(machine, `${KEYS}/${KEY}`, signal));
       if (!found.ok) return found;
-      const plain = unlocked(found.value, unlockKey);
+      const plain = unlockKeyFile(found.value, unlockKey);
       if (plain === null) return refused('the unlock key does not fit');
       if (plain === found.value) return ok(false);
       // Retain the encrypted key as a backup, in case the host crashes during the write.
       const body = tarOf({ [`${KEY}.locked`]: found.value, [KEY]: plain }, 0o600);
       const path = `/containers/${machine}/archive`;
       const write = { method: 'PUT', path, query: { path: KEYS }, body } as const;
-      const written = await answer(machine, signal, () => host.call<void>(write, signal));
+      const written = await tryEngineCall(machine, signal, () => host.call<void>(write, signal));
       return written.ok ? ok(true) : written;
     },
   };

@@ -1,12 +1,12 @@
 import { ok, type Result } from '../../base/result.ts';
 import type { Engine } from '../../docker/engine.ts';
-import { answer } from '../../docker/problems.ts';
-import type { Stranger } from '../../model/observed.ts';
+import { tryEngineCall } from '../../docker/problems.ts';
+import type { UnmanagedResource } from '../../model/observed.ts';
 import type { Problem } from '../../model/problem.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
 import type { Records } from '../records.ts';
 import type { Labels } from './names.ts';
-import { listOwned, nameOf } from './world.ts';
+import { listOwned, nameOf } from './resources.ts';
 
 /** Finds this owner's resources whose cluster has no record, e.g. after an incomplete manual deletion. */
 export async function observeUnrecorded(
@@ -14,9 +14,9 @@ export async function observeUnrecorded(
   owner: string,
   records: Records,
   signal: AbortSignal,
-): Promise<Result<readonly Stranger[], Problem>> {
+): Promise<Result<readonly UnmanagedResource[], Problem>> {
   // Read the records last, so that a cluster that is being created meanwhile is not reported as unmanaged.
-  const owned = await answer("the host's Docker engine", signal, () => listOwned(host, owner, signal));
+  const owned = await tryEngineCall("the host's Docker engine", signal, () => listOwned(host, owner, signal));
   if (!owned.ok) return owned;
   const known = await records.list(signal);
   if (!known.ok) return known;
@@ -31,7 +31,7 @@ export async function observeUnrecorded(
 
 const clusterOf = (labels: Labels | null): string => labels?.[LABEL.cluster] ?? '';
 
-const describe = ({ what, labels }: { what: string; labels: Labels | null }): Stranger => ({
+const describe = ({ what, labels }: { what: string; labels: Labels | null }): UnmanagedResource => ({
   what,
   why: `it is labelled as this owner's, but its cluster ${clusterOf(labels)} has no record`,
 });

@@ -2,14 +2,14 @@ import type { Clock } from '../../base/clock.ts';
 import { createEngine, type Engine } from '../../docker/engine.ts';
 import { NotReached } from '../../docker/not-reached.ts';
 import { withName } from '../../model/commands.ts';
-import type { SshMachine, SshMachines } from '../../model/hosts/host-places.ts';
+import type { SshMachine, SshMachines } from '../../model/hosts/ssh-machines.ts';
 import type { ClusterName, MachineId } from '../../model/ids.ts';
 import { isSameJson } from '../../model/same-json.ts';
-import { wayTo } from './ssh/ssh-args.ts';
+import { sshTargetOf } from './ssh/ssh-args.ts';
 import type { Tunnels } from './ssh/tunnels.ts';
 
 /** Keep-alive connections per engine. An observation sends four requests concurrently. */
-const KEEP = 4;
+const KEEP_ALIVE_CONNECTIONS = 4;
 
 /** Engine clients for hosts. A client is replaced when its host's SSH settings change. */
 export interface Connections {
@@ -31,21 +31,22 @@ export function createConnections(places: SshMachines, tunnels: Tunnels, clock: 
       const engine = connections.to(cluster, machine);
       const place = places.find(cluster, machine);
       if (place === null || tried.has(engine)) return;
-      await tunnels.addressOf(wayTo(place), signal).catch(() => {}); // the next call reports it
+      await tunnels.addressOf(sshTargetOf(place), signal).catch(() => {}); // the next call reports it
       tried.add(engine);
     },
     to(cluster, machine) {
       const key = `${cluster}/${machine}`;
       const place = places.find(cluster, machine);
       const known = open.get(key);
-      if (known && isSameJson(known.place && wayTo(known.place), place && wayTo(place))) return known.engine;
+      if (known && isSameJson(known.place && sshTargetOf(known.place), place && sshTargetOf(place)))
+        return known.engine;
       known?.engine.close();
       const engine = createEngine({
         clock,
-        keep: KEEP,
+        keep: KEEP_ALIVE_CONNECTIONS,
         async connect(signal) {
           if (place === null) throw new Error(places.words.lacks(machine));
-          return tunnels.connect(wayTo(place), signal).catch((error: Error) => {
+          return tunnels.connect(sshTargetOf(place), signal).catch((error: Error) => {
             if (!(error instanceof NotReached)) throw error;
             const message = withName(error.message, cluster);
             // Prefer the original error: its subclass carries more information, e.g. that Docker is not installed.

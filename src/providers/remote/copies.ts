@@ -1,6 +1,6 @@
 import type { Engine } from '../../docker/engine.ts';
 import { claimVolume, type LabelledVolume, listVolumes, removeVolume } from '../../docker/label-volume.ts';
-import { whoseItIs } from '../../model/another-owner.ts';
+import { otherOwnerMessage } from '../../model/another-owner.ts';
 import { ON_SERVER } from '../../model/commands.ts';
 import type { ClusterName, MachineId } from '../../model/ids.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
@@ -17,7 +17,7 @@ export interface Copy {
   readonly text: string;
 }
 
-export interface Whose {
+export interface RecordOwner {
   readonly owner: string;
   readonly cluster: ClusterName;
 }
@@ -30,15 +30,18 @@ async function allCopies(engine: Engine, signal: AbortSignal): Promise<readonly 
   return [...volumes].sort((a, b) => revisionOf(b) - revisionOf(a));
 }
 
-const isOf = ({ Labels }: LabelledVolume, { owner, cluster }: Whose): boolean =>
+const belongsTo = ({ Labels }: LabelledVolume, { owner, cluster }: RecordOwner): boolean =>
   Labels?.[LABEL.owner] === owner && Labels[LABEL.cluster] === cluster;
 
-const listed = async (engine: Engine, whose: Whose, signal: AbortSignal): Promise<readonly LabelledVolume[]> =>
-  (await allCopies(engine, signal)).filter((volume) => isOf(volume, whose));
+const listClusterCopies = async (
+  engine: Engine,
+  whose: RecordOwner,
+  signal: AbortSignal,
+): Promise<readonly LabelledVolume[]> => (await allCopies(engine, signal)).filter((volume) => belongsTo(volume, whose));
 
 /** Returns the newest copy, or null if there is none. */
-export async function readCopy(engine: Engine, whose: Whose, signal: AbortSignal): Promise<Copy | null> {
-  const [newest] = await listed(engine, whose, signal);
+export async function readCopy(engine: Engine, whose: RecordOwner, signal: AbortSignal): Promise<Copy | null> {
+  const [newest] = await listClusterCopies(engine, whose, signal);
   return newest ? { revision: revisionOf(newest), text: newest.Labels?.[LABEL.record] ?? '' } : null;
 }
 
@@ -46,12 +49,12 @@ export async function readCopy(engine: Engine, whose: Whose, signal: AbortSignal
  * A host stores the record of only one cluster. Thrown if it still has that of another, which was released or lost
  * while the host was unreachable.
  */
-export class KeepsAnother extends Error {}
+export class ForeignRecordError extends Error {}
 
 /** Describes the conflicting record and how to remove it. */
-async function whatKeeps(engine: Engine, machine: MachineId, other: LabelledVolume, signal: AbortSignal) {
+async function describeForeignRecord(engine: Engine, machine: MachineId, other: LabelledVolume, signal: AbortSignal) {
   const { [LABEL.owner]: owner = 'nobody', [LABEL.cluster]: cluster = '' } = other.Labels ?? {};
-  const whose = `${machine} keeps the record of ${cluster}: ${whoseItIs({ owner, cluster })}`;
+  const whose = `${machine} keeps the record of ${cluster}: ${otherOwnerMessage({ owner, cluster })}`;
   // Recovering a leaderless swarm needs this copy, and such a manager may not even report that it is in a swarm.
   const info = await engine.call<Info>({ method: 'GET', path: '/info' }, signal).catch(() => null);
   const isLeftover = info?.Swarm.LocalNodeState === 'inactive';
@@ -63,13 +66,13 @@ async function whatKeeps(engine: Engine, machine: MachineId, other: LabelledVolu
 /** Writes a copy and removes the older ones. Returns false if another writer created that revision first. */
 export async function writeCopy(
   engine: Engine,
-  whose: Whose & { readonly machine: MachineId },
+  whose: RecordOwner & { readonly machine: MachineId },
   { revision, text }: Copy,
   nonce: string,
   signal: AbortSignal,
 ): Promise<boolean> {
-  const other = (await allCopies(engine, signal)).find((volume) => !isOf(volume, whose));
-  if (other) throw new KeepsAnother(await whatKeeps(engine, whose.machine, other, signal));
+  const other = (await allCopies(engine, signal)).find((volume) => !belongsTo(volume, whose));
+  if (other) throw new ForeignRecordError(await describeForeignRecord(engine, whose.machine, other, signal));
   const labels = {
     [LABEL.owner]: whose.owner,
     [LABEL.cluster]: whose.cluster,
@@ -84,8 +87,13 @@ export async function writeCopy(
 }
 
 /** Removes the copies of earlier revisions. */
-export async function dropCopies(engine: Engine, whose: Whose, before: number, signal: AbortSignal): Promise<void> {
-  for (const volume of await listed(engine, whose, signal)) {
+export async function dropCopies(
+  engine: Engine,
+  whose: RecordOwner,
+  before: number,
+  signal: AbortSignal,
+): Promise<void> {
+  for (const volume of await listClusterCopies(engine, whose, signal)) {
     if (revisionOf(volume) < before) await removeVolume(engine, volume.Name, signal);
   }
 }

@@ -1,7 +1,7 @@
 import { mkdir, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { z } from 'zod';
-import { placesSchema, type SshMachine, type SshMachines } from '../../model/hosts/host-places.ts';
+import { type SshMachine, type SshMachines, sshMachinesSchema } from '../../model/hosts/ssh-machines.ts';
 import type { ClusterName } from '../../model/ids.ts';
 import type { Copy } from './copies.ts';
 
@@ -18,7 +18,7 @@ export interface TextStore {
 }
 
 /** A store backed by a directory, which is created on the first write. */
-export function textsIn(directory: string): TextStore {
+export function createDirectoryStore(directory: string): TextStore {
   const pathOf = (cluster: string): string => join(directory, `${cluster}.json`);
   return {
     async clusters() {
@@ -57,15 +57,19 @@ export interface HostStore {
   note(cluster: ClusterName, copy: Copy | null): Promise<void>;
 }
 
-const noteSchema = z.object({ hosts: placesSchema, record: z.object({ revision: z.number(), text: z.string() }) });
+const storedClusterSchema = z.object({
+  hosts: sshMachinesSchema,
+  record: z.object({ revision: z.number(), text: z.string() }),
+});
 
-interface Note {
+interface StoredCluster {
   readonly hosts: readonly SshMachine[];
   readonly record: Copy;
 }
 
 export function createHostStore(notes: TextStore, places: SshMachines): HostStore {
-  const read = async (cluster: ClusterName): Promise<Note | null> => parseNote((await notes.read(cluster)) ?? '');
+  const read = async (cluster: ClusterName): Promise<StoredCluster | null> =>
+    parseStoredCluster((await notes.read(cluster)) ?? '');
 
   const recalled = new Set<ClusterName>();
 
@@ -90,9 +94,9 @@ export function createHostStore(notes: TextStore, places: SshMachines): HostStor
 }
 
 /** Returns null if there is no entry or a newer skep wrote it. */
-function parseNote(text: string): Note | null {
+function parseStoredCluster(text: string): StoredCluster | null {
   try {
-    return noteSchema.safeParse(JSON.parse(text)).data ?? null;
+    return storedClusterSchema.safeParse(JSON.parse(text)).data ?? null;
   } catch {
     return null;
   }

@@ -1,4 +1,4 @@
-import type { HostsSeen } from '../../model/hosts/seen-host.ts';
+import type { ObservedHosts } from '../../model/hosts/observed-host.ts';
 import type { ClusterName } from '../../model/ids.ts';
 import type { MachineRequest } from '../../model/step.ts';
 import type { ClusterDocument } from '../provider.ts';
@@ -10,9 +10,9 @@ export interface Inventory {
   /** Reads the claims of machines whose cluster cannot be determined from the swarm: see `needsClaim`. */
   claims(
     cluster: ClusterName,
-    seen: Pick<HostsSeen, 'hosts' | 'members' | 'swarm'>,
+    seen: Pick<ObservedHosts, 'hosts' | 'members' | 'swarm'>,
     signal: AbortSignal,
-  ): Promise<HostsSeen['claims']>;
+  ): Promise<ObservedHosts['claims']>;
   /** Claims a machine for this cluster before it joins the swarm. */
   claim(cluster: ClusterName, request: MachineRequest, signal: AbortSignal): Promise<void>;
 }

@@ -1,13 +1,13 @@
 import type { Clock } from '../../base/clock.ts';
 import type { Engine } from '../../docker/engine.ts';
-import { answer } from '../../docker/problems.ts';
-import type { SshMachines } from '../../model/hosts/host-places.ts';
+import { tryEngineCall } from '../../docker/problems.ts';
+import type { SshMachines } from '../../model/hosts/ssh-machines.ts';
 import { type ClusterName, MANAGERS, type MachineId } from '../../model/ids.ts';
 import { machineHashOf } from '../../model/machine-hash.ts';
-import type { Returned, Stranger } from '../../model/observed.ts';
+import type { ReturnedMachine, UnmanagedResource } from '../../model/observed.ts';
 import { detailOf } from '../../model/problem.ts';
-import type { Lost } from '../../model/record.ts';
-import { type Back, type GoneOn, judgeReturned } from '../../model/returned-hosts.ts';
+import type { LostManager } from '../../model/record.ts';
+import { classifyReturnedManager, type LostManagerStates, type SurvivingSwarm } from '../../model/returned-hosts.ts';
 import type { Swarm, SwarmRef } from '../provider.ts';
 import type { Info } from '../swarm/engine-view.ts';
 import type { Connections } from './connections.ts';
@@ -15,13 +15,13 @@ import { readCopy } from './copies.ts';
 import type { SwarmStates } from './engine/swarm-state.ts';
 import type { Inventory } from './inventory.ts';
 import { mayLeave } from './may-leave.ts';
-import { wayTo } from './ssh/ssh-args.ts';
+import { sshTargetOf } from './ssh/ssh-args.ts';
 import type { Tunnels } from './ssh/tunnels.ts';
 
 /** On a manager whose swarm has no leader, `GET /info` takes up to 20 s. */
-const INFO_LIMIT_MS = 30_000;
+const INFO_TIMEOUT_MS = 30_000;
 /** How long an observation waits. A slower response is used by a later observation. */
-const PATIENCE_MS = 1_000;
+const MAX_WAIT_MS = 1_000;
 
 interface LostOptions {
   readonly owner: string;
@@ -39,7 +39,7 @@ interface LostOptions {
 /** Observes and cleans up managers that were declared lost (`model/hosts/lost.ts`). */
 export interface LostHosts {
   /** Finds the lost managers that are reachable again. `strangers` are those now in another swarm. */
-  back(ref: SwarmRef, goneOn: GoneOn, signal: AbortSignal): Promise<Back>;
+  back(ref: SwarmRef, goneOn: SurvivingSwarm, signal: AbortSignal): Promise<LostManagerStates>;
   /**
    * Wraps `leave`: a host leaves only the swarm in which skep observed it, and a lost manager can leave even while its
    * engine is stopped. skep then claims that manager for its cluster.
@@ -53,11 +53,11 @@ export function createLostHosts(options: LostOptions): LostHosts {
 
   /** Keeps one request in flight per engine and uses each response once. Returns null if there is no response yet. */
   async function infoOf(cluster: ClusterName, engine: Engine, signal: AbortSignal): Promise<Info | null> {
-    const call = { method: 'GET', path: '/info', limitMs: INFO_LIMIT_MS } as const;
+    const call = { method: 'GET', path: '/info', limitMs: INFO_TIMEOUT_MS } as const;
     const going = asked.get(engine) ?? engine.call<Info>(call, closed).catch(() => null);
     asked.set(engine, going);
     const over = new AbortController();
-    const waited = clock.sleep(PATIENCE_MS, AbortSignal.any([signal, over.signal])).then(() => undefined);
+    const waited = clock.sleep(MAX_WAIT_MS, AbortSignal.any([signal, over.signal])).then(() => undefined);
     waited.catch(() => {}); // aborted when the engine responds
     try {
       const info = await Promise.race([going, waited]);
@@ -70,19 +70,23 @@ export function createLostHosts(options: LostOptions): LostHosts {
   }
 
   /** Returns whether skep stopped the engine, or a string with the reason why the host is unreachable. */
-  async function isStopped(cluster: ClusterName, { machine }: Lost, signal: AbortSignal): Promise<boolean | string> {
+  async function isStopped(
+    cluster: ClusterName,
+    { machine }: LostManager,
+    signal: AbortSignal,
+  ): Promise<boolean | string> {
     const place = places.find(cluster, machine);
     if (place === null) return places.words.lacks('it');
-    const off = await answer(machine, signal, () => tunnels.isOff(wayTo(place), signal));
+    const off = await tryEngineCall(machine, signal, () => tunnels.isOff(sshTargetOf(place), signal));
     return off.ok ? off.value : detailOf(off.problem);
   }
 
   async function look(
     cluster: ClusterName,
-    lost: Lost,
-    goneOn: GoneOn,
+    lost: LostManager,
+    goneOn: SurvivingSwarm,
     signal: AbortSignal,
-  ): Promise<Returned | Stranger | { readonly away: readonly [MachineId, string] }> {
+  ): Promise<ReturnedMachine | UnmanagedResource | { readonly away: readonly [MachineId, string] }> {
     const id = lost.machine;
     const engine = connections.to(cluster, id);
     const info = await infoOf(cluster, engine, signal);
@@ -94,8 +98,8 @@ export function createLostHosts(options: LostOptions): LostHosts {
     // If the engine cannot report which swarm it was in, a copy of skep's record identifies it.
     const { NodeID, LocalNodeState, Cluster } = info.Swarm;
     const isMute = LocalNodeState !== 'inactive' && (NodeID === '' || (goneOn.isNone === true && !Cluster?.ID));
-    const copy = isMute ? await answer(id, signal, () => readCopy(engine, { owner, cluster }, signal)) : null;
-    const as = copy?.ok && copy.value ? 'member' : judgeReturned(info.Swarm, lost, goneOn);
+    const copy = isMute ? await tryEngineCall(id, signal, () => readCopy(engine, { owner, cluster }, signal)) : null;
+    const as = copy?.ok && copy.value ? 'member' : classifyReturnedManager(info.Swarm, lost, goneOn);
     return as === 'stranger' ? { what: `host ${id}`, why: 'it is in another swarm' } : { id, as };
   }
 
@@ -125,7 +129,7 @@ export function createLostHosts(options: LostOptions): LostHosts {
         const at = pool ?? MANAGERS;
         const request = { id: machine, pool: at, zone, hash: machineHashOf(spec, at) };
         // The host was already in the cluster, so unrelated containers must not prevent the claim.
-        return answer(machine, signal, () => claim(cluster, request, signal));
+        return tryEngineCall(machine, signal, () => claim(cluster, request, signal));
       },
     }),
   };

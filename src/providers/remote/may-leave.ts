@@ -1,13 +1,13 @@
 import { fail, ok, type Result } from '../../base/result.ts';
 import type { Engine } from '../../docker/engine.ts';
-import { answer } from '../../docker/problems.ts';
-import type { SshMachine } from '../../model/hosts/host-places.ts';
+import { tryEngineCall } from '../../docker/problems.ts';
+import type { SshMachine } from '../../model/hosts/ssh-machines.ts';
 import type { MachineId } from '../../model/ids.ts';
 import type { Problem } from '../../model/problem.ts';
 import type { Info } from '../swarm/engine-view.ts';
 
 /** On a manager whose swarm has no leader, `GET /info` takes up to 20 s. */
-const INFO_LIMIT_MS = 30_000;
+const INFO_TIMEOUT_MS = 30_000;
 
 /**
  * Checked just before skep makes a host leave its swarm. An operator may have moved the host to another swarm since the
@@ -19,8 +19,8 @@ export async function mayLeave(
   place: SshMachine | null,
   signal: AbortSignal,
 ): Promise<Result<void, Problem>> {
-  const call = { method: 'GET', path: '/info', limitMs: INFO_LIMIT_MS } as const;
-  const said = await answer(machine, signal, () => engine.call<Info>(call, signal));
+  const call = { method: 'GET', path: '/info', limitMs: INFO_TIMEOUT_MS } as const;
+  const said = await tryEngineCall(machine, signal, () => engine.call<Info>(call, signal));
   if (!said.ok) return said;
   const { NodeID } = said.value.Swarm;
   return NodeID === '' || NodeID === place?.node ? ok(undefined) : fail({ kind: 'conflict', what: machine });

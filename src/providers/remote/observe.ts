@@ -1,17 +1,17 @@
 import type { Clock } from '../../base/clock.ts';
 import { hedge } from '../../base/hedge.ts';
 import type { Result } from '../../base/result.ts';
-import { answer } from '../../docker/problems.ts';
-import type { Keeper } from '../../model/another-owner.ts';
-import type { SshMachine, SshMachines } from '../../model/hosts/host-places.ts';
+import { tryEngineCall } from '../../docker/problems.ts';
+import type { ClusterOwnership } from '../../model/another-owner.ts';
+import { classifyHosts, withRecordOwners } from '../../model/hosts/host-ownership.ts';
 import { viewHosts } from '../../model/hosts/host-view.ts';
-import { type ListedMember, memberOf, type SeenHost } from '../../model/hosts/seen-host.ts';
-import { whoseHosts, withKeepers } from '../../model/hosts/whose-host.ts';
+import { type ListedMember, memberOf, type ObservedHost } from '../../model/hosts/observed-host.ts';
+import type { SshMachine, SshMachines } from '../../model/hosts/ssh-machines.ts';
 import { type ClusterName, MANAGERS, type MachineId, type NodeId, type SwarmId } from '../../model/ids.ts';
 import type { EngineView, InfrastructureView } from '../../model/observed.ts';
 import { detailOf, type Problem } from '../../model/problem.ts';
 import { withReturned } from '../../model/returned-hosts.ts';
-import type { LocalThing } from '../../model/swarm/local-thing.ts';
+import type { LocalDataItem } from '../../model/swarm/local-data-item.ts';
 import type { ClusterRef } from '../provider.ts';
 import type { ApiNode } from '../swarm/api.ts';
 import { engineViewOf, type Info } from '../swarm/engine-view.ts';
@@ -27,16 +27,16 @@ import type { Staleness } from './engine/staleness.ts';
 import type { SwarmStates } from './engine/swarm-state.ts';
 import type { Inventory } from './inventory.ts';
 import type { LostHosts } from './lost.ts';
-import { keeperIn } from './record-config.ts';
+import type { UnreachableHostPoller } from './poll-unreachable.ts';
+import { readRecordOwner } from './record-config.ts';
 import type { Refusals } from './refusals.ts';
-import type { Returns } from './returns.ts';
-import { wayTo } from './ssh/ssh-args.ts';
+import { sshTargetOf } from './ssh/ssh-args.ts';
 import type { Tunnels } from './ssh/tunnels.ts';
 
 /** Timeout per engine. A frozen host blocks all requests on its SSH connection until ssh times out. */
-const ENGINE_LIMIT_MS = 5_000;
+const ENGINE_TIMEOUT_MS = 5_000;
 /** Delay before a hedged request goes to the next manager: ten times the usual response time. */
-const PATIENCE_MS = 500;
+const HEDGE_DELAY_MS = 500;
 
 export interface ObserveOptions {
   readonly inventory: Inventory;
@@ -44,7 +44,7 @@ export interface ObserveOptions {
   readonly places: SshMachines;
   readonly connections: Connections;
   readonly swarmEvents: SwarmEvents;
-  readonly returns: Returns;
+  readonly returns: UnreachableHostPoller;
   /** Null if outdated machines are replaced instead of upgraded in place. */
   readonly staleness: Staleness | null;
   readonly signs: Signs;
@@ -66,9 +66,9 @@ export interface ObserveOptions {
  * Timeouts in ms, by host name, for hosts that another source reports as powered off. 0 skips the host. Unlisted hosts
  * get the normal timeout.
  */
-export type Patience = ReadonlyMap<string, number>;
+export type HostTimeouts = ReadonlyMap<string, number>;
 
-type Things = readonly LocalThing[] | null;
+type Things = readonly LocalDataItem[] | null;
 
 /** Queries each host directly, then reads the member list from one manager of the record's swarm. */
 export function createObserve(options: ObserveOptions) {
@@ -97,23 +97,23 @@ export function createObserve(options: ObserveOptions) {
     place: SshMachine,
     signal: AbortSignal,
     patienceMs: number | undefined,
-  ): Promise<SeenHost> {
+  ): Promise<ObservedHost> {
     const id = place.line.name as MachineId;
     const none = { place, id, engine: null, swarm: null, hostname: null, managers: [] };
     if (patienceMs === 0) return { ...none, detail: 'it does not answer' };
     const engine = connections.to(cluster, id);
     let info: Info | null = null;
     const ask = async (inner: AbortSignal): Promise<EngineView> => {
-      info = await engine.call<Info>({ method: 'GET', path: '/info', limitMs: patienceMs ?? ENGINE_LIMIT_MS }, inner);
+      info = await engine.call<Info>({ method: 'GET', path: '/info', limitMs: patienceMs ?? ENGINE_TIMEOUT_MS }, inner);
       return engineViewOf(info);
     };
     if (patienceMs === undefined) await connections.tried(cluster, id, signal);
-    const view = await answer(id, signal, () => orLeaderless(ask, engine, clock, signal));
+    const view = await tryEngineCall(id, signal, () => orLeaderless(ask, engine, clock, signal));
     if (!view.ok) {
       if (patienceMs !== undefined) return { ...none, detail: detailOf(view.problem) };
-      const missing = await lack(wayTo(place), signal);
+      const missing = await lack(sshTargetOf(place), signal);
       if (missing?.engine === 'bare') return { ...none, detail: missing.message, isBare: true };
-      const off = await answer(id, signal, () => isOff(wayTo(place), signal));
+      const off = await tryEngineCall(id, signal, () => isOff(sshTargetOf(place), signal));
       if (off.ok && off.value) return { ...none, detail: 'skep stopped its engine', isOff: true };
       // The greeting arrived, so the SSH connection works.
       if (off.ok) return { ...none, detail: detailOf(view.problem), silence: { kind: 'docker-silent' } };
@@ -139,23 +139,23 @@ export function createObserve(options: ObserveOptions) {
   async function membersOf(
     cluster: ClusterName,
     swarm: SwarmId | null,
-    seen: readonly SeenHost[],
+    seen: readonly ObservedHost[],
     signal: AbortSignal,
   ): Promise<readonly ListedMember[] | null> {
     const managers = swarm === null ? [] : seen.filter((each) => each.swarm === swarm);
-    const ask = ({ id }: SeenHost, inner: AbortSignal) =>
-      answer(id, inner, () =>
+    const ask = ({ id }: ObservedHost, inner: AbortSignal) =>
+      tryEngineCall(id, inner, () =>
         connections.to(cluster, id).call<readonly ApiNode[]>({ method: 'GET', path: '/nodes' }, inner),
       );
-    const found = await hedge(clock, managers, PATIENCE_MS, ask, signal);
-    return found.ok ? found.value.map(listedOf) : null;
+    const found = await hedge(clock, managers, HEDGE_DELAY_MS, ask, signal);
+    return found.ok ? found.value.map(toListedMember) : null;
   }
 
   /**
    * Checks the disk of a manager that is not in a swarm. While no manager responds, that disk may hold the last copy of
    * the swarm state.
    */
-  async function withDisk(cluster: ClusterName, host: SeenHost, signal: AbortSignal): Promise<SeenHost> {
+  async function withDisk(cluster: ClusterName, host: ObservedHost, signal: AbortSignal): Promise<ObservedHost> {
     const { engine, place, id } = host;
     if (engine?.swarm !== 'inactive' || place.line.pool !== MANAGERS) return host;
     const holdsSwarm = await managed(id, signal, cluster);
@@ -166,27 +166,27 @@ export function createObserve(options: ObserveOptions) {
   async function keepersOf(
     cluster: ClusterName,
     swarm: SwarmId | null,
-    hosts: readonly SeenHost[],
+    hosts: readonly ObservedHost[],
     signal: AbortSignal,
-  ): Promise<ReadonlyMap<string, Keeper | null>> {
+  ): Promise<ReadonlyMap<string, ClusterOwnership | null>> {
     const others = hosts.filter((host) => host.swarm !== null && host.swarm !== swarm);
     const told = await Promise.all(
       others.map(async ({ id, engine }) => {
-        const said = await answer(id, signal, () => keeperIn(connections.to(cluster, id), signal));
+        const said = await tryEngineCall(id, signal, () => readRecordOwner(connections.to(cluster, id), signal));
         return said.ok && engine?.nodeId ? [[engine.nodeId, said.value] as const] : [];
       }),
     );
     return new Map(told.flat());
   }
 
-  async function thingsOn(cluster: ClusterName, { id, engine }: SeenHost, signal: AbortSignal): Promise<Things> {
+  async function thingsOn(cluster: ClusterName, { id, engine }: ObservedHost, signal: AbortSignal): Promise<Things> {
     if (engine === null) return null;
-    const read = () => readLocalThings(connections.to(cluster, id), ENGINE_LIMIT_MS, signal);
-    const things = await answer(`what lies on ${id}`, signal, read);
+    const read = () => readLocalThings(connections.to(cluster, id), ENGINE_TIMEOUT_MS, signal);
+    const things = await tryEngineCall(`what lies on ${id}`, signal, read);
     return things.ok ? things.value : null;
   }
 
-  async function look(ref: ClusterRef, signal: AbortSignal, patience: Patience): Promise<InfrastructureView> {
+  async function look(ref: ClusterRef, signal: AbortSignal, patience: HostTimeouts): Promise<InfrastructureView> {
     const { cluster, spec, swarm = null, lost = [] } = ref;
     inventory.declare(ref);
     const isLost = (name: string): boolean => lost.some(({ machine }) => machine === name);
@@ -197,13 +197,13 @@ export function createObserve(options: ObserveOptions) {
     const listed = await membersOf(cluster, swarm, visited, signal);
     const mayHold = swarm !== null && listed === null;
     const read = mayHold ? await Promise.all(visited.map((host) => withDisk(cluster, host, signal))) : visited;
-    const hosts = withKeepers(read, await keepersOf(cluster, swarm, read, signal));
+    const hosts = withRecordOwners(read, await keepersOf(cluster, swarm, read, signal));
     const known = hosts.flatMap(({ engine }) => engine?.nodeId ?? []);
     const back = await lostHosts.back(ref, { members: listed, known, isNone: swarm === null }, signal);
     const members = listed === null ? null : listed.filter(({ hostname }) => !isLost(hostname));
     const claims = await inventory.claims(cluster, { hosts, members, swarm }, signal);
     const seen = { hosts, members, claims, swarm, owner, cluster, spec, words: places.words };
-    const whose = whoseHosts(seen);
+    const whose = classifyHosts(seen);
     const more = await Promise.all(
       whose.ours.map(async ({ host }) => {
         const [things, stale, restart] = await Promise.all([
@@ -213,8 +213,8 @@ export function createObserve(options: ObserveOptions) {
         ]);
         const onSigns = images.looking(cluster, host.id, spec);
         const seen =
-          host.engine === null ? [] : signs.of(cluster, wayTo(host.place), places.pardonedAt(cluster), onSigns);
-        const skippedChecks = host.engine === null ? [] : signs.skipped(cluster, wayTo(host.place));
+          host.engine === null ? [] : signs.of(cluster, sshTargetOf(host.place), places.pardonedAt(cluster), onSigns);
+        const skippedChecks = host.engine === null ? [] : signs.skipped(cluster, sshTargetOf(host.place));
         const disk = host.engine === null ? undefined : images.diskOf(cluster, host.id);
         const shown = {
           ...(stale && { stale }),
@@ -248,12 +248,12 @@ export function createObserve(options: ObserveOptions) {
   return (
     ref: ClusterRef,
     signal: AbortSignal,
-    patience: Patience = new Map(),
+    patience: HostTimeouts = new Map(),
   ): Promise<Result<InfrastructureView, Problem>> =>
-    answer(`the hosts of ${ref.cluster}`, signal, () => look(ref, signal, patience));
+    tryEngineCall(`the hosts of ${ref.cluster}`, signal, () => look(ref, signal, patience));
 }
 
-const listedOf = ({ ID, Description, Spec, ManagerStatus, Status }: ApiNode): ListedMember => ({
+const toListedMember = ({ ID, Description, Spec, ManagerStatus, Status }: ApiNode): ListedMember => ({
   id: ID as NodeId,
   hostname: Description.Hostname ?? '',
   labels: Spec.Labels ?? {},

@@ -3,7 +3,7 @@ import type { Survey } from '../../model/hosts/survey.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
 
 /** The name of the swarm config. Config names are unique, so the skep that creates it first manages the swarm. */
-const NAME = 'skep-record';
+const RECORD_CONFIG_NAME = 'skep-record';
 /**
  * The config's data, which `docker config inspect` shows to operators. The data is immutable, but the labels are not.
  */
@@ -21,24 +21,24 @@ export interface Config {
 }
 
 /** The owner and cluster of the record in this manager's swarm. Null if there is no record. */
-export async function keeperIn(engine: Engine, signal: AbortSignal): Promise<Survey['keptBy']> {
-  const config = await configIn(engine, signal);
+export async function readRecordOwner(engine: Engine, signal: AbortSignal): Promise<Survey['keptBy']> {
+  const config = await readRecordConfig(engine, signal);
   const { [LABEL.owner]: owner = '', [LABEL.cluster]: cluster = '' } = config?.Spec.Labels ?? {};
   return config && { owner, cluster };
 }
 
-export async function configIn(engine: Engine, signal: AbortSignal): Promise<Config | null> {
-  const query = { filters: { name: [NAME] } };
+export async function readRecordConfig(engine: Engine, signal: AbortSignal): Promise<Config | null> {
+  const query = { filters: { name: [RECORD_CONFIG_NAME] } };
   const found = await engine.call<readonly Config[]>({ method: 'GET', path: '/configs', query }, signal);
-  return found.find(({ Spec }) => Spec.Name === NAME) ?? null;
+  return found.find(({ Spec }) => Spec.Name === RECORD_CONFIG_NAME) ?? null;
 }
 
 export const labelsOf = (config: Config | null): Readonly<Record<string, string>> => config?.Spec.Labels ?? {};
 
 /** Builds the request that writes these labels. The swarm rejects it if the config has changed since it was read. */
-export function labelling(config: Config | null, Labels: Readonly<Record<string, string>>): EngineCall {
+export function writeLabelsCall(config: Config | null, Labels: Readonly<Record<string, string>>): EngineCall {
   if (config === null) {
-    const body = { Name: NAME, Labels, Data: Buffer.from(CONTENT).toString('base64') };
+    const body = { Name: RECORD_CONFIG_NAME, Labels, Data: Buffer.from(CONTENT).toString('base64') };
     return { method: 'POST', path: '/configs/create', body };
   }
   const query = { version: config.Version.Index };

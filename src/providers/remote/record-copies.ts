@@ -1,12 +1,12 @@
 import type { Random } from '../../base/random.ts';
-import { answer, toProblem } from '../../docker/problems.ts';
-import type { Keeper } from '../../model/another-owner.ts';
-import type { SshMachines } from '../../model/hosts/host-places.ts';
+import { toProblem, tryEngineCall } from '../../docker/problems.ts';
+import type { ClusterOwnership } from '../../model/another-owner.ts';
+import type { SshMachines } from '../../model/hosts/ssh-machines.ts';
 import type { ClusterName, MachineId } from '../../model/ids.ts';
 import { readRecord } from '../../model/read-record.ts';
 import type { ClusterRecord } from '../../model/record.ts';
 import type { Connections } from './connections.ts';
-import { type Copy, dropCopies, KeepsAnother, readCopy, writeCopy } from './copies.ts';
+import { type Copy, dropCopies, ForeignRecordError, readCopy, writeCopy } from './copies.ts';
 import type { HostStore } from './host-store.ts';
 
 interface RecordCopiesOptions {
@@ -24,7 +24,7 @@ export function createRecordCopies(options: RecordCopiesOptions) {
   const { owner, places, store, connections, random, keepersOf } = options;
 
   /** The owner of a foreign copy. Null if the copy is this skep's or does not exist. */
-  function otherOwnerOf(cluster: ClusterName, copy: Copy | null): Keeper | null {
+  function otherOwnerOf(cluster: ClusterName, copy: Copy | null): ClusterOwnership | null {
     const record = copy && readRecord(cluster, copy.text);
     return record?.ok && record.value.owner !== owner ? record.value : null;
   }
@@ -36,7 +36,7 @@ export function createRecordCopies(options: RecordCopiesOptions) {
   }
 
   /** The owner of the copy in the host store. Null if it is this skep's or does not exist. */
-  const otherOwner = async (cluster: ClusterName): Promise<Keeper | null> =>
+  const otherOwner = async (cluster: ClusterName): Promise<ClusterOwnership | null> =>
     otherOwnerOf(cluster, await store.copyOf(cluster));
 
   /** The newest of all copies that can be read now. */
@@ -44,7 +44,7 @@ export function createRecordCopies(options: RecordCopiesOptions) {
     const noted = await notedCopy(cluster);
     const copies = await Promise.all(
       keepersOf(cluster).map((machine) =>
-        answer(machine, signal, () => readCopy(connections.to(cluster, machine), { owner, cluster }, signal)),
+        tryEngineCall(machine, signal, () => readCopy(connections.to(cluster, machine), { owner, cluster }, signal)),
       ),
     );
     const all = [noted, ...copies.map((each) => (each.ok ? each.value : null))].flatMap((each) => each ?? []);
@@ -56,14 +56,14 @@ export function createRecordCopies(options: RecordCopiesOptions) {
    * directory or the responding manager, if there is one.
    */
   async function newerThan(own: Copy, machine: MachineId, cluster: ClusterName, signal: AbortSignal): Promise<Copy> {
-    const there = await answer(machine, signal, () =>
+    const there = await tryEngineCall(machine, signal, () =>
       readCopy(connections.to(cluster, machine), { owner, cluster }, signal),
     );
     const copies = [await notedCopy(cluster), there.ok ? there.value : null].flatMap((copy) => copy ?? []);
     const [newest = own] = copies
       .filter(({ revision }) => revision > own.revision)
       .sort((a, b) => b.revision - a.revision);
-    return newest !== own && isLaterOf(cluster, own, newest) ? newest : own;
+    return newest !== own && continuesRecord(cluster, own, newest) ? newest : own;
   }
 
   /** Removes the copies from all reachable hosts. Rejects if every removal fails. */
@@ -88,7 +88,7 @@ export function createRecordCopies(options: RecordCopiesOptions) {
 
   /** Writes a copy to each reachable manager. One failure does not affect the others. */
   const copyToAll = (cluster: ClusterName, next: ClusterRecord, signal: AbortSignal): Promise<unknown> =>
-    Promise.all(copying(cluster, next, signal).map((write) => answer('a copy of the record', signal, write)));
+    Promise.all(copying(cluster, next, signal).map((write) => tryEngineCall('a copy of the record', signal, write)));
 
   /**
    * Like `copyToAll`, for when there is no swarm to arbitrate between writers: the first reachable manager in the spec
@@ -100,12 +100,13 @@ export function createRecordCopies(options: RecordCopiesOptions) {
     for (const [i, each] of tries.entries()) {
       const isFirst = await each().catch((error: unknown) => {
         signal.throwIfAborted();
-        const isSilent = !(error instanceof KeepsAnother) && toProblem(error, '').kind === 'unreachable';
+        const isSilent = !(error instanceof ForeignRecordError) && toProblem(error, '').kind === 'unreachable';
         if (!isSilent) throw error;
         return null;
       });
       if (isFirst === null) continue;
-      if (isFirst) await Promise.all(tries.slice(i + 1).map((other) => answer('a copy of the record', signal, other)));
+      if (isFirst)
+        await Promise.all(tries.slice(i + 1).map((other) => tryEngineCall('a copy of the record', signal, other)));
       return isFirst;
     }
     return null;
@@ -115,7 +116,7 @@ export function createRecordCopies(options: RecordCopiesOptions) {
 }
 
 /** Whether a copy continues this record. Revisions start over when a cluster is released and adopted again. */
-function isLaterOf(cluster: ClusterName, before: Copy, after: Copy): boolean {
+function continuesRecord(cluster: ClusterName, before: Copy, after: Copy): boolean {
   const [then, now] = [before, after].map(({ text }) => readRecord(cluster, text));
   if (!then?.ok || !now?.ok) return false;
   return then.value.swarmId === now.value.swarmId && then.value.firstReadyAt === now.value.firstReadyAt;

@@ -4,13 +4,13 @@ import { hedge } from '../../base/hedge.ts';
 import { withLimit } from '../../base/limit.ts';
 import type { Random } from '../../base/random.ts';
 import { fail, ok, type Result } from '../../base/result.ts';
-import { unless } from '../../docker/containers.ts';
+import { ignoreStatus } from '../../docker/containers.ts';
 import type { Engine } from '../../docker/engine.ts';
-import { answer, isInNoSwarm } from '../../docker/problems.ts';
-import { whoseItIs } from '../../model/another-owner.ts';
+import { isInNoSwarm, tryEngineCall } from '../../docker/problems.ts';
+import { otherOwnerMessage } from '../../model/another-owner.ts';
 import { SKEP } from '../../model/commands.ts';
-import { parsePlaces, type SshMachines } from '../../model/hosts/host-places.ts';
-import { lostIn } from '../../model/hosts/lost.ts';
+import { lostManagersIn } from '../../model/hosts/lost.ts';
+import { parseSshMachines, type SshMachines } from '../../model/hosts/ssh-machines.ts';
 import { type ClusterName, MANAGERS, type MachineId } from '../../model/ids.ts';
 import { type Problem, refused } from '../../model/problem.ts';
 import { readRecord } from '../../model/read-record.ts';
@@ -20,18 +20,18 @@ import type { FoundRecord, Records } from '../records.ts';
 import type { Info } from '../swarm/engine-view.ts';
 import { send } from '../swarm/send.ts';
 import type { Connections } from './connections.ts';
-import { type Copy, KeepsAnother } from './copies.ts';
+import { type Copy, ForeignRecordError } from './copies.ts';
 import type { EnsureEngine } from './engine/ensure-engine.ts';
 import type { HostStore } from './host-store.ts';
 import type { Inventory } from './inventory.ts';
-import { type Config, configIn, labelling, labelsOf } from './record-config.ts';
+import { type Config, labelsOf, readRecordConfig, writeLabelsCall } from './record-config.ts';
 import { createRecordCopies } from './record-copies.ts';
 import { NoEngine } from './ssh/open-tunnel.ts';
 
 /** Delay before a hedged request goes to the next manager: ten times the usual response time. */
-const PATIENCE_MS = 500;
+const HEDGE_DELAY_MS = 500;
 /** Timeout per cluster in a listing. The controller reads no specs meanwhile, and the next listing retries. */
-const LIST_LIMIT_MS = 3_000;
+const LIST_TIMEOUT_MS = 3_000;
 
 /** The record config as read through one manager. */
 interface RecordConfig {
@@ -72,7 +72,7 @@ export function createRecords(options: RecordsOptions): HostRecords {
    */
   const lost = new Map<ClusterName, ReadonlySet<string>>();
   const noteLost = (cluster: ClusterName, record: ClusterRecord): void =>
-    void lost.set(cluster, new Set(lostIn(record).map(({ machine }) => machine)));
+    void lost.set(cluster, new Set(lostManagersIn(record).map(({ machine }) => machine)));
 
   /** The machines that may have a record: the managers, or all machines if the spec names no managers. */
   function keepersOf(cluster: ClusterName): readonly MachineId[] {
@@ -98,7 +98,13 @@ export function createRecords(options: RecordsOptions): HostRecords {
    */
   async function ask(cluster: ClusterName, signal: AbortSignal): Promise<Result<RecordConfig | null, Problem>> {
     const asked = keepersOf(cluster);
-    const found = await hedge(clock, asked, PATIENCE_MS, (machine, inner) => keptBy(cluster, machine, inner), signal);
+    const found = await hedge(
+      clock,
+      asked,
+      HEDGE_DELAY_MS,
+      (machine, inner) => keptBy(cluster, machine, inner),
+      signal,
+    );
     if (found.ok) return found;
     const troubles = found.problem.filter((miss): miss is Problem => miss !== 'no swarm' && 'kind' in miss);
     const trouble = troubles.find(({ kind }) => kind === 'no-leader') ?? troubles[0];
@@ -121,10 +127,10 @@ export function createRecords(options: RecordsOptions): HostRecords {
   ): Promise<Result<RecordConfig, Problem | RecordConfig | 'no swarm'>> {
     const through = connections.to(cluster, machine);
     let isOutside = false;
-    const config = await answer(
+    const config = await tryEngineCall(
       machine,
       signal,
-      () => configIn(through, signal),
+      () => readRecordConfig(through, signal),
       (error) => {
         // A host that never ran an engine has no record.
         isOutside = isInNoSwarm(error) || (error instanceof NoEngine && error.engine === 'bare');
@@ -142,7 +148,7 @@ export function createRecords(options: RecordsOptions): HostRecords {
 
   function whoseSwarm({ machine, config }: RecordConfig): string {
     const { [LABEL.owner]: whose = 'nobody', [LABEL.cluster]: name = '' } = labelsOf(config);
-    return `${machine} is in a swarm: ${whoseItIs({ owner: whose, cluster: name })}`;
+    return `${machine} is in a swarm: ${otherOwnerMessage({ owner: whose, cluster: name })}`;
   }
 
   /** The current record, from any source. `kept` is the swarm that stores it, or null. */
@@ -157,7 +163,7 @@ export function createRecords(options: RecordsOptions): HostRecords {
     const kept = await ask(cluster, signal);
     if (kept.ok && kept.value && isMine(kept.value.config, cluster)) {
       const labels = labelsOf(kept.value.config);
-      places.recall(cluster, parsePlaces(labels[LABEL.hosts] ?? '') ?? []);
+      places.recall(cluster, parseSshMachines(labels[LABEL.hosts] ?? '') ?? []);
       const text = labels[LABEL.record] ?? '';
       if (text === '') return ok(kept.value);
       const own = { text, revision: Number(labels[LABEL.revision]) };
@@ -166,7 +172,7 @@ export function createRecords(options: RecordsOptions): HostRecords {
     const copy = await copies.newestCopy(cluster, signal);
     if (copy === null) {
       const other = kept.ok || kept.problem.kind === 'refused' ? null : await copies.otherOwner(cluster);
-      return other ? refused(whoseItIs(other), places.words.field) : kept;
+      return other ? refused(otherOwnerMessage(other), places.words.field) : kept;
     }
     if (!kept.ok || kept.value === null) return ok({ ...copy, kept: null });
     // This swarm has no record. It is the cluster's own if skep has just initialized it on the founder that the copy
@@ -244,10 +250,10 @@ export function createRecords(options: RecordsOptions): HostRecords {
       [LABEL.hosts]: JSON.stringify(places.of(cluster)),
     };
     const kind = next === null ? 'forget-record' : 'write-record';
-    await send(failpoint, kind, through, labelling(config, Labels), signal);
+    await send(failpoint, kind, through, writeLabelsCall(config, Labels), signal);
     if (next !== null || config === null) return;
     // A delete has no version check, so the update above arbitrated between writers.
-    await through.call({ method: 'DELETE', path: `/configs/${config.ID}` }, signal).catch(unless(404));
+    await through.call({ method: 'DELETE', path: `/configs/${config.ID}` }, signal).catch(ignoreStatus(404));
   }
 
   async function swap(
@@ -309,19 +315,19 @@ export function createRecords(options: RecordsOptions): HostRecords {
     if (!through || !isMine(config, cluster) || config === null) return fail({ kind: 'gone', what: what(cluster) });
     places.exclude(cluster, machine, clock.now());
     const Labels = { ...labelsOf(config), [LABEL.hosts]: JSON.stringify(places.of(cluster)) };
-    return answer(what(cluster), signal, () => through.call<void>(labelling(config, Labels), signal));
+    return tryEngineCall(what(cluster), signal, () => through.call<void>(writeLabelsCall(config, Labels), signal));
   }
 
   return {
     exclude,
     async list(signal) {
       signal.throwIfAborted();
-      const recalled = await answer('the notes on hosts', signal, () => store.recallAll());
+      const recalled = await tryEngineCall('the notes on hosts', signal, () => store.recallAll());
       if (!recalled.ok) return recalled;
       const all = await Promise.all(
         places.clusters().map(async (cluster): Promise<readonly FoundRecord[]> => {
-          const look = () => withLimit(clock, LIST_LIMIT_MS, signal, (inner) => read(cluster, inner));
-          const said = await answer(what(cluster), signal, look);
+          const look = () => withLimit(clock, LIST_TIMEOUT_MS, signal, (inner) => read(cluster, inner));
+          const said = await tryEngineCall(what(cluster), signal, look);
           const record = said.ok ? said.value : said;
           return record.ok && record.value === null ? [] : [{ cluster, record: record as FoundRecord['record'] }];
         }),
@@ -329,16 +335,18 @@ export function createRecords(options: RecordsOptions): HostRecords {
       return ok(all.flat());
     },
     async read(cluster, signal) {
-      const said = await answer(what(cluster), signal, () => read(cluster, signal));
+      const said = await tryEngineCall(what(cluster), signal, () => read(cluster, signal));
       return said.ok ? said.value : said;
     },
     async swap(cluster, seen, next, signal) {
-      const done = await answer(
+      const done = await tryEngineCall(
         what(cluster),
         signal,
         () => swap(cluster, seen, next, signal),
         (error) =>
-          error instanceof KeepsAnother ? { kind: 'refused', field: places.words.field, detail: error.message } : null,
+          error instanceof ForeignRecordError
+            ? { kind: 'refused', field: places.words.field, detail: error.message }
+            : null,
       );
       return done.ok ? done.value : done;
     },

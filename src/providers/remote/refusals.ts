@@ -3,7 +3,7 @@ import type { ClusterName, MachineId } from '../../model/ids.ts';
 import type { RefusedMachine } from '../../model/observed.ts';
 
 /** Delay before a host that could not be claimed is retried, which gives operators time to fix it. */
-const LASTS_MS = 30_000;
+const RETRY_DELAY_MS = 30_000;
 
 /** Hosts that recently could not be claimed. This is only a cache: losing it causes one extra attempt. */
 export interface Refusals {
@@ -19,7 +19,7 @@ export function createRefusals(clock: Clock): Refusals {
         .filter((each) => each.cluster === cluster && clock.monotonic() < each.until)
         .map(({ id, why }) => ({ id, why })),
     note(cluster, id, why) {
-      known.set(`${cluster}/${id}`, { cluster, id, why, until: clock.monotonic() + LASTS_MS });
+      known.set(`${cluster}/${id}`, { cluster, id, why, until: clock.monotonic() + RETRY_DELAY_MS });
     },
   };
 }

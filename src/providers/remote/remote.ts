@@ -4,14 +4,14 @@ import { hedge } from '../../base/hedge.ts';
 import { createHints } from '../../base/hints.ts';
 import type { Random } from '../../base/random.ts';
 import { fail, ok } from '../../base/result.ts';
-import { answer } from '../../docker/problems.ts';
-import type { SshMachines } from '../../model/hosts/host-places.ts';
+import { tryEngineCall } from '../../docker/problems.ts';
+import type { SshMachines } from '../../model/hosts/ssh-machines.ts';
 import type { ClusterName, MachineId } from '../../model/ids.ts';
 import { refused } from '../../model/problem.ts';
 import type { Infrastructure, Provider } from '../provider.ts';
 import { createServiceData } from '../swarm/data/service-data.ts';
 import { readEngineView } from '../swarm/engine-view.ts';
-import { withKeysKept } from '../swarm/locked-keys.ts';
+import { withLockedKeysGuard } from '../swarm/locked-keys.ts';
 import { createSwarm } from '../swarm/swarm.ts';
 import { createSwarmEvents } from '../swarm/swarm-events.ts';
 import { createImages } from './care/images.ts';
@@ -28,15 +28,15 @@ import { createHostStore, type TextStore } from './host-store.ts';
 import type { Inventory } from './inventory.ts';
 import { createLostHosts } from './lost.ts';
 import { createObserve } from './observe.ts';
+import { createUnreachableHostPoller } from './poll-unreachable.ts';
 import { createRecords } from './record.ts';
 import { createRefusals } from './refusals.ts';
-import { createReturns } from './returns.ts';
-import { wayTo } from './ssh/ssh-args.ts';
+import { sshTargetOf } from './ssh/ssh-args.ts';
 import type { Tunnels } from './ssh/tunnels.ts';
 
 /** Timeout for a machine to report whether it is a manager. */
-const DIAL_LIMIT_MS = 5_000;
-const PATIENCE_MS = 500;
+const DIAL_TIMEOUT_MS = 5_000;
+const HEDGE_DELAY_MS = 500;
 
 export interface RemoteOptions {
   readonly owner: string;
@@ -80,19 +80,19 @@ export function createRemote(options: RemoteOptions) {
   });
   const hints = createHints<ClusterName>();
   const swarmEvents = createSwarmEvents(connections, hints, clock, closing.signal);
-  const returns = createReturns(connections, hints, clock, closing.signal);
+  const returns = createUnreachableHostPoller(connections, hints, clock, closing.signal);
 
   async function addressOf(cluster: ClusterName, machine: MachineId, signal: AbortSignal): Promise<string> {
     const place = places.find(cluster, machine);
     if (place === null) throw new Error(places.words.lacks(machine));
-    return place.line.address ?? tunnels.addressOf(wayTo(place), signal);
+    return place.line.address ?? tunnels.addressOf(sshTargetOf(place), signal);
   }
 
   const signs = createSigns(tunnels, hints, clock, closing.signal);
   const networks = createNetworks({ places, connections, tunnels, hints, clock, closing: closing.signal });
   const onRoom = (cluster: ClusterName, machine: MachineId): void => {
     const place = places.find(cluster, machine);
-    if (place) signs.askAgain(cluster, wayTo(place));
+    if (place) signs.askAgain(cluster, sshTargetOf(place));
   };
   const images = createImages(connections, { onFull: hints.give, onRoom }, clock, closing.signal);
   // Machines that skep creates are replaced instead of rebooted.
@@ -139,15 +139,15 @@ export function createRemote(options: RemoteOptions) {
   } satisfies Partial<Infrastructure>;
 
   const recalled = (cluster: ClusterName, signal: AbortSignal) =>
-    answer(`the note on the hosts of ${cluster}`, signal, () => store.recall(cluster));
+    tryEngineCall(`the note on the hosts of ${cluster}`, signal, () => store.recall(cluster));
 
   const reach: Provider['reach'] = async (cluster, machine, port, signal) => {
     const noted = await recalled(cluster, signal);
     if (!noted.ok) return noted;
     const place = places.find(cluster, machine);
     if (place === null) return fail({ kind: 'unreachable', what: machine, detail: places.words.lacks(machine) });
-    const way = wayTo(place);
-    return answer(machine, signal, () =>
+    const way = sshTargetOf(place);
+    return tryEngineCall(machine, signal, () =>
       port === null ? tunnels.connect(way, signal, { verifyEnd: true }) : tunnels.connectTo(way, port, signal),
     );
   };
@@ -158,14 +158,17 @@ export function createRemote(options: RemoteOptions) {
     const what = `a manager of ${cluster}`;
     const ask = async (id: MachineId, inner: AbortSignal) => {
       await connections.tried(cluster, id, inner);
-      const view = await answer(id, inner, () => readEngineView(connections.to(cluster, id), [], DIAL_LIMIT_MS, inner));
+      const view = await tryEngineCall(id, inner, () =>
+        readEngineView(connections.to(cluster, id), [], DIAL_TIMEOUT_MS, inner),
+      );
       if (!view.ok) return view;
       return view.value.isManager ? ok(id) : fail({ kind: 'gone', what: `the manager ${id}` } as const);
     };
     const all = places.of(cluster).map(({ line }) => line.name as MachineId);
-    const manager = await hedge(clock, all, PATIENCE_MS, ask, signal);
+    const manager = await hedge(clock, all, HEDGE_DELAY_MS, ask, signal);
     const place = manager.ok ? places.find(cluster, manager.value) : null;
-    if (place) return answer(what, signal, () => tunnels.connect(wayTo(place), signal, { verifyEnd: true }));
+    if (place)
+      return tryEngineCall(what, signal, () => tunnels.connect(sshTargetOf(place), signal, { verifyEnd: true }));
     const detail =
       all.length === 0 ? 'skep does not know where its hosts are' : `none of ${all.join(', ')} says it is one`;
     return fail({ kind: 'unreachable', what, detail });
@@ -174,7 +177,10 @@ export function createRemote(options: RemoteOptions) {
   return {
     infrastructure,
     swarm: lostHosts.left(
-      withKeysKept(createSwarm({ engineOf: connections.to, addressOf, managed, clock, failpoint }), hasLockedKeys),
+      withLockedKeysGuard(
+        createSwarm({ engineOf: connections.to, addressOf, managed, clock, failpoint }),
+        hasLockedKeys,
+      ),
     ),
     records,
     data: createServiceData({ engineOf: connections.to, closed: closing.signal }),

@@ -1,6 +1,13 @@
-import { settleWork } from './data-work.ts';
-import { forgetDeserted, settleBoots, settleJoins, settleMembers, settleRotation, takeBack } from './members.ts';
-import { settleTroubles } from './network/troubles.ts';
+import { settleDataJobs } from './data-work.ts';
+import {
+  reclaimSpotMachines,
+  removeEmptySwarms,
+  settleBoots,
+  settleJoins,
+  settleMembers,
+  settleRotation,
+} from './members.ts';
+import { settleNetworkFaults } from './network/faults.ts';
 import { evictGhost, settleLeader, settlePeers, settleRoles } from './raft.ts';
 import { settleTasks } from './tasks.ts';
 import type { World } from './world.ts';
@@ -21,7 +28,7 @@ export function advance(world: World, now: number): void {
 /** Applies all consequences of a change made at `world.at`. Call after every change. */
 export function settle(world: World): void {
   for (let changed = true; changed; ) {
-    takeBack(world);
+    reclaimSpotMachines(world);
     changed = settleBoots(world);
     changed = settleJoins(world) || changed;
     for (const swarm of world.swarms) {
@@ -33,10 +40,10 @@ export function settle(world: World): void {
       changed = settleRotation(world, swarm) || changed;
     }
   }
-  forgetDeserted(world);
+  removeEmptySwarms(world);
   for (const swarm of world.swarms) settleTasks(world, swarm);
-  settleTroubles(world);
-  settleWork(world);
+  settleNetworkFaults(world);
+  settleDataJobs(world);
 }
 
 /** Wall time of the next scheduled event in ms, or null if there is none. */

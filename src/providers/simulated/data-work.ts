@@ -1,6 +1,6 @@
-import type { DataAct, DataResult, DataWork, Swap } from '../../model/data/data-work.ts';
+import type { DataAction, DataResult, DataWork, Swap } from '../../model/data/data-work.ts';
 import type { Snapshot } from '../../model/data/snapshot.ts';
-import { addThing, removeThing } from './things.ts';
+import { addLocalResource, removeLocalResource } from './local-resources.ts';
 import type { World, WorldHelper, WorldMachine } from './world.ts';
 
 /**
@@ -8,16 +8,16 @@ import type { World, WorldHelper, WorldMachine } from './world.ts';
  * time that a copy is complete up to.
  */
 
-const WORK_MS = 3_000;
-const BYTES = 1_000_000;
+const JOB_DURATION_MS = 3_000;
+const DEFAULT_BACKUP_BYTES = 1_000_000;
 
-export function beginWork(world: World, machine: WorldMachine, work: DataWork): WorldHelper {
-  const used = mustBeFree(work.act).find((volume) => usersOf(world, machine, volume).length > 0);
+export function startDataJob(world: World, machine: WorldMachine, work: DataWork): WorldHelper {
+  const used = volumesRequiredIdle(work.act).find((volume) => usersOf(world, machine, volume).length > 0);
   const result = used === undefined ? null : ({ problem: `a container still uses ${used}`, isInUse: true } as const);
-  return { ...work, begunAt: world.at, endsAt: world.at + WORK_MS, result };
+  return { ...work, begunAt: world.at, endsAt: world.at + JOB_DURATION_MS, result };
 }
 
-function mustBeFree(act: DataAct): readonly string[] {
+function volumesRequiredIdle(act: DataAction): readonly string[] {
   if (!('sources' in act) || 'isAhead' in act || act.kind === 'stage' || act.kind === 'discard') return [];
   return act.kind === 'copy' && act.round !== 'last' ? [] : (act.sources ?? []);
 }
@@ -37,7 +37,7 @@ function usersOf({ swarms }: World, { membership }: WorldMachine, volume: string
 }
 
 /** Completes the jobs that are due. A job fails if its machine stopped. */
-export function settleWork(world: World): void {
+export function settleDataJobs(world: World): void {
   for (const machine of world.machines) {
     const { helper } = machine;
     if (!helper || helper.result !== null) continue;
@@ -52,11 +52,11 @@ function finish(world: World, machine: WorldMachine, { id, service, act, begunAt
   const backups = () => snapshotsIn(world).filter((one) => one.service === service);
   switch (act.kind) {
     case 'copy':
-      world.copies = [...store, { id, service, at: begunAt, bytes: BYTES, volumes: act.sources }];
-      return { problem: null, copied: { id, bytes: BYTES } };
+      world.copies = [...store, { id, service, at: begunAt, bytes: DEFAULT_BACKUP_BYTES, volumes: act.sources }];
+      return { problem: null, copied: { id, bytes: DEFAULT_BACKUP_BYTES } };
     case 'backup': {
       const live = world.swarms.flatMap(({ services }) => services).find(({ name }) => name === service);
-      const content = { bytes: world.dumpBytes ?? BYTES, volumes: act.sources ?? live?.localData ?? [] };
+      const content = { bytes: world.dumpBytes ?? DEFAULT_BACKUP_BYTES, volumes: act.sources ?? live?.localData ?? [] };
       world.copies = [...store, { id, service, at: begunAt, way: act.way, marks: act.marks ?? [], ...content }];
       const made = backups().find((one) => one.id === id);
       return { problem: null, ...(made && { made }), backups: backups() };
@@ -85,10 +85,10 @@ function finish(world: World, machine: WorldMachine, { id, service, act, begunAt
       for (const name of act.sources) {
         if (act.isAhead) {
           const isThere = machine.things?.some((thing) => thing.kind === 'volume' && thing.name === name);
-          if (!isThere) addThing(machine, { kind: 'volume', name, at: world.at, hasUntil: 0 });
+          if (!isThere) addLocalResource(machine, { kind: 'volume', name, at: world.at, hasUntil: 0 });
         } else {
-          removeThing(machine, 'volume', name);
-          addThing(machine, { kind: 'volume', name, at: world.at, hasUntil: copy.at });
+          removeLocalResource(machine, 'volume', name);
+          addLocalResource(machine, { kind: 'volume', name, at: world.at, hasUntil: copy.at });
         }
       }
       return { problem: null };
@@ -103,8 +103,8 @@ function swap(world: World, machine: WorldMachine, { sources, mark, undoes }: Sw
   const hasUntil = setAside[undoes ?? `staged${mark}`];
   if (hasUntil === undefined) return { problem: 'there is no data to swap in', isUnchanged: true };
   for (const name of sources) {
-    removeThing(machine, 'volume', name);
-    addThing(machine, { kind: 'volume', name, at: world.at, hasUntil });
+    removeLocalResource(machine, 'volume', name);
+    addLocalResource(machine, { kind: 'volume', name, at: world.at, hasUntil });
   }
   machine.setAside = { ...setAside, [mark]: world.at };
   world.restoredVolumes = [...(world.restoredVolumes ?? []), ...sources];

@@ -2,9 +2,9 @@ import { ok, type Result } from '../../base/result.ts';
 import type { MachineId } from '../../model/ids.ts';
 import type { Problem } from '../../model/problem.ts';
 import type { ServiceData, SwarmRef } from '../provider.ts';
-import { beginWork, snapshotsIn } from './data-work.ts';
+import { snapshotsIn, startDataJob } from './data-work.ts';
 import type { SimulatedOptions } from './infrastructure.ts';
-import { gone, silent } from './problems.ts';
+import { gone, unreachableResult } from './problems.ts';
 import { isReached, machineOf } from './reach.ts';
 import type { World, WorldMachine } from './world.ts';
 
@@ -13,7 +13,7 @@ export function createServiceData({ owner, worlds }: SimulatedOptions): ServiceD
   function reach(world: World | null, id: MachineId): Result<WorldMachine, Problem> {
     const machine = world?.owner === owner ? machineOf(world, id) : undefined;
     if (!machine) return gone(`machine ${id}`);
-    return isReached(machine) ? ok(machine) : silent(id, 'its engine does not answer');
+    return isReached(machine) ? ok(machine) : unreachableResult(id, 'its engine does not answer');
   }
   const onMachine = (
     ref: SwarmRef,
@@ -59,7 +59,7 @@ export function createServiceData({ owner, worlds }: SimulatedOptions): ServiceD
       }),
     begin: (ref, id, work, _store, signal) =>
       onMachine(ref, id, 'begin-data-work', signal, (machine, world) => {
-        if (machine.helper?.id !== work.id) machine.helper = beginWork(world, machine, work);
+        if (machine.helper?.id !== work.id) machine.helper = startDataJob(world, machine, work);
       }),
     end: (ref, id, signal) =>
       onMachine(ref, id, 'end-data-work', signal, (machine) => {

@@ -41,7 +41,7 @@ type Method<A extends readonly unknown[], T> = (...args: A) => Promise<Result<T,
  * Wraps methods whose last argument is the signal and whose first may be a cluster. The wrapper rejects if the signal
  * is aborted, injects the fault chosen by `faults`, and converts file errors to problems.
  */
-export function createGuard(faults: Faults, clock: Clock) {
+export function createFaultInjector(faults: Faults, clock: Clock) {
   const lastAnswers = new Map<string, Result<unknown, Problem>>();
   return <A extends readonly unknown[], T>(port: Call['port'], method: string, act: Method<A, T>): Method<A, T> =>
     async (...all) => {

@@ -1,11 +1,11 @@
 import type { Infrastructure, ServiceData, Swarm } from '../provider.ts';
 import type { Records } from '../records.ts';
 import type { Stacks } from '../stacks.ts';
-import type { createGuard } from './faults.ts';
+import type { createFaultInjector } from './faults.ts';
 
 /** Wraps every method of the provider interfaces with fault injection. */
 
-type Guard = ReturnType<typeof createGuard>;
+type Guard = ReturnType<typeof createFaultInjector>;
 
 export function guardInfrastructure(guard: Guard, raw: Omit<Infrastructure, 'hints'>): Omit<Infrastructure, 'hints'> {
   return {

@@ -1,4 +1,4 @@
-import { type Clock, NO_LONGER } from '../../base/clock.ts';
+import { type Clock, SLEEP_CANCELLED } from '../../base/clock.ts';
 import type { ClusterName } from '../../model/ids.ts';
 import { nextDue } from './advance.ts';
 import type { World } from './world.ts';
@@ -17,9 +17,9 @@ export function followHints(
   const alarms = new Map<ClusterName, AbortController>();
 
   function setAlarm(cluster: ClusterName): void {
-    alarms.get(cluster)?.abort(NO_LONGER);
+    alarms.get(cluster)?.abort(SLEEP_CANCELLED);
     alarms.delete(cluster);
-    const world = readQuietly(worlds, cluster);
+    const world = tryReadWorld(worlds, cluster);
     const due = world?.owner === owner ? nextDue(world) : null;
     if (due === null) return;
     const alarm = new AbortController();
@@ -36,7 +36,7 @@ export function followHints(
   function onChange(cluster: ClusterName, cause: Cause): void {
     setAlarm(cluster);
     const isRecord = cause === 'write-record' || cause === 'forget-record';
-    if (!isRecord && (readQuietly(worlds, cluster)?.owner ?? owner) === owner) onHint(cluster);
+    if (!isRecord && (tryReadWorld(worlds, cluster)?.owner ?? owner) === owner) onHint(cluster);
   }
 
   const unwatch = worlds.watch(onChange);
@@ -44,7 +44,7 @@ export function followHints(
     'abort',
     () => {
       unwatch();
-      for (const alarm of alarms.values()) alarm.abort(NO_LONGER);
+      for (const alarm of alarms.values()) alarm.abort(SLEEP_CANCELLED);
       alarms.clear();
     },
     { once: true },
@@ -52,7 +52,7 @@ export function followHints(
   for (const cluster of worlds.list()) setAlarm(cluster);
 }
 
-function readQuietly(worlds: WorldStore, cluster: ClusterName): World | null {
+function tryReadWorld(worlds: WorldStore, cluster: ClusterName): World | null {
   try {
     return worlds.read(cluster);
   } catch {

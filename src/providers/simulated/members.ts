@@ -1,6 +1,6 @@
 import type { NodeId } from '../../model/ids.ts';
-import { bump } from './raft.ts';
-import { answers, hearsOf, machineOfNode, swarmOf } from './reach.ts';
+import { bumpMemberVersion } from './raft.ts';
+import { isEngineUp, leaderReaches, machineOfNode, swarmOf } from './reach.ts';
 import { DOWN_MS, FIRST_SESSION_MS, RESTART_MS } from './times.ts';
 import { nextId, type World, type WorldHost, type WorldMachine, type WorldMember, type WorldSwarm } from './world.ts';
 
@@ -14,7 +14,7 @@ export function halt(machine: WorldMachine, detail: string): void {
 }
 
 /** Removes reclaimed spot machines, with their disks. */
-export function takeBack(world: World): void {
+export function reclaimSpotMachines(world: World): void {
   const isOver = ({ leaving }: WorldMachine): boolean =>
     leaving?.cause === 'spot' && leaving.at !== null && leaving.at <= world.at;
   if (world.machines.some(isOver)) world.machines = world.machines.filter((machine) => !isOver(machine));
@@ -62,7 +62,7 @@ export function settleJoins(world: World): boolean {
   let changed = false;
   for (const machine of world.machines) {
     const { joining } = machine;
-    if (!joining || joining.joinsAt === null || joining.joinsAt > world.at || !answers(machine)) continue;
+    if (!joining || joining.joinsAt === null || joining.joinsAt > world.at || !isEngineUp(machine)) continue;
     const swarm = world.swarms.find(({ id }) => id === joining.swarm);
     const leader = swarm?.leader ? machineOfNode(world, swarm.leader) : undefined;
     if (!swarm || !leader || leader.island !== machine.island) continue;
@@ -76,7 +76,7 @@ export function settleJoins(world: World): boolean {
 export function admit(world: World, swarm: WorldSwarm, machine: WorldMachine): WorldMember {
   const { id, address, engineVersion } = machine;
   const member: WorldMember = { ...newMember(world, id), address, engineVersion };
-  bump(swarm, member);
+  bumpMemberVersion(swarm, member);
   swarm.members.push(member);
   machine.membership = { swarm: swarm.id, node: member.id };
   machine.joining = null;
@@ -105,7 +105,7 @@ export function settleMembers(world: World, swarm: WorldSwarm): boolean {
   if (swarm.leader === null) return false;
   let changed = false;
   for (const member of swarm.members) {
-    const inTouch = hearsOf(world, swarm, member.id);
+    const inTouch = leaderReaches(world, swarm, member.id);
     if (inTouch !== member.inTouch) {
       member.inTouch = inTouch;
       const rejoinMs = machineOfNode(world, member.id)?.rejoinMs.member ?? 0;
@@ -116,7 +116,7 @@ export function settleMembers(world: World, swarm: WorldSwarm): boolean {
     if (member.changesAt === null || member.changesAt > world.at) continue;
     member.state = member.inTouch ? 'ready' : 'down';
     member.changesAt = null;
-    bump(swarm, member);
+    bumpMemberVersion(swarm, member);
     changed = true;
   }
   return changed;
@@ -131,7 +131,7 @@ export function settleRotation(world: World, swarm: WorldSwarm): boolean {
 }
 
 /** A swarm exists only while at least one machine is in it. */
-export function forgetDeserted(world: World): void {
+export function removeEmptySwarms(world: World): void {
   world.swarms = world.swarms.filter(({ id }) =>
     world.machines.some(({ membership, joining }) => membership?.swarm === id || joining?.swarm === id),
   );

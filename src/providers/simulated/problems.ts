@@ -17,7 +17,7 @@ export const NO_ENGINE = 'a simulated world has no engine';
 
 export const gone = (what: string): Result<never, Problem> => fail({ kind: 'gone', what });
 export const conflict = (what: string): Result<never, Problem> => fail({ kind: 'conflict', what });
-export const silent = (what: string, detail: string): Result<never, Problem> =>
+export const unreachableResult = (what: string, detail: string): Result<never, Problem> =>
   fail({ kind: 'unreachable', what, detail });
 export const leaderless = (): Result<never, Problem> =>
   fail({ kind: 'no-leader', detail: 'The swarm does not have a leader.' });

@@ -5,7 +5,7 @@ import { ok } from '../../base/result.ts';
 import { refused } from '../../model/problem.ts';
 import type { Provider } from '../provider.ts';
 import { createServiceData } from './data.ts';
-import { createGuard, type Faults, noFaults } from './faults.ts';
+import { createFaultInjector, type Faults, noFaults } from './faults.ts';
 import { guardData, guardInfrastructure, guardRecords, guardStacks, guardSwarm } from './guard-ports.ts';
 import { followHints } from './hints.ts';
 import { createInfrastructure, type SimulatedOptions } from './infrastructure.ts';
@@ -36,7 +36,7 @@ export function createSimulatedProvider(options: SimulatedProviderOptions): Prov
       ? createWorldStore({ at: options.worlds, clock, random, failpoint })
       : options.worlds;
   const parts: SimulatedOptions = { owner, worlds, random };
-  const guard = createGuard(faults, clock);
+  const guard = createFaultInjector(faults, clock);
   return {
     kind: 'simulated',
     infrastructure: {

@@ -1,5 +1,5 @@
 import type { NodeId } from '../../model/ids.ts';
-import { hearsOf, machineOfNode, majorityOf, votersByIsland } from './reach.ts';
+import { leaderReaches, machineOfNode, majorityOf, votersByIsland } from './reach.ts';
 import {
   CONTACT_MS,
   DOWN_MS,
@@ -20,7 +20,7 @@ import type { World, WorldMember, WorldSwarm } from './world.ts';
  * Increments a member's version. Tasks on an active member must then satisfy their services' current constraints
  * (SwarmKit, constraintenforcer).
  */
-export function bump(swarm: WorldSwarm, member: WorldMember): void {
+export function bumpMemberVersion(swarm: WorldSwarm, member: WorldMember): void {
   swarm.index += 1;
   member.version = swarm.index;
   if (member.availability !== 'active') return;
@@ -43,20 +43,20 @@ export function settleLeader(world: World, swarm: WorldSwarm): boolean {
   swarm.electsAt ??= world.at + (swarm.peers.length === 1 ? ELECTION_ALONE_MS : ELECTION_MS);
   if (swarm.electsAt > world.at) return lost;
   const met = (node: NodeId) => swarm.peers.some((peer) => peer.node === node && peer.reachable);
-  install(world, swarm, electors.find(met) ?? (electors[0] as NodeId));
+  installLeader(world, swarm, electors.find(met) ?? (electors[0] as NodeId));
   return true;
 }
 
 /** A new leader does not know the members' states until they report to it. */
-export function install(world: World, swarm: WorldSwarm, leader: NodeId): void {
+export function installLeader(world: World, swarm: WorldSwarm, leader: NodeId): void {
   swarm.leader = leader;
   swarm.electsAt = null;
   for (const member of swarm.members) {
     if (member.state === 'down') continue;
     member.state = 'unknown';
-    member.inTouch = hearsOf(world, swarm, member.id);
+    member.inTouch = leaderReaches(world, swarm, member.id);
     member.changesAt = world.at + (member.inTouch ? REPORT_MS : DOWN_MS);
-    bump(swarm, member);
+    bumpMemberVersion(swarm, member);
   }
 }
 
@@ -65,7 +65,7 @@ export function settlePeers(world: World, swarm: WorldSwarm): boolean {
   if (swarm.leader === null) return false;
   let changed = false;
   for (const peer of swarm.peers) {
-    const inTouch = hearsOf(world, swarm, peer.node);
+    const inTouch = leaderReaches(world, swarm, peer.node);
     if (inTouch !== peer.inTouch) {
       peer.inTouch = inTouch;
       const rejoinMs = machineOfNode(world, peer.node)?.rejoinMs.peer ?? 0;
@@ -90,21 +90,21 @@ export function settleRoles(world: World, swarm: WorldSwarm): boolean {
     if (swarm.leader === null || member.roleAt === null || member.roleAt > world.at) continue;
     const isPeer = swarm.peers.some((peer) => peer.node === member.id);
     if (member.role === 'manager' && !isPeer) {
-      if (!hearsOf(world, swarm, member.id)) continue;
+      if (!leaderReaches(world, swarm, member.id)) continue;
       swarm.peers.push({ node: member.id, reachable: false, inTouch: true, changesAt: world.at + CONTACT_MS });
     }
     if (member.role === 'worker' && isPeer) {
       if (!canLosePeer(swarm, member.id)) continue;
       swarm.peers = swarm.peers.filter((peer) => peer.node !== member.id);
       const membership = machineOfNode(world, member.id)?.membership;
-      if (membership && !hearsOf(world, swarm, member.id)) membership.unaware = true;
+      if (membership && !leaderReaches(world, swarm, member.id)) membership.unaware = true;
       if (swarm.leader === member.id) {
         swarm.leader = null;
         swarm.electsAt = world.at + HANDOVER_MS;
       }
     }
     member.roleAt = null;
-    bump(swarm, member);
+    bumpMemberVersion(swarm, member);
     changed = true;
   }
   return changed;

@@ -21,16 +21,16 @@ export function swarmOf(world: World, machine: WorldMachine): WorldSwarm | undef
 export const memberOf = (swarm: WorldSwarm, node: NodeId): WorldMember | undefined => memberById(swarm.members, node);
 
 /** Whether the machine's engine responds over the provider's own channel. */
-export function answers(machine: WorldMachine): boolean {
+export function isEngineUp(machine: WorldMachine): boolean {
   return machine.state === 'running' && !machine.frozen;
 }
 
 /** Whether skep can reach the machine's engine. For a host, the SSH login must also succeed. */
-export const isReached = (machine: WorldMachine): boolean => answers(machine) && machine.host?.closed === undefined;
+export const isReached = (machine: WorldMachine): boolean => isEngineUp(machine) && machine.host?.closed === undefined;
 
 /** Whether the machine's swarm agent is working, regardless of connectivity. */
-function takesPart(machine: WorldMachine): boolean {
-  return answers(machine) && machine.trouble === undefined;
+function isAgentWorking(machine: WorldMachine): boolean {
+  return isEngineUp(machine) && machine.trouble === undefined;
 }
 
 export function majorityOf(peers: number): number {
@@ -38,16 +38,16 @@ export function majorityOf(peers: number): number {
 }
 
 /** Whether the leader reaches this node now. False while there is no leader. */
-export function hearsOf(world: World, swarm: WorldSwarm, node: NodeId): boolean {
+export function leaderReaches(world: World, swarm: WorldSwarm, node: NodeId): boolean {
   const leader = swarm.leader === null ? undefined : machineOfNode(world, swarm.leader);
   const machine = machineOfNode(world, node);
   if (memberOf(swarm, node)?.outside) return leader !== undefined;
-  return leader !== undefined && machine !== undefined && takesPart(machine) && machine.island === leader.island;
+  return leader !== undefined && machine !== undefined && isAgentWorking(machine) && machine.island === leader.island;
 }
 
 /** Whether a manager on this machine is in the leader's partition, and so can write to the swarm. */
 export function seesLeader(world: World, swarm: WorldSwarm, machine: WorldMachine): boolean {
-  return machine.membership !== null && hearsOf(world, swarm, machine.membership.node);
+  return machine.membership !== null && leaderReaches(world, swarm, machine.membership.node);
 }
 
 /** The running peers, grouped by network partition. Peers in one partition can vote together. */
@@ -55,7 +55,7 @@ export function votersByIsland(world: World, swarm: WorldSwarm): Map<string | nu
   const islands = new Map<string | null, NodeId[]>();
   for (const { node } of swarm.peers) {
     const machine = machineOfNode(world, node);
-    if (!machine || !takesPart(machine)) continue;
+    if (!machine || !isAgentWorking(machine)) continue;
     islands.set(machine.island, [...(islands.get(machine.island) ?? []), node]);
   }
   return islands;

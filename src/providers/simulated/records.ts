@@ -10,7 +10,7 @@ import { conflict } from './problems.ts';
 import { createWorld, type World } from './world.ts';
 
 /** A hook that writes related state to the record's world, or returns a reason to reject the record. */
-type Beside = (world: World, next: ClusterRecord | null) => string | null;
+type RecordWriteHook = (world: World, next: ClusterRecord | null) => string | null;
 
 interface Listed {
   readonly stamp: string | null;
@@ -19,7 +19,10 @@ interface Listed {
 }
 
 /** Stores records in the world files. A record outlives the rest of its cluster until skep deletes it. */
-export function createRecords({ owner, worlds, random }: SimulatedOptions, beside: Beside = () => null): Records {
+export function createRecords(
+  { owner, worlds, random }: SimulatedOptions,
+  beside: RecordWriteHook = () => null,
+): Records {
   const reader = createRecordReader();
 
   const storedIn = (world: World | null): unknown => (world?.owner === owner ? world.record : null);

@@ -1,13 +1,13 @@
 import { ok, type Result } from '../../base/result.ts';
 import type { NodeId } from '../../model/ids.ts';
-import { type Placement, withHome } from '../../model/policy/home.ts';
+import { type Placement, withPinnedNode } from '../../model/policy/pinned-node.ts';
 import { withSurge } from '../../model/policy/surge.ts';
 import type { Problem } from '../../model/problem.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
 import type { ServiceRef, Swarm } from '../provider.ts';
-import { isGlobal, isJob } from './placing.ts';
 import { conflict, gone } from './problems.ts';
-import { beginUpdate } from './updates.ts';
+import { isGlobal, isJob } from './scheduler.ts';
+import { startServiceUpdate } from './updates.ts';
 import type { WorldService } from './workload.ts';
 import type { WorldSwarm } from './world.ts';
 
@@ -22,7 +22,7 @@ export function constrain(swarm: WorldSwarm, ref: ServiceRef, { node, on }: { no
 
 export function place(swarm: WorldSwarm, ref: ServiceRef, { home, replicas }: Placement) {
   return update(swarm, ref, (service) => {
-    const { constraints, labels } = home === undefined ? service : withHome(service, home);
+    const { constraints, labels } = home === undefined ? service : withPinnedNode(service, home);
     Object.assign(service, {
       constraints: [...constraints],
       labels: { ...labels },
@@ -52,6 +52,6 @@ function update(swarm: WorldSwarm, ref: ServiceRef, act: (service: WorldService)
   if (!service) return gone(`service ${ref.id}`);
   if (service.version !== ref.version) return conflict(`service ${service.name}`);
   act(service);
-  beginUpdate(swarm, service);
+  startServiceUpdate(swarm, service);
   return ok(undefined);
 }

@@ -1,12 +1,12 @@
 import { groupedBy } from '../../base/grouped-by.ts';
 import { canonicalJson, sha256 } from '../../model/hash.ts';
 import { isScheduled } from '../../model/jobs/schedule.ts';
-import { withoutHome } from '../../model/policy/home.ts';
-import { keptOff, withSurge } from '../../model/policy/surge.ts';
+import { withoutPinnedNode } from '../../model/policy/pinned-node.ts';
+import { excludedNodesOf, withSurge } from '../../model/policy/surge.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
 import type { RunFacts, StackFacts } from '../../model/swarm/swarm-view.ts';
 import { MONITOR_MS } from './times.ts';
-import { EXITS, type WorldService, type WorldTask } from './workload.ts';
+import { NON_ZERO_EXIT, type WorldService, type WorldTask } from './workload.ts';
 import type { WorldSwarm } from './world.ts';
 
 /** The deployment state of a stack's service, as a real swarm reports it. */
@@ -31,7 +31,7 @@ export function viewStackFacts(swarm: WorldSwarm, service: WorldService, program
     ...(service.stack?.rolledBack && { stopped: 'rolled back' }),
     ...(isFailing && {
       error: {
-        why: service.stack?.rolledBack ?? service.stack?.failure ?? EXITS,
+        why: service.stack?.rolledBack ?? service.stack?.failure ?? NON_ZERO_EXIT,
         at: 0,
         ...(isOfThis && { isOfThis }),
       },
@@ -63,7 +63,7 @@ function runFactsOf({ forceUpdate, jobMs, stack }: WorldService, tasks: readonly
 /** Excludes skep's own changes to a running service, and replica counts that others may change. */
 function specHashOf({ constraints, labels, replicas, mode, reservations }: WorldService, program: string): string {
   const before: Parameters<typeof withSurge>[0] = { constraints, labels };
-  const own = keptOff(labels).reduce((now, node) => withSurge(now, node, false), withoutHome(before));
+  const own = excludedNodesOf(labels).reduce((now, node) => withSurge(now, node, false), withoutPinnedNode(before));
   const count = labels[LABEL.replicas] === 'live' || isScheduled(labels) ? null : replicas;
   const { [LABEL.deployed]: _, [LABEL.run]: _run, ...others } = own.labels;
   return sha256(canonicalJson([program, own.constraints, others, count, mode, reservations])).slice(0, 16);

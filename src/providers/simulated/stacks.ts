@@ -6,12 +6,12 @@ import type { Problem } from '../../model/problem.ts';
 import { STACK_LABEL } from '../../model/stack.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
 import type { StackService, Stacks } from '../stacks.ts';
-import { leading } from './grants.ts';
+import { swarmWithLeader } from './control-api.ts';
 import type { SimulatedOptions } from './infrastructure.ts';
-import { isJob } from './placing.ts';
 import { leaderless } from './problems.ts';
-import { answers } from './reach.ts';
-import { beginUpdate } from './updates.ts';
+import { isEngineUp } from './reach.ts';
+import { isJob } from './scheduler.ts';
+import { startServiceUpdate } from './updates.ts';
 import { type WorldService, worldService } from './workload.ts';
 import { nextId, type World, type WorldSwarm } from './world.ts';
 import type { Cause } from './world-store.ts';
@@ -19,7 +19,7 @@ import type { Cause } from './world-store.ts';
 /** Compose stacks in a simulated swarm. Images, networks, configs and secrets always exist. */
 
 /** Run time of a task that exits on its own. */
-const ENDS_MS = 5_000;
+const TASK_RUN_TIME_MS = 5_000;
 
 export function createStacks({ owner, worlds }: SimulatedOptions): Stacks {
   const onSwarm = (
@@ -30,8 +30,8 @@ export function createStacks({ owner, worlds }: SimulatedOptions): Stacks {
   ): Promise<Result<void, Problem>> =>
     worlds.change(cluster, cause, signal, ({ world }) => {
       const ours = world?.owner === owner ? world : null;
-      for (const machine of ours?.machines.filter(answers) ?? []) {
-        const led = ours && leading(ours, machine);
+      for (const machine of ours?.machines.filter(isEngineUp) ?? []) {
+        const led = ours && swarmWithLeader(ours, machine);
         if (!ours || !led?.ok) continue;
         act(led.value, ours);
         return ok(undefined);
@@ -47,7 +47,7 @@ export function createStacks({ owner, worlds }: SimulatedOptions): Stacks {
     unpin: (cluster, versions, signal) =>
       onSwarm(cluster, 'unpin-services', signal, (swarm) => {
         for (const service of swarm.services.filter(({ name, version }) => versions[name] === version))
-          beginUpdate(swarm, Object.assign(service, withoutPin(service)));
+          startServiceUpdate(swarm, Object.assign(service, withoutPin(service)));
       }),
     remove: (cluster, stack, names, signal) =>
       onSwarm(cluster, 'remove-deployment', signal, (swarm) => {
@@ -71,11 +71,11 @@ function put(world: World, swarm: WorldSwarm, request: StackService): void {
     id: old?.id ?? nextId(world),
     forceUpdate: (old?.forceUpdate ?? 0) + (isAnew ? 1 : 0),
     ...(failure !== null && { broken: true }),
-    ...(isJob(request) && { jobMs: ENDS_MS }),
+    ...(isJob(request) && { jobMs: TASK_RUN_TIME_MS }),
     stack: {
       program,
       ...(failure !== null && { failure }),
-      ...(request.restart === 'none' && !isJob(request) && { endsAfterMs: ENDS_MS }),
+      ...(request.restart === 'none' && !isJob(request) && { endsAfterMs: TASK_RUN_TIME_MS }),
     },
   });
   if (!old) {
@@ -88,5 +88,5 @@ function put(world: World, swarm: WorldSwarm, request: StackService): void {
     delete old.broken;
     Object.assign(old, service);
   }
-  beginUpdate(swarm, old ?? service);
+  startServiceUpdate(swarm, old ?? service);
 }

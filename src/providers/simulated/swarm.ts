@@ -2,10 +2,10 @@ import { ok, type Result } from '../../base/result.ts';
 import type { MachineId, NodeId } from '../../model/ids.ts';
 import { type Problem, refused } from '../../model/problem.ts';
 import type { Swarm, SwarmRef } from '../provider.ts';
-import { demote, forceNew, found, leading, remove, setOptions } from './grants.ts';
+import { demote, forceNew, initWorldSwarm, remove, setOptions, swarmWithLeader } from './control-api.ts';
 import type { SimulatedOptions } from './infrastructure.ts';
-import { conflict, gone, silent } from './problems.ts';
-import { bump } from './raft.ts';
+import { conflict, gone, unreachableResult } from './problems.ts';
+import { bumpMemberVersion } from './raft.ts';
 import { isReached, machineOf, memberOf } from './reach.ts';
 import { constrain, place, rebalance, runJob } from './service-updates.ts';
 import { JOIN_MS, PEER_MS } from './times.ts';
@@ -14,7 +14,7 @@ import type { World, WorldMachine, WorldMember, WorldSwarm } from './world.ts';
 import type { Cause } from './world-store.ts';
 
 type Outcome = Result<void, Problem>;
-interface Meeting {
+interface LeaderContext {
   readonly world: World;
   readonly machine: WorldMachine;
   readonly swarm: WorldSwarm;
@@ -33,7 +33,7 @@ export function createSwarm({ owner, worlds }: SimulatedOptions): Swarm {
     return worlds.change(ref.cluster, cause, signal, ({ world, now }) => {
       const machine = world?.owner === owner ? machineOf(world, id) : undefined;
       if (!world || !machine) return gone(`machine ${id}`);
-      return isReached(machine) ? act(world, machine, now) : silent(id, 'its engine does not answer');
+      return isReached(machine) ? act(world, machine, now) : unreachableResult(id, 'its engine does not answer');
     });
   }
 
@@ -43,10 +43,10 @@ export function createSwarm({ owner, worlds }: SimulatedOptions): Swarm {
     via: MachineId,
     cause: Cause,
     signal: AbortSignal,
-    act: (meeting: Meeting) => Outcome,
+    act: (meeting: LeaderContext) => Outcome,
   ): Promise<Outcome> {
     return withMachine(ref, via, cause, signal, (world, machine, now) => {
-      const led = leading(world, machine);
+      const led = swarmWithLeader(world, machine);
       return led.ok ? act({ world, machine, swarm: led.value, now }) : led;
     });
   }
@@ -57,14 +57,14 @@ export function createSwarm({ owner, worlds }: SimulatedOptions): Swarm {
     via: MachineId,
     { cause, node, version }: { cause: Cause; node: NodeId; version: number },
     signal: AbortSignal,
-    act: (meeting: Meeting, member: WorldMember) => Outcome,
+    act: (meeting: LeaderContext, member: WorldMember) => Outcome,
   ): Promise<Outcome> {
     return withLeader(ref, via, cause, signal, (meeting) => {
       const member = memberOf(meeting.swarm, node);
       if (!member) return gone(`node ${node}`);
       if (member.version !== version) return conflict(`node ${member.hostname}`);
       const done = act(meeting, member);
-      if (done.ok) bump(meeting.swarm, member);
+      if (done.ok) bumpMemberVersion(meeting.swarm, member);
       return done;
     });
   }
@@ -74,11 +74,11 @@ export function createSwarm({ owner, worlds }: SimulatedOptions): Swarm {
       const world = worlds.read(ref.cluster);
       const inSwarm = machines.filter(({ engine }) => engine !== null && engine.swarm !== 'inactive');
       if (inSwarm.length === 0) return ok(null);
-      let trouble: Result<never, Problem> = silent(`the swarm of ${ref.cluster}`, 'no manager answers');
+      let trouble: Result<never, Problem> = unreachableResult(`the swarm of ${ref.cluster}`, 'no manager answers');
       for (const { id, engine } of inSwarm) {
         const machine = engine?.isManager && world?.owner === owner ? machineOf(world, id) : undefined;
         if (!world || !machine || !isReached(machine)) continue;
-        const led = leading(world, machine);
+        const led = swarmWithLeader(world, machine);
         if (led.ok) return ok(viewSwarm(led.value, machine));
         if (led.problem.kind === 'no-leader') trouble = led;
       }
@@ -87,7 +87,7 @@ export function createSwarm({ owner, worlds }: SimulatedOptions): Swarm {
     init: (ref, id, options, signal) =>
       withMachine(ref, id, 'init-swarm', signal, (world, machine) => {
         if (machine.membership || machine.joining) return refused('This node is already part of a swarm.');
-        found(world, machine, options);
+        initWorldSwarm(world, machine, options);
         return ok(undefined);
       }),
     forceNew: (ref, id, security, signal) =>
@@ -108,8 +108,8 @@ export function createSwarm({ owner, worlds }: SimulatedOptions): Swarm {
         if (machine.membership || machine.joining) return ok(undefined);
         const manager = machineOf(world, through);
         if (!manager) return gone(`machine ${through}`);
-        if (!isReached(manager)) return silent(through, 'its engine does not answer');
-        const led = leading(world, manager);
+        if (!isReached(manager)) return unreachableResult(through, 'its engine does not answer');
+        const led = swarmWithLeader(world, manager);
         if (!led.ok) return led;
         machine.joining = { swarm: led.value.id, joinsAt: now + JOIN_MS };
         return ok(undefined);

@@ -1,11 +1,11 @@
 import { groupedBy } from '../../base/grouped-by.ts';
-import { hasAddress } from './network/troubles.ts';
-import { isGlobal, isJob, isOpen, isWanted, meets, nodesFor, tasksOf } from './placing.ts';
+import { recordTaskExit, writeData } from './local-resources.ts';
+import { hasAddress } from './network/faults.ts';
 import { machineOfNode, memberOf } from './reach.ts';
-import { noteEnd, writeData } from './things.ts';
+import { isEligibleNode, isGlobal, isJob, isWanted, meets, nodesFor, tasksOf } from './scheduler.ts';
 import { TASK_START_MS, TASK_STOP_MS } from './times.ts';
 import { newTask, settleUpdate, stop } from './updates.ts';
-import { isOfSpec, type WorldService, type WorldTask } from './workload.ts';
+import { matchesServiceSpec, type WorldService, type WorldTask } from './workload.ts';
 import type { World, WorldMember, WorldSwarm } from './world.ts';
 
 /**
@@ -19,7 +19,7 @@ export function settleTasks(world: World, swarm: WorldSwarm): void {
     for (const task of tasksOf(swarm, service)) settleTask(world, swarm, service, task);
     settleUpdate(world, swarm, service);
     const slots = groupedBy(tasksOf(swarm, service), ({ slot }) => slot);
-    for (const slot of wantedSlots(swarm, service)) fill(world, swarm, service, slot, slots.get(slot) ?? []);
+    for (const slot of wantedSlots(swarm, service)) fillSlot(world, swarm, service, slot, slots.get(slot) ?? []);
     place(world, swarm, service);
   }
   swarm.tasks = swarm.tasks.flatMap((task) => withoutNode(swarm, task));
@@ -42,27 +42,33 @@ const isSurplus = (service: WorldService | undefined, { slot }: WorldTask): bool
  * Whether an existing task may stay on its node. Constraints are enforced only on active nodes, using those that the
  * task was created with (SwarmKit, constraintenforcer). The updater handles everything else.
  */
-function keeps(swarm: WorldSwarm, service: WorldService, task: WorldTask, member: WorldMember | undefined): boolean {
+function mayStayOnNode(
+  swarm: WorldSwarm,
+  service: WorldService,
+  task: WorldTask,
+  member: WorldMember | undefined,
+): boolean {
   if (member === undefined || member.state === 'down' || member.availability === 'drain') return false;
   if (isGlobal(service)) return meets(swarm, service.constraints, member);
   return member.availability !== 'active' || meets(swarm, task.constraints, member);
 }
 
 function wantedSlots(swarm: WorldSwarm, service: WorldService): string[] {
-  if (isGlobal(service)) return swarm.members.filter((m) => isOpen(swarm, service, m)).map((member) => member.id);
+  if (isGlobal(service))
+    return swarm.members.filter((m) => isEligibleNode(swarm, service, m)).map((member) => member.id);
   return Array.from({ length: service.replicas ?? 0 }, (_, i) => String(i + 1));
 }
 
 /** Advances one task's state: it starts, is told to stop, stops, or fails because its engine restarted. */
 function settleTask(world: World, swarm: WorldSwarm, service: WorldService, task: WorldTask): void {
   const member = task.node === null ? undefined : memberOf(swarm, task.node);
-  const evicted = task.node !== null && !keeps(swarm, service, task, member);
+  const evicted = task.node !== null && !mayStayOnNode(swarm, service, task, member);
   if (isWanted(task) && task.state !== 'complete' && (isSurplus(service, task) || evicted)) stop(task);
   if (task.node === null || !member?.inTouch) return;
   const bootedAt = machineOfNode(world, task.node)?.bootedAt ?? 0;
   if (task.state === 'running' && task.startedAt !== null && bootedAt > task.startedAt) {
     Object.assign(task, { desired: 'shutdown', state: 'failed', changesAt: null, detail: 'task: non-zero exit (137)' });
-    noteEnd(machineOfNode(world, task.node), service, bootedAt);
+    recordTaskExit(machineOfNode(world, task.node), service, bootedAt);
   }
   if (task.state === 'running' && !isWanted(task)) task.changesAt ??= world.at + TASK_STOP_MS;
   if (task.changesAt === null || task.changesAt > world.at) return;
@@ -75,7 +81,7 @@ function settleTask(world: World, swarm: WorldSwarm, service: WorldService, task
     if (lastsMs !== undefined) task.changesAt = world.at + lastsMs;
   } else {
     task.state = isWanted(task) ? 'complete' : 'shutdown';
-    noteEnd(machineOfNode(world, task.node), service, world.at);
+    recordTaskExit(machineOfNode(world, task.node), service, world.at);
   }
 }
 
@@ -83,7 +89,7 @@ function settleTask(world: World, swarm: WorldSwarm, service: WorldService, task
  * Creates a task for an empty slot. Retains one terminated predecessor as history.
  * @param before the slot's tasks
  */
-function fill(
+function fillSlot(
   world: World,
   swarm: WorldSwarm,
   service: WorldService,
@@ -92,9 +98,9 @@ function fill(
 ): void {
   if (before.some(isWanted) || before.some(({ state }) => state === 'complete')) return;
   const last = before.at(-1);
-  const again = last && isOfSpec(last, service) ? last.restarts + 1 : 0;
+  const again = last && matchesServiceSpec(last, service) ? last.restarts + 1 : 0;
   // An update replaces terminated tasks, unless it is paused.
-  if (last && (again > 0 || service.paused) && !restartsAgain(service, last.restarts + 1)) return;
+  if (last && (again > 0 || service.paused) && !shouldRestartTask(service, last.restarts + 1)) return;
   const ended = before.filter((task) => task.state !== 'running').slice(0, -1);
   if (ended.length > 0) swarm.tasks = swarm.tasks.filter((task) => !ended.includes(task));
   const notBefore = Math.max(world.at, ...before.map((task) => task.changesAt ?? 0));
@@ -102,7 +108,7 @@ function fill(
 }
 
 /** Whether a new task replaces the last one. A failed or stopped job restarts regardless of its restart condition. */
-const restartsAgain = (service: WorldService, again: number): boolean =>
+const shouldRestartTask = (service: WorldService, again: number): boolean =>
   (service.restart !== 'none' || isJob(service)) &&
   (service.restartMaxAttempts === 0 || again <= service.restartMaxAttempts);
 

@@ -40,7 +40,7 @@ export const ROTATION_MS = 3_000;
 /** Boot time after power returns. Equals the default of `simulated.bootTime`. */
 export const BOOT_MS = 2_000;
 /** Engine downtime during an apt upgrade. Measured: 10–20 s. */
-export const REMAKE_MS = 15_000;
+export const ENGINE_UPGRADE_MS = 15_000;
 /** Engine downtime during a server reboot. An estimate for a virtual machine. */
 export const REBOOT_MS = 40_000;
 /** From a machine's restart until its member is Ready again. Measured: 1.2 s. */

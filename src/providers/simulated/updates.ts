@@ -1,7 +1,7 @@
-import { isGlobal, isJob, isWanted, meets, tasksOf } from './placing.ts';
 import { memberOf } from './reach.ts';
+import { isGlobal, isJob, isWanted, meets, tasksOf } from './scheduler.ts';
 import { MONITOR_MS, TASK_STOP_MS } from './times.ts';
-import { EXITS, isOfSpec, type WorldService, type WorldTask } from './workload.ts';
+import { matchesServiceSpec, NON_ZERO_EXIT, type WorldService, type WorldTask } from './workload.ts';
 import { nextId, type World, type WorldSwarm } from './world.ts';
 
 /**
@@ -9,7 +9,7 @@ import { nextId, type World, type WorldSwarm } from './world.ts';
  * Docker keeps either one (SwarmKit, orchestrator/update, worker). The simulation keeps the newer, which may not be
  * running yet.
  */
-export function beginUpdate(swarm: WorldSwarm, service: WorldService): void {
+export function startServiceUpdate(swarm: WorldSwarm, service: WorldService): void {
   swarm.index += 1;
   Object.assign(service, { version: swarm.index, update: null });
   delete service.paused;
@@ -54,8 +54,8 @@ function rollBack(swarm: WorldSwarm, service: WorldService, before: WorldService
   const { id, name, stack: failed } = service;
   delete service.broken;
   Object.assign(service, before, { id, name });
-  beginUpdate(swarm, service);
-  if (service.stack) service.stack.rolledBack = failed?.failure ?? EXITS;
+  startServiceUpdate(swarm, service);
+  if (service.stack) service.stack.rolledBack = failed?.failure ?? NON_ZERO_EXIT;
 }
 
 /**
@@ -108,7 +108,7 @@ const hasFailed = ({ broken, state, changesAt }: WorldTask): boolean =>
 const isPending = ({ state, node }: WorldTask): boolean => state === 'pending' && node === null;
 
 function isOutdated(swarm: WorldSwarm, service: WorldService, task: WorldTask): boolean {
-  if (!isOfSpec(task, service)) return true;
+  if (!matchesServiceSpec(task, service)) return true;
   if (isPending(task)) return task.constraints.join() !== service.constraints.join();
   const member = task.node === null ? undefined : memberOf(swarm, task.node);
   return member !== undefined && !isGlobal(service) && !meets(swarm, service.constraints, member);

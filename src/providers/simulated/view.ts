@@ -3,15 +3,15 @@ import { isScheduled } from '../../model/jobs/schedule.ts';
 import type { EngineView, Machine, SharedInfrastructure } from '../../model/observed.ts';
 import type { ConstrainedNode } from '../../model/swarm/constraints.ts';
 import {
-  DOCKERS_OPTIONS,
+  DEFAULT_SWARM_OPTIONS,
   type Member,
   type ServiceView,
   type SwarmView,
   type TaskView,
 } from '../../model/swarm/swarm-view.ts';
-import { answers, seesLeader, swarmOf } from './reach.ts';
+import { isEngineUp, seesLeader, swarmOf } from './reach.ts';
 import { viewStackFacts } from './stack-view.ts';
-import { isOfSpec, type WorldService, type WorldTask } from './workload.ts';
+import { matchesServiceSpec, type WorldService, type WorldTask } from './workload.ts';
 import {
   ENGINE_PLATFORM,
   ENGINE_RESOURCES,
@@ -28,7 +28,7 @@ export function viewMachine(world: World, machine: WorldMachine): Machine {
   const neverStarted = machine.state === 'made';
   const state = machine.state === 'made' ? 'stopped' : machine.state;
   const frozen = machine.frozen ? 'frozen' : null;
-  const engine = answers(machine) ? viewEngine(world, machine) : null;
+  const engine = isEngineUp(machine) ? viewEngine(world, machine) : null;
   const leaving = machine.leaving ? { leaving: machine.leaving } : {};
   return {
     id,
@@ -41,13 +41,13 @@ export function viewMachine(world: World, machine: WorldMachine): Machine {
     createdAt,
     engine,
     detail: detail ?? frozen,
-    things: answers(machine) ? (machine.things ?? []).map(({ kind, name }) => ({ kind, name })) : null,
+    things: isEngineUp(machine) ? (machine.things ?? []).map(({ kind, name }) => ({ kind, name })) : null,
     ...leaving,
   };
 }
 
-const ALOOF = { nodeId: null, isManager: false, missingImages: [] };
-const SAYS = {
+const NON_MEMBER_ENGINE = { nodeId: null, isManager: false, missingImages: [] };
+const ENGINE_STATE_BY_FAULT = {
   locked: { swarm: 'locked', error: 'Swarm is encrypted and needs to be unlocked before it can be used.' },
   astray: { swarm: 'inactive', error: null, holdsSwarm: true },
   aside: { swarm: 'inactive', error: null, holdsSwarm: true },
@@ -56,7 +56,8 @@ const SAYS = {
 
 /** An engine's view of itself. A partitioned manager still reports that it is a manager. */
 export function viewEngine(world: World, machine: WorldMachine): EngineView {
-  if (machine.trouble) return { ...ALOOF, version: machine.engineVersion, ...SAYS[machine.trouble] };
+  if (machine.trouble)
+    return { ...NON_MEMBER_ENGINE, version: machine.engineVersion, ...ENGINE_STATE_BY_FAULT[machine.trouble] };
   const swarm = swarmOf(world, machine);
   const node = machine.membership?.node ?? machine.joining?.node ?? null;
   const isPeer = swarm?.peers.some((peer) => peer.node === node) ?? false;
@@ -99,7 +100,7 @@ export function viewSwarm(swarm: WorldSwarm, through: WorldMachine): SwarmView {
     tasks: swarm.tasks.filter(isCurrent).map((task) => viewTask(swarm, task)),
     rootRotationInProgress: swarm.rotating ?? false,
     init: swarm.init,
-    options: swarm.options ?? DOCKERS_OPTIONS,
+    options: swarm.options ?? DEFAULT_SWARM_OPTIONS,
     security: { rootExpiresAt: null, autolock: swarm.autolock ?? false, rootRotations: swarm.rootRotations ?? 0 },
   };
 }
@@ -164,6 +165,6 @@ function viewTask(swarm: WorldSwarm, task: WorldTask): TaskView {
   const { id, service, node, desired, state, detail } = task;
   const of = swarm.services.find((other) => other.id === service);
   const restarts = of && of.restartMaxAttempts > 0 ? task.restarts : 0;
-  const spared = of?.paused && !isOfSpec(task, of) ? { spared: true as const } : {};
+  const spared = of?.paused && !matchesServiceSpec(task, of) ? { spared: true as const } : {};
   return { id, serviceId: service, nodeId: node, desired, state, detail, restarts, ...spared };
 }

@@ -35,7 +35,7 @@ export interface WorldService {
 }
 
 /** The status message of a task that exits with an error. */
-export const EXITS = 'task: non-zero exit (1)';
+export const NON_ZERO_EXIT = 'task: non-zero exit (1)';
 
 interface WorldStackService {
   /** Identifies the task spec. Changing it replaces the tasks. */
@@ -75,7 +75,7 @@ export interface WorldTask {
 }
 
 /** Whether a new task of the service would have the same spec, apart from constraints. */
-export const isOfSpec = (task: WorldTask, service: WorldService): boolean =>
+export const matchesServiceSpec = (task: WorldTask, service: WorldService): boolean =>
   task.forceUpdate === service.forceUpdate && task.broken === service.broken && task.program === service.stack?.program;
 
 const { updating: _, ...PLAIN } = PLAIN_SERVICE;

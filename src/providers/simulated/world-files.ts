@@ -21,7 +21,7 @@ import type { WorldBackend } from './world-backend.ts';
  * Measured on this process's clock alone; clocks are never compared.
  */
 const LOCK_STALE_MS = 2_000;
-const LOCK_LOOK_MS = 20;
+const LOCK_POLL_MS = 20;
 const SUFFIX = '.json';
 
 /** A lock's holder, and when this process first saw that holder (monotonic ms). */
@@ -45,10 +45,10 @@ export function createWorldFiles(dir: string, clock: Clock, random: Random): Wor
 
   /** Waits before the next attempt to acquire a lock that another process holds. Breaks the lock if it is stale. */
   async function waitForLock(name: string, token: string, seen: SeenLock, signal: AbortSignal): Promise<SeenLock> {
-    const holder = readIfThere(lockOf(name));
+    const holder = readFileIfExists(lockOf(name));
     const isSame = holder === seen.holder;
     if (isSame && clock.monotonic() - seen.since >= LOCK_STALE_MS) breakLock(lockOf(name), holder, token);
-    await clock.sleep(LOCK_LOOK_MS, signal);
+    await clock.sleep(LOCK_POLL_MS, signal);
     return isSame ? seen : { holder, since: clock.monotonic() };
   }
 
@@ -58,7 +58,7 @@ export function createWorldFiles(dir: string, clock: Clock, random: Random): Wor
         .filter((file) => file.endsWith(SUFFIX) && !file.startsWith('.'))
         .map((file) => file.slice(0, -SUFFIX.length))
         .sort(),
-    read: (name) => readIfThere(pathOf(name)),
+    read: (name) => readFileIfExists(pathOf(name)),
     stamp(name) {
       const found = statSync(pathOf(name), { bigint: true, throwIfNoEntry: false });
       return found ? `${found.ino} ${found.mtimeNs} ${found.size}` : null;
@@ -75,9 +75,9 @@ export function createWorldFiles(dir: string, clock: Clock, random: Random): Wor
       while (!createExclusively(lockOf(name), token)) seen = await waitForLock(name, token, seen, signal);
       // The rest is synchronous, so no other call in this process ever sees the lock.
       try {
-        return act(() => readIfThere(lockOf(name)) === token);
+        return act(() => readFileIfExists(lockOf(name)) === token);
       } finally {
-        if (readIfThere(lockOf(name)) === token) rmSync(lockOf(name), { force: true });
+        if (readFileIfExists(lockOf(name)) === token) rmSync(lockOf(name), { force: true });
       }
     },
   };
@@ -114,7 +114,7 @@ function createExclusively(path: string, text: string): boolean {
   }
 }
 
-function readIfThere(path: string): string | null {
+function readFileIfExists(path: string): string | null {
   try {
     return readFileSync(path, 'utf8');
   } catch (error) {
@@ -128,7 +128,7 @@ function breakLock(path: string, dead: string | null, token: string): void {
   const aside = `${path}.${token}`;
   try {
     renameSync(path, aside);
-    if (readIfThere(aside) !== dead) linkSync(aside, path);
+    if (readFileIfExists(aside) !== dead) linkSync(aside, path);
   } catch (error) {
     const code = (error as NodeJS.ErrnoException).code;
     if (code !== 'ENOENT' && code !== 'EEXIST') throw error;

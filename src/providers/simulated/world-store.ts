@@ -46,13 +46,13 @@ interface Change {
 }
 
 /** A batch of concurrent changes. */
-interface Group {
+interface ChangeBatch {
   readonly signal: AbortSignal;
   readonly changes: Change[];
 }
 
 /** Larger than the number of worlds that are observed concurrently. */
-const MOST_KEPT = 64;
+const MAX_CACHED_WORLDS = 64;
 
 /** A world file that this version of skep cannot read. */
 export class BrokenWorld extends Error {}
@@ -70,7 +70,7 @@ export function createWorldStore(options: WorldStoreOptions): WorldStore {
   const { at, clock, random = systemRandom, failpoint = noFailpoint } = options;
   const backend = at === 'memory' ? createWorldMemory() : createWorldFiles(at, clock, random);
   /** Pending batches, committed on the next turn of the event loop. */
-  const gathering = new Map<ClusterName, Group>();
+  const gathering = new Map<ClusterName, ChangeBatch>();
   const watchers = new Set<(cluster: ClusterName, cause: Cause) => void>();
 
   /**
@@ -96,7 +96,7 @@ export function createWorldStore(options: WorldStoreOptions): WorldStore {
     known.delete(cluster);
     known.set(cluster, { text, world, until: nextDue(world) ?? Number.POSITIVE_INFINITY });
     const [oldest] = known.keys();
-    if (at !== 'memory' && known.size > MOST_KEPT && oldest) known.delete(oldest);
+    if (at !== 'memory' && known.size > MAX_CACHED_WORLDS && oldest) known.delete(oldest);
   }
 
   function readAnew(cluster: ClusterName, text: string): World {
@@ -106,7 +106,7 @@ export function createWorldStore(options: WorldStoreOptions): WorldStore {
   }
 
   /** Commits a batch in one write, because the cost of a write grows with the size of the world. */
-  async function commit(cluster: ClusterName, { signal, changes }: Group): Promise<void> {
+  async function commit(cluster: ClusterName, { signal, changes }: ChangeBatch): Promise<void> {
     let saved = false;
     try {
       const answers = await backend.exclusively(cluster, signal, (isMine) => {
@@ -150,7 +150,7 @@ export function createWorldStore(options: WorldStoreOptions): WorldStore {
         const one = { cause, act, answer: resolve as (value: unknown) => void, fail: reject };
         const last = gathering.get(cluster);
         if (last?.signal === signal) return void last.changes.push(one);
-        const group: Group = { signal, changes: [one] };
+        const group: ChangeBatch = { signal, changes: [one] };
         if (at === 'memory') return void commit(cluster, group);
         gathering.set(cluster, group);
         setImmediate(() => {
@@ -169,7 +169,7 @@ export function createWorldStore(options: WorldStoreOptions): WorldStore {
 function parseWorld(cluster: ClusterName, text: string): World {
   try {
     const world = JSON.parse(text) as World;
-    if (world.format === 1 && world.cluster === cluster) return withNewer(world);
+    if (world.format === 1 && world.cluster === cluster) return migrateWorld(world);
   } catch {
     // falls through to the error below
   }
@@ -177,7 +177,7 @@ function parseWorld(cluster: ClusterName, text: string): World {
 }
 
 /** Fills in the fields that worlds from older releases lack. */
-function withNewer(world: World): World {
+function migrateWorld(world: World): World {
   const swarms = world.swarms.map((swarm) => ({
     ...swarm,
     services: swarm.services.map(readService),

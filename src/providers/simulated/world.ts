@@ -1,13 +1,13 @@
 import { createHash } from 'node:crypto';
 import type { DataResult, DataWork } from '../../model/data/data-work.ts';
 import type { BackupWay } from '../../model/data/snapshot.ts';
-import type { SshMachine } from '../../model/hosts/host-places.ts';
-import type { Claim } from '../../model/hosts/seen-host.ts';
-import type { Silence } from '../../model/hosts/silence.ts';
+import type { Claim } from '../../model/hosts/observed-host.ts';
+import type { SshMachine } from '../../model/hosts/ssh-machines.ts';
+import type { UnreachableCause } from '../../model/hosts/unreachable-cause.ts';
 import type { ClusterName, MachineId, NodeId, SwarmId } from '../../model/ids.ts';
 import type { ClusterRecord } from '../../model/record.ts';
 import type { Leaving } from '../../model/swarm/leaving.ts';
-import type { LocalThing } from '../../model/swarm/local-thing.ts';
+import type { LocalDataItem } from '../../model/swarm/local-data-item.ts';
 import type {
   Availability,
   LiveSwarmOptions,
@@ -15,7 +15,7 @@ import type {
   Role,
   SwarmInitOptions,
 } from '../../model/swarm/swarm-view.ts';
-import type { WorldTrouble } from './network/trouble.ts';
+import type { WorldNetworkFault } from './network/fault.ts';
 import type { WorldService, WorldTask } from './workload.ts';
 
 /**
@@ -44,7 +44,7 @@ export interface World {
   /** Zones without power. */
   darkZones?: string[];
   /** Active network faults. Undefined if there are none. */
-  troubles?: WorldTrouble[];
+  troubles?: WorldNetworkFault[];
   /** Number of addresses in the services' network. Unlimited if undefined. */
   networkSize?: number;
   /** The contents of the backup repository. Undefined if there are none. */
@@ -60,8 +60,8 @@ export interface World {
 }
 
 /** An SSH failure on a running server. */
-export interface Closed {
-  readonly silence: Silence;
+export interface SimulatedSshFailure {
+  readonly silence: UnreachableCause;
   /** The last line of ssh's output. */
   readonly said: string;
 }
@@ -80,7 +80,7 @@ export interface WorldHost {
   /** Images left by services: the time since which each has been unused, by digest. */
   images?: Record<string, number>;
   /** Set if skep cannot log in. */
-  closed?: Closed;
+  closed?: SimulatedSshFailure;
   /** skep stopped the engine because its manager was declared lost. Persists across reboots. */
   isOff?: true;
   /** What blocks an upgrade. */
@@ -88,7 +88,7 @@ export interface WorldHost {
 }
 
 /** Data on a machine's disk, which outlives the task that wrote it. */
-export interface WorldThing extends LocalThing {
+export interface WorldLocalResource extends LocalDataItem {
   /** When it was first written, ms since the epoch. */
   readonly at: number;
   /** When a task that mounts it last exited. Undefined if none has. */
@@ -161,7 +161,7 @@ export interface WorldMachine {
   /** Staged and replaced data, by mark: the time up to which it contains all writes. */
   setAside?: Readonly<Record<string, number>>;
   /** The data on the machine's disk, if any. */
-  things?: readonly WorldThing[];
+  things?: readonly WorldLocalResource[];
   /** Undefined if skep created the machine. */
   host?: WorldHost;
 }

@@ -1,4 +1,4 @@
-import { freeIn } from '../../model/network/addresses.ts';
+import { freeAddressesIn } from '../../model/network/addresses.ts';
 import type { OverlayNetwork } from '../../model/network.ts';
 import type { ApiService, ApiTask } from './api.ts';
 
@@ -29,7 +29,7 @@ export function withFullNetworks(
   services: readonly ApiService[],
   networks: readonly ApiNetwork[],
 ): readonly ApiTask[] {
-  const full = networks.filter((network) => freeIn(addressesOf(network, tasks, services)) <= 0);
+  const full = networks.filter((network) => freeAddressesIn(addressUsageOf(network, tasks, services)) <= 0);
   return tasks.map((task) => {
     const { Spec } = services.find(({ ID }) => ID === task.ServiceID) ?? {};
     const targets = (Spec?.TaskTemplate?.Networks ?? []).map(({ Target }) => Target);
@@ -47,18 +47,18 @@ const subnetsOf = ({ IPAM }: ApiNetwork): readonly string[] =>
   (IPAM?.Config ?? []).flatMap(({ Subnet }) => (Subnet && !Subnet.includes(':') ? Subnet : []));
 
 /** The network, gateway and broadcast addresses. */
-const RESERVED = 3;
+const RESERVED_ADDRESSES = 3;
 
 /**
  * Counts the network's usable addresses and their users: service VIPs, tasks, and nodes that run one of those tasks.
  */
-export function addressesOf(
+export function addressUsageOf(
   network: ApiNetwork,
   tasks: readonly ApiTask[],
   services: readonly ApiService[],
 ): Pick<OverlayNetwork, 'size' | 'used'> {
   const subnets = subnetsOf(network);
-  const size = subnets.reduce((sum, subnet) => sum + 2 ** (32 - Number(subnet.split('/')[1])) - RESERVED, 0);
+  const size = subnets.reduce((sum, subnet) => sum + 2 ** (32 - Number(subnet.split('/')[1])) - RESERVED_ADDRESSES, 0);
   const there = tasks.filter((task) => task.NetworksAttachments?.some((one) => one.Network.ID === network.Id));
   const virtual = services.filter((service) =>
     service.Endpoint?.VirtualIPs?.some(({ NetworkID }) => NetworkID === network.Id),

@@ -1,5 +1,5 @@
 import { json } from 'node:stream/consumers';
-import { type Clock, NO_LONGER } from '../../base/clock.ts';
+import { type Clock, SLEEP_CANCELLED } from '../../base/clock.ts';
 import type { Engine } from '../../docker/engine.ts';
 import type { EngineView } from '../../model/observed.ts';
 
@@ -7,7 +7,7 @@ import type { EngineView } from '../../model/observed.ts';
  * `GET /info` normally takes 0.05 s. On a manager whose swarm has no leader it blocks for up to 20 s, while requests
  * unrelated to the swarm still succeed.
  */
-const PATIENCE_MS = 1_500;
+const SLOW_INFO_MS = 1_500;
 
 /** The last view of each engine. */
 const lastViews = new WeakMap<Engine, EngineView>();
@@ -25,12 +25,12 @@ export async function orLeaderless(
 ): Promise<EngineView> {
   const last = lastViews.get(engine);
   const hasPeers = last?.isManager && (last.peers?.length ?? 0) > 1;
-  const view = await (hasPeers ? askOrPing(ask, last, engine, clock, signal) : ask(signal));
+  const view = await (hasPeers ? readViewOrPing(ask, last, engine, clock, signal) : ask(signal));
   lastViews.set(engine, view);
   return view;
 }
 
-async function askOrPing(
+async function readViewOrPing(
   ask: (signal: AbortSignal) => Promise<EngineView>,
   last: EngineView,
   engine: Engine,
@@ -40,7 +40,7 @@ async function askOrPing(
   const over = new AbortController();
   const inner = AbortSignal.any([signal, over.signal]);
   const answered = ask(inner);
-  const alive = clock.sleep(PATIENCE_MS, inner).then(async (): Promise<EngineView> => {
+  const alive = clock.sleep(SLOW_INFO_MS, inner).then(async (): Promise<EngineView> => {
     // Use a separate connection: `engine.call` would queue on the keep-alive connection, where `ask` is blocked.
     const answer = await engine.stream({ method: 'GET', path: '/version' }, inner);
     const { Version: version } = (await json(answer)) as { Version: string };
@@ -50,6 +50,6 @@ async function askOrPing(
     return await Promise.race([answered, alive.catch(() => answered)]);
   } finally {
     answered.catch(() => {}); // aborted by the next line
-    over.abort(NO_LONGER);
+    over.abort(SLEEP_CANCELLED);
   }
 }

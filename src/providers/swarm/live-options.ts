@@ -1,4 +1,4 @@
-import { DOCKERS_OPTIONS, type LiveSwarmOptions } from '../../model/swarm/swarm-view.ts';
+import { DEFAULT_SWARM_OPTIONS, type LiveSwarmOptions } from '../../model/swarm/swarm-view.ts';
 import type { ApiSwarmSpec } from './api.ts';
 
 /** Docker reports durations in ns. Whole milliseconds times a million are exact in a double for up to 18 years. */
@@ -7,9 +7,9 @@ const NS_PER_MS = 1_000_000;
 export function parseOptions(spec: ApiSwarmSpec | undefined): LiveSwarmOptions {
   const { Orchestration, Dispatcher, CAConfig } = spec ?? {};
   return {
-    taskHistoryLimit: Orchestration?.TaskHistoryRetentionLimit ?? DOCKERS_OPTIONS.taskHistoryLimit,
-    dispatcherHeartbeatMs: toMs(Dispatcher?.HeartbeatPeriod) ?? DOCKERS_OPTIONS.dispatcherHeartbeatMs,
-    certExpiryMs: toMs(CAConfig?.NodeCertExpiry) ?? DOCKERS_OPTIONS.certExpiryMs,
+    taskHistoryLimit: Orchestration?.TaskHistoryRetentionLimit ?? DEFAULT_SWARM_OPTIONS.taskHistoryLimit,
+    dispatcherHeartbeatMs: toMs(Dispatcher?.HeartbeatPeriod) ?? DEFAULT_SWARM_OPTIONS.dispatcherHeartbeatMs,
+    certExpiryMs: toMs(CAConfig?.NodeCertExpiry) ?? DEFAULT_SWARM_OPTIONS.certExpiryMs,
   };
 }
 

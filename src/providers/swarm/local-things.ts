@@ -1,5 +1,5 @@
 import type { Engine } from '../../docker/engine.ts';
-import { isDiscarded, isLocalFolder, isLocalVolume, type LocalThing } from '../../model/swarm/local-thing.ts';
+import { isDiscarded, isLocalFolder, isLocalVolume, type LocalDataItem } from '../../model/swarm/local-data-item.ts';
 
 /** The fields that skep reads from `GET /volumes`. */
 interface VolumeRow {
@@ -27,17 +27,17 @@ interface MountRow {
 }
 
 /** Items beyond this limit are only counted, because a report must fit in the DynamoDB table. */
-const MOST_NAMED = 200;
+const MAX_LISTED_ITEMS = 200;
 const TASK_LABEL = 'com.docker.swarm.task.id';
 /** An anonymous volume, which Docker removes together with its container. */
-const NAMELESS = /^[0-9a-f]{64}$/;
+const ANONYMOUS_VOLUME = /^[0-9a-f]{64}$/;
 
 /** Lists the data that exists only on this engine's disk, sorted by kind and name. */
 export async function readLocalThings(
   engine: Engine,
   limitMs: number,
   signal: AbortSignal,
-): Promise<readonly LocalThing[]> {
+): Promise<readonly LocalDataItem[]> {
   const { Volumes } = await engine.call<{ readonly Volumes: readonly VolumeRow[] | null }>(
     { method: 'GET', path: '/volumes', limitMs },
     signal,
@@ -50,32 +50,35 @@ export async function readLocalThings(
 }
 
 /** Pure. */
-export function localThings(volumes: readonly VolumeRow[], containers: readonly ContainerRow[]): readonly LocalThing[] {
+export function localThings(
+  volumes: readonly VolumeRow[],
+  containers: readonly ContainerRow[],
+): readonly LocalDataItem[] {
   const found = [
-    ...volumes.filter(({ Name }) => !NAMELESS.test(Name)).map(volumeThing),
+    ...volumes.filter(({ Name }) => !ANONYMOUS_VOLUME.test(Name)).map(volumeThing),
     ...containers.flatMap(containerThings),
   ];
   const byKey = new Map(found.map((thing) => [`${ORDER.indexOf(thing.kind)} ${thing.name}`, thing]));
   const things = [...byKey].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, thing]) => thing);
-  const unnamed = things.slice(MOST_NAMED).filter(({ kind }) => kind !== 'free').length;
+  const unnamed = things.slice(MAX_LISTED_ITEMS).filter(({ kind }) => kind !== 'free').length;
   // No service has a volume with this name, so the placeholder blocks removal of the node.
-  const more: readonly LocalThing[] = unnamed > 0 ? [{ kind: 'volume', name: `(${unnamed} more)` }] : [];
-  return [...things.slice(0, MOST_NAMED), ...more];
+  const more: readonly LocalDataItem[] = unnamed > 0 ? [{ kind: 'volume', name: `(${unnamed} more)` }] : [];
+  return [...things.slice(0, MAX_LISTED_ITEMS), ...more];
 }
 
-const ORDER = ['volume', 'folder', 'container', 'free'] satisfies LocalThing['kind'][];
+const ORDER = ['volume', 'folder', 'container', 'free'] satisfies LocalDataItem['kind'][];
 
 /**
  * LVM and host directory drivers report the scope `local`, but so do some remote storage drivers, such as sshfs. skep
  * cannot distinguish them, so it treats both as local data.
  */
-const volumeThing = ({ Name, Driver, Scope, Labels, Options }: VolumeRow): LocalThing => {
+const volumeThing = ({ Name, Driver, Scope, Labels, Options }: VolumeRow): LocalDataItem => {
   const isHere = Driver === 'local' ? isLocalVolume(Driver, Options) : Scope === 'local';
   return { kind: isHere && !isDiscarded(Labels) ? 'volume' : 'free', name: Name };
 };
 
 /** Includes exited tasks, because their bind-mounted directories still exist. */
-function containerThings({ Id, Names, Labels, State, Mounts }: ContainerRow): readonly LocalThing[] {
+function containerThings({ Id, Names, Labels, State, Mounts }: ContainerRow): readonly LocalDataItem[] {
   const writable = (Mounts ?? []).filter((mount) => mount.RW && (mount.Type === 'volume' || isFolder(mount)));
   if (Labels?.[TASK_LABEL] !== undefined)
     return writable.filter(isFolder).map(({ Source = '' }) => ({ kind: 'folder', name: Source }));

@@ -1,4 +1,4 @@
-import { answer } from '../../docker/problems.ts';
+import { tryEngineCall } from '../../docker/problems.ts';
 import { SKEP } from '../../model/commands.ts';
 import type { ClusterName, MachineId } from '../../model/ids.ts';
 import { refused } from '../../model/problem.ts';
@@ -9,14 +9,14 @@ import type { Swarm } from '../provider.ts';
  * lose its swarm state, which may be the last copy. skep may not know that autolock is on if the quorum was lost before
  * its first observation.
  */
-export function withKeysKept(
+export function withLockedKeysGuard(
   swarm: Swarm,
   hasLockedKeys: (machine: MachineId, signal: AbortSignal, cluster: ClusterName) => Promise<boolean>,
 ): Swarm {
   return {
     ...swarm,
     async forceNew(ref, machine, security, signal) {
-      const isLocked = await answer(machine, signal, () => hasLockedKeys(machine, signal, ref.cluster));
+      const isLocked = await tryEngineCall(machine, signal, () => hasLockedKeys(machine, signal, ref.cluster));
       if (!isLocked.ok) return isLocked;
       if (!isLocked.value) return swarm.forceNew(ref, machine, security, signal);
       const detail = `autolock is on, and Docker cannot begin a swarm anew from the locked keys of ${machine}; instead type: ${SKEP.recover(ref.cluster, { unlockKeyFile: 'FILE' })}`;

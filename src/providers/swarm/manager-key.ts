@@ -7,31 +7,31 @@ import nacl from 'tweetnacl';
  */
 const PEM = /^-----BEGIN ([A-Z ]+)-----\n((?:[\w-]+: .*\n)*)\n?([^-]+)-----END/;
 /** The standard PEM encryption headers. All other headers are swarmkit's. */
-const OF_PEM = /^(Proc-Type|DEK-Info): /;
+const PEM_ENCRYPTION_HEADER = /^(Proc-Type|DEK-Info): /;
 const LOCKED = /^-----BEGIN ENCRYPTED|^Proc-Type: 4,ENCRYPTED/m;
 const PREFIX = 'SWMKEY-1-';
 
 /** Whether a node certificate (PEM) belongs to a manager. */
-export const isOfManager = (certificate: string): boolean =>
+export const isManagerCertificate = (certificate: string): boolean =>
   new X509Certificate(certificate).subject.includes('OU=swarm-manager');
 
 export const isLocked = (file: string): boolean => LOCKED.test(file);
 
 /** Decrypts the key file. An unencrypted file is returned unchanged. Returns null if the unlock key is wrong. */
-export function unlocked(file: string, unlockKey: string): string | null {
+export function unlockKeyFile(file: string, unlockKey: string): string | null {
   const [, type, head = '', body] = PEM.exec(file) ?? [];
   if (type === undefined || !isLocked(file)) return file;
   const key = Buffer.from(unlockKey.trim().replace(PREFIX, ''), 'base64');
   const lines = head.split('\n').filter(Boolean);
-  const ofPem = lines.filter((line) => OF_PEM.test(line)).map((line) => `${line}\n`);
+  const ofPem = lines.filter((line) => PEM_ENCRYPTION_HEADER.test(line)).map((line) => `${line}\n`);
   const pem = `-----BEGIN ${type}-----\n${ofPem.join('')}${ofPem.length > 0 ? '\n' : ''}${body}-----END ${type}-----\n`;
-  const opened = lines.filter((line) => !OF_PEM.test(line)).map((line) => openHeader(line, key));
-  const plain = openKey(pem, key);
+  const opened = lines.filter((line) => !PEM_ENCRYPTION_HEADER.test(line)).map((line) => decryptHeader(line, key));
+  const plain = decryptKey(pem, key);
   if (plain === null || opened.includes(null)) return null;
   return plain.replace('\n', `\n${opened.join('\n')}\n\n`);
 }
 
-function openKey(key: string, passphrase: Buffer): string | null {
+function decryptKey(key: string, passphrase: Buffer): string | null {
   try {
     return createPrivateKey({ key, passphrase }).export({ type: 'pkcs8', format: 'pem' }).toString();
   } catch {
@@ -40,7 +40,7 @@ function openKey(key: string, passphrase: Buffer): string | null {
 }
 
 /** Resets `kek-version` to 0, so that if autolock is on, the swarm encrypts the file again as soon as it responds. */
-function openHeader(line: string, key: Buffer): string | null {
+function decryptHeader(line: string, key: Buffer): string | null {
   const [name = '', value = ''] = line.split(': ');
   if (name === 'kek-version') return 'kek-version: 0';
   if (name !== 'raft-dek' && name !== 'raft-dek-pending') return line;

@@ -1,7 +1,7 @@
 import type { Failpoint } from '../../base/failpoint.ts';
-import { NoAnswerInTime } from '../../base/limit.ts';
+import { RequestTimeoutError } from '../../base/limit.ts';
 import type { Engine } from '../../docker/engine.ts';
-import { answer, isAlreadyInSwarm, isNotInSwarm } from '../../docker/problems.ts';
+import { isAlreadyInSwarm, isNotInSwarm, tryEngineCall } from '../../docker/problems.ts';
 import type { ClusterName, MachineId, SwarmId } from '../../model/ids.ts';
 import type { Swarm } from '../provider.ts';
 import type { ApiNode } from './api.ts';
@@ -10,34 +10,34 @@ import { withOptions } from './live-options.ts';
 import { send } from './send.ts';
 import type { SwarmOptions } from './swarm-options.ts';
 
-/** Starting a swarm takes 0.6 s. Our choice for a busy machine. */
-const INIT_LIMIT_MS = 20_000;
+/** Initializing a swarm takes 0.6 s. The timeout allows for a busy machine. */
+const INIT_TIMEOUT_MS = 20_000;
 /**
  * Forcing a new cluster takes 1.2 s, and the engine first stops whatever still runs of the old one. The timeout allows
  * for a busy machine.
  */
-const FORCE_LIMIT_MS = 60_000;
+const FORCE_TIMEOUT_MS = 60_000;
 /**
  * A join takes 0.1–0.7 s, but 10 s if nothing listens and 20 s if packets are dropped. The engine continues the join
  * after the request times out.
  */
-const JOIN_LIMIT_MS = 6_000;
-/** A manager that leaves first asks the other managers. Our choice. */
-const LEAVE_LIMIT_MS = 15_000;
-/** Docker's own swarm port. */
+const JOIN_TIMEOUT_MS = 6_000;
+/** A manager contacts the other managers before it leaves. */
+const LEAVE_TIMEOUT_MS = 15_000;
+/** Docker's default swarm port. */
 const LISTEN = '0.0.0.0:2377';
 
-/** An engine whose swarm has no leader takes up to 20 s to say so. */
-const INFO_LIMIT_MS = 30_000;
+/** An engine takes up to 20 s to report that its swarm has no leader. */
+const INFO_TIMEOUT_MS = 30_000;
 
 class NoManager extends Error {}
 
-/** How a worker joins a swarm. */
+/** What a worker needs to join a swarm. */
 export interface Invitation {
   readonly swarm: SwarmId;
-  /** The token of workers. A secret. */
+  /** The worker join token. Secret. */
   readonly token: string;
-  /** The addresses of the reachable managers, `host:port`, the leader first, since it has just answered. */
+  /** The reachable managers, as `host:port`. The leader is first, because it has just responded. */
   readonly managers: readonly string[];
 }
 
@@ -45,10 +45,10 @@ type Membership = Pick<Swarm, 'init' | 'forceNew' | 'join' | 'leave'>;
 
 export function createMembership({ engineOf, addressOf, managed, failpoint }: SwarmOptions): Membership {
   const invitations = new Map<Engine, Promise<Invitation>>();
-  /** How often each engine was told to join. */
+  /** Join attempts per engine. */
   const tries = new WeakMap<Engine, number>();
 
-  /** Joins that begin together share one request. */
+  /** Concurrent joins share one request. */
   function invitation(engine: Engine, signal: AbortSignal): Promise<Invitation> {
     const going = invitations.get(engine) ?? readInvitation(engine, signal).finally(() => invitations.delete(engine));
     invitations.set(engine, going);
@@ -56,7 +56,7 @@ export function createMembership({ engineOf, addressOf, managed, failpoint }: Sw
   }
 
   async function place(cluster: ClusterName, machine: MachineId, signal: AbortSignal) {
-    return placeAt(await addressOf(cluster, machine, signal));
+    return addressOptions(await addressOf(cluster, machine, signal));
   }
 
   return {
@@ -69,10 +69,10 @@ export function createMembership({ engineOf, addressOf, managed, failpoint }: Sw
           DataPathPort: options.dataPathPort,
           Spec: withOptions({}, options),
         };
-        const call = { method: 'POST', path: '/swarm/init', body, limitMs: INIT_LIMIT_MS } as const;
+        const call = { method: 'POST', path: '/swarm/init', body, limitMs: INIT_TIMEOUT_MS } as const;
         await send(failpoint, 'init-swarm', engineOf(cluster, machine), call, signal);
       };
-      return answer(machine, signal, run, (error) =>
+      return tryEngineCall(machine, signal, run, (error) =>
         isAlreadyInSwarm(error) ? { kind: 'refused', field: null, detail: `${machine} is in a swarm already` } : null,
       );
     },
@@ -80,22 +80,22 @@ export function createMembership({ engineOf, addressOf, managed, failpoint }: Sw
     forceNew({ cluster, spec }, machine, { autolock, rootRotations }, signal) {
       const run = async (): Promise<void> => {
         const engine = engineOf(cluster, machine);
-        // On a machine that is in no swarm, Docker would start a different swarm.
-        const view = await readEngineView(engine, [], INFO_LIMIT_MS, signal);
+        // On a machine that is not in a swarm, Docker would create a different swarm.
+        const view = await readEngineView(engine, [], INFO_TIMEOUT_MS, signal);
         const isAside =
           !view.isManager && view.swarm === 'inactive' && (await managed?.(machine, signal, cluster)) === true;
         if (!view.isManager && !isAside) throw new NoManager(`${machine} is not a manager of a swarm`);
         const { ListenAddr, AdvertiseAddr, DataPathAddr } = await place(cluster, machine, signal);
-        // When a spec lacks these fields, Docker uses 0 rotations, which begins a rotation if there ever was one, and
-        // turns autolock off.
+        // If these fields are omitted, Docker turns autolock off and sets the rotation counter to 0, which starts a CA
+        // rotation if the counter was not 0.
         const Spec = { CAConfig: { ForceRotate: rootRotations }, EncryptionConfig: { AutoLockManagers: autolock } };
-        // An engine that is in its swarm knows this port. An engine outside would use Docker's default.
+        // An engine that is still in its swarm knows this port. Any other would use Docker's default.
         const port = isAside && spec ? { DataPathPort: spec.spec.swarm.dataPathPort } : {};
         const body = { ListenAddr, AdvertiseAddr, DataPathAddr, ...port, ForceNewCluster: true, Spec };
-        const call = { method: 'POST', path: '/swarm/init', body, limitMs: FORCE_LIMIT_MS } as const;
+        const call = { method: 'POST', path: '/swarm/init', body, limitMs: FORCE_TIMEOUT_MS } as const;
         await send(failpoint, 'force-new-cluster', engine, call, signal);
       };
-      return answer(machine, signal, run, (error) =>
+      return tryEngineCall(machine, signal, run, (error) =>
         error instanceof NoManager ? { kind: 'refused', field: null, detail: error.message } : null,
       );
     },
@@ -109,15 +109,15 @@ export function createMembership({ engineOf, addressOf, managed, failpoint }: Sw
         const engine = engineOf(cluster, machine);
         const before = tries.get(engine) ?? 0;
         tries.set(engine, before + 1);
-        const managers = inTurn(invited.managers, before);
+        const managers = rotateManagers(invited.managers, before);
         await joinAsWorker(engine, address, { ...invited, managers }, failpoint, signal);
       };
-      return answer(machine, signal, run);
+      return tryEngineCall(machine, signal, run);
     },
 
     leave({ cluster }, machine, signal) {
-      const call = { method: 'POST', path: '/swarm/leave', query: { force: true }, limitMs: LEAVE_LIMIT_MS } as const;
-      return answer(machine, signal, () =>
+      const call = { method: 'POST', path: '/swarm/leave', query: { force: true }, limitMs: LEAVE_TIMEOUT_MS } as const;
+      return tryEngineCall(machine, signal, () =>
         send<void>(failpoint, 'leave', engineOf(cluster, machine), call, signal).catch((error: unknown) => {
           if (!isNotInSwarm(error)) throw error;
         }),
@@ -126,7 +126,7 @@ export function createMembership({ engineOf, addressOf, managed, failpoint }: Sw
   };
 }
 
-/** Read from a manager. The token of managers is dropped here, as soon as the answer is parsed. */
+/** Reads the join information from a manager. The manager token is discarded as soon as the response is parsed. */
 export async function readInvitation(engine: Engine, signal: AbortSignal): Promise<Invitation> {
   const [swarm, nodes] = await Promise.all([
     engine
@@ -142,8 +142,8 @@ export async function readInvitation(engine: Engine, signal: AbortSignal): Promi
   return { ...swarm, managers: [...addressesOf(true), ...addressesOf(false)] };
 }
 
-/** Docker joins through the first address only. After `tries` failed joins, another address therefore comes first. */
-export function inTurn(managers: readonly string[], tries: number): readonly string[] {
+/** Rotates the list by the number of failed joins, because Docker tries only the first address. */
+export function rotateManagers(managers: readonly string[], tries: number): readonly string[] {
   const first = managers.length === 0 ? 0 : tries % managers.length;
   return [...managers.slice(first), ...managers.slice(0, first)];
 }
@@ -156,15 +156,15 @@ export async function joinAsWorker(
   failpoint: Failpoint,
   signal: AbortSignal,
 ): Promise<void> {
-  const body = { ...placeAt(address), RemoteAddrs: managers, JoinToken: token };
-  const call = { method: 'POST', path: '/swarm/join', body, limitMs: JOIN_LIMIT_MS } as const;
+  const body = { ...addressOptions(address), RemoteAddrs: managers, JoinToken: token };
+  const call = { method: 'POST', path: '/swarm/join', body, limitMs: JOIN_TIMEOUT_MS } as const;
   await send(failpoint, 'join', engine, call, signal).catch((error: unknown) => {
-    if (!isAlreadyInSwarm(error) && !(error instanceof NoAnswerInTime)) throw error;
+    if (!isAlreadyInSwarm(error) && !(error instanceof RequestTimeoutError)) throw error;
   });
 }
 
-/** Where the other machines reach this one: its fixed address, for control and data. */
-const placeAt = (address: string) => ({
+/** The addresses for init and join. Control and data traffic both use the machine's fixed address. */
+const addressOptions = (address: string) => ({
   ListenAddr: LISTEN,
   AdvertiseAddr: address,
   DataPathAddr: address,

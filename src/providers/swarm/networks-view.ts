@@ -2,7 +2,7 @@ import type { Engine } from '../../docker/engine.ts';
 import type { NodeId } from '../../model/ids.ts';
 import type { NetworkService, OverlayNetwork, SwarmNetworks } from '../../model/network.ts';
 import type { ApiNode, ApiService, ApiSwarm, ApiTask } from './api.ts';
-import { type ApiNetwork, addressesOf } from './full-networks.ts';
+import { type ApiNetwork, addressUsageOf } from './full-networks.ts';
 import { parseService } from './service-view.ts';
 import { parseMember } from './swarm-view.ts';
 
@@ -33,7 +33,7 @@ export function viewNetworks(
       return { id, name: hostname, address, isReady: state === 'ready' };
     }),
     networks: networks.map((network): OverlayNetwork => {
-      const { size, used } = addressesOf(network, tasks, services);
+      const { size, used } = addressUsageOf(network, tasks, services);
       return {
         id: network.Id,
         name: network.Name,

@@ -1,7 +1,7 @@
 import { fail, ok, type Result } from '../../base/result.ts';
-import { unless } from '../../docker/containers.ts';
+import { ignoreStatus } from '../../docker/containers.ts';
 import type { Engine } from '../../docker/engine.ts';
-import { answer } from '../../docker/problems.ts';
+import { tryEngineCall } from '../../docker/problems.ts';
 import type { Problem } from '../../model/problem.ts';
 import type { NodeRef, Swarm } from '../provider.ts';
 import type { ApiNode, ApiNodeSpec } from './api.ts';
@@ -9,7 +9,7 @@ import { send } from './send.ts';
 import type { SwarmOptions } from './swarm-options.ts';
 
 /** A demotion once hung for 30 s on a manager that was losing its role, so time out early and try another manager. */
-const LIMIT_MS = 5_000;
+const UPDATE_TIMEOUT_MS = 5_000;
 
 type NodeUpdates = Pick<Swarm, 'setNode' | 'promote' | 'demote' | 'remove'>;
 
@@ -26,19 +26,19 @@ export function createNodeUpdates({ engineOf, failpoint }: SwarmOptions): NodeUp
     signal: AbortSignal,
   ): Promise<Result<void, Problem>> {
     const path = `/nodes/${node.id}`;
-    const seen = await answer(`member ${node.id}`, signal, () =>
-      engine.call<ApiNode>({ method: 'GET', path, limitMs: LIMIT_MS }, signal),
+    const seen = await tryEngineCall(`member ${node.id}`, signal, () =>
+      engine.call<ApiNode>({ method: 'GET', path, limitMs: UPDATE_TIMEOUT_MS }, signal),
     );
     if (!seen.ok) return seen;
     if (seen.value.Version.Index !== node.version) return fail({ kind: 'conflict', what: `member ${node.id}` });
     const body = { ...seen.value.Spec, ...change };
     const query = { version: node.version };
-    return answer(`member ${node.id}`, signal, () =>
+    return tryEngineCall(`member ${node.id}`, signal, () =>
       send<void>(
         failpoint,
         kind,
         engine,
-        { method: 'POST', path: `${path}/update`, query, body, limitMs: LIMIT_MS },
+        { method: 'POST', path: `${path}/update`, query, body, limitMs: UPDATE_TIMEOUT_MS },
         signal,
       ),
     );
@@ -55,9 +55,9 @@ export function createNodeUpdates({ engineOf, failpoint }: SwarmOptions): NodeUp
     async remove({ cluster }, via, node, force, signal) {
       const path = `/nodes/${node}`;
       const engine = engineOf(cluster, via);
-      const removed = await answer(`member ${node}`, signal, async () => {
-        const call = { method: 'DELETE', path, query: { force }, limitMs: LIMIT_MS } as const;
-        await send(failpoint, 'remove-member', engine, call, signal).catch(unless(404));
+      const removed = await tryEngineCall(`member ${node}`, signal, async () => {
+        const call = { method: 'DELETE', path, query: { force }, limitMs: UPDATE_TIMEOUT_MS } as const;
+        await send(failpoint, 'remove-member', engine, call, signal).catch(ignoreStatus(404));
       });
       return removed.ok ? ok(undefined) : removed;
     },

@@ -1,8 +1,8 @@
 import { fail, type Result } from '../../base/result.ts';
 import { isOlderApi } from '../../docker/engine.ts';
-import { answer } from '../../docker/problems.ts';
+import { tryEngineCall } from '../../docker/problems.ts';
 import type { ClusterName, MachineId } from '../../model/ids.ts';
-import { type Placement, type Placing, withHome } from '../../model/policy/home.ts';
+import { type Placement, type PlacementRules, withPinnedNode } from '../../model/policy/pinned-node.ts';
 import { withSurge } from '../../model/policy/surge.ts';
 import type { Problem } from '../../model/problem.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
@@ -12,11 +12,11 @@ import { send } from './send.ts';
 import type { SwarmOptions } from './swarm-options.ts';
 
 /** Same as for node updates. The leader responds in 0.05 s. */
-const LIMIT_MS = 5_000;
+const UPDATE_TIMEOUT_MS = 5_000;
 /**
  * The newest API version whose changes skep knows. When updating a service, an engine strips all fields that the
  * request's API version lacks (moby, server/router/swarm/helpers.go). Up to this version, no service field is newer
- * than `OUR_API.highest`. Node and swarm updates are never stripped.
+ * than `SUPPORTED_API.highest`. Node and swarm updates are never stripped.
  */
 const NEWEST_KNOWN_API = '1.56';
 
@@ -41,49 +41,53 @@ export function createServiceUpdates({
     const engine = engineOf(at.cluster, at.via);
     const what = `service ${id}`;
     const path = `/services/${id}`;
-    const get = <T>(from: string): Promise<T> => engine.call({ method: 'GET', path: from, limitMs: LIMIT_MS }, signal);
-    const seen = await answer(what, signal, async () => {
+    const get = <T>(from: string): Promise<T> =>
+      engine.call({ method: 'GET', path: from, limitMs: UPDATE_TIMEOUT_MS }, signal);
+    const seen = await tryEngineCall(what, signal, async () => {
       const { ApiVersion } = await get<{ ApiVersion: string }>('/version');
       return { api: ApiVersion, service: await get<ApiService>(path) };
     });
     if (!seen.ok) return seen;
     const { api, service } = seen.value;
     if (service.Version.Index !== version) return fail({ kind: 'conflict', what });
-    if (isOlderApi(NEWEST_KNOWN_API, api)) return fail(tooNew(service.Spec.Name, api));
+    if (isOlderApi(NEWEST_KNOWN_API, api)) return fail(apiTooNewProblem(service.Spec.Name, api));
     const body = { ...change(service.Spec) };
     const query = { version, registryAuthFrom: 'spec' };
-    const call = { method: 'POST', path: `${path}/update`, query, body, limitMs: LIMIT_MS } as const;
-    const updated = await answer(what, signal, () => send<unknown>(failpoint, kind, engine, call, signal));
+    const call = { method: 'POST', path: `${path}/update`, query, body, limitMs: UPDATE_TIMEOUT_MS } as const;
+    const updated = await tryEngineCall(what, signal, () => send<unknown>(failpoint, kind, engine, call, signal));
     return updated.ok ? { ok: true, value: undefined } : updated; // the response contains only warnings for interactive use
   }
 
   return {
     constrain: ({ cluster }, via, service, { node, on }, signal) =>
-      update('constrain-service', { cluster, via, service }, (spec) => constrained(spec, node, on), signal),
+      update('constrain-service', { cluster, via, service }, (spec) => withSurgeConstraint(spec, node, on), signal),
     place: ({ cluster }, via, service, to, signal) =>
-      update('place-service', { cluster, via, service }, (spec) => placed(spec, to), signal),
+      update('place-service', { cluster, via, service }, (spec) => withPlacementApplied(spec, to), signal),
     rebalance: ({ cluster }, via, service, signal) =>
-      update('rebalance-service', { cluster, via, service }, forced, signal),
+      update('rebalance-service', { cluster, via, service }, withForceUpdate, signal),
     runJob: ({ cluster }, via, service, run, signal) =>
-      update('run-job', { cluster, via, service }, (spec) => started(spec, run), signal),
+      update('run-job', { cluster, via, service }, (spec) => withJobRun(spec, run), signal),
   };
 }
 
-function tooNew(service: string, api: string): Problem {
+function apiTooNewProblem(service: string, api: string): Problem {
   const known = `its engine speaks API ${api}, and this version of skep knows the API up to ${NEWEST_KNOWN_API}`;
   const detail = `service ${service} is not updated: ${known}, so settings of the service could get lost. Use a newer skep`;
   return { kind: 'refused', field: null, detail };
 }
 
-const constrained = (spec: ApiServiceSpec, node: Parameters<typeof withSurge>[1], on: boolean): ApiServiceSpec =>
-  withPlacing(spec, (before) => withSurge(before, node, on));
+const withSurgeConstraint = (
+  spec: ApiServiceSpec,
+  node: Parameters<typeof withSurge>[1],
+  on: boolean,
+): ApiServiceSpec => withPlacing(spec, (before) => withSurge(before, node, on));
 
-function placed(spec: ApiServiceSpec, { home, replicas }: Placement): ApiServiceSpec {
-  const there = home === undefined ? spec : withPlacing(spec, (before) => withHome(before, home));
+function withPlacementApplied(spec: ApiServiceSpec, { home, replicas }: Placement): ApiServiceSpec {
+  const there = home === undefined ? spec : withPlacing(spec, (before) => withPinnedNode(before, home));
   return replicas === undefined ? there : { ...there, Mode: { Replicated: { Replicas: replicas } } };
 }
 
-function withPlacing(spec: ApiServiceSpec, change: (before: Placing) => Placing): ApiServiceSpec {
+function withPlacing(spec: ApiServiceSpec, change: (before: PlacementRules) => PlacementRules): ApiServiceSpec {
   const { Placement } = spec.TaskTemplate ?? {};
   const { constraints, labels } = change({ constraints: Placement?.Constraints ?? [], labels: spec.Labels ?? {} });
   return {
@@ -93,16 +97,16 @@ function withPlacing(spec: ApiServiceSpec, change: (before: Placing) => Placing)
   };
 }
 
-function forced(spec: ApiServiceSpec): ApiServiceSpec {
+function withForceUpdate(spec: ApiServiceSpec): ApiServiceSpec {
   const { TaskTemplate } = spec;
   return { ...spec, TaskTemplate: { ...TaskTemplate, ForceUpdate: (TaskTemplate?.ForceUpdate ?? 0) + 1 } };
 }
 
-function started(spec: ApiServiceSpec, { due, replicas }: Parameters<Swarm['runJob']>[3]): ApiServiceSpec {
+function withJobRun(spec: ApiServiceSpec, { due, replicas }: Parameters<Swarm['runJob']>[3]): ApiServiceSpec {
   const { Mode, Labels } = spec;
   const counted = Mode.ReplicatedJob
     ? { ReplicatedJob: { TotalCompletions: replicas, MaxConcurrent: replicas } }
     : { Replicated: { Replicas: replicas } };
   const mode = Mode.Global || Mode.GlobalJob ? Mode : counted;
-  return { ...forced(spec), Labels: { ...Labels, [LABEL.run]: due }, Mode: mode };
+  return { ...withForceUpdate(spec), Labels: { ...Labels, [LABEL.run]: due }, Mode: mode };
 }

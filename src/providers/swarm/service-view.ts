@@ -1,6 +1,6 @@
 import { timeZoneFault } from '../../model/cluster-spec/time-zone.ts';
 import { isCronjobImage, isScheduled } from '../../model/jobs/schedule.ts';
-import { isLocalFolder, isLocalVolume } from '../../model/swarm/local-thing.ts';
+import { isLocalFolder, isLocalVolume } from '../../model/swarm/local-data-item.ts';
 import type { Resources, ServiceView } from '../../model/swarm/swarm-view.ts';
 import type { ApiMount, ApiResources, ApiService, ApiServiceSpec } from './api.ts';
 
@@ -23,7 +23,7 @@ export function parseService({ ID, Version, Spec, PreviousSpec, Endpoint, Update
     arch: Architecture,
   }));
   const hasDevices = (task.Resources?.Reservations?.GenericResources ?? []).length > 0;
-  const pluginData = mounts.filter(isOfPlugin).map((m) => m.Source || m.Target);
+  const pluginData = mounts.filter(isPluginVolume).map((m) => m.Source || m.Target);
   return {
     id: ID,
     version: Version.Index,
@@ -88,7 +88,7 @@ function portsOf({ EndpointSpec }: ApiServiceSpec, endpoint: ApiService['Endpoin
   return [...new Set(all.flatMap((p) => (p.PublishedPort ? `${p.PublishedPort}/${p.Protocol ?? 'tcp'}` : [])))].sort();
 }
 
-const isOfPlugin = ({ Type, VolumeOptions }: ApiMount): boolean =>
+const isPluginVolume = ({ Type, VolumeOptions }: ApiMount): boolean =>
   Type === 'volume' && (VolumeOptions?.DriverConfig?.Name || 'local') !== 'local';
 
 /** Whether a mount holds local data. Anonymous volumes count too, although they belong to a single task. */

@@ -1,17 +1,17 @@
 import { oneLine } from '../../docker/problems.ts';
-import { withoutValues } from '../../docker/without-values.ts';
+import { redactVariableValues } from '../../docker/redact-values.ts';
 import { canonicalJson, sha256 } from '../../model/hash.ts';
 import { isScheduled } from '../../model/jobs/schedule.ts';
-import { withoutHome } from '../../model/policy/home.ts';
-import { keptOff, withSurge } from '../../model/policy/surge.ts';
+import { withoutPinnedNode } from '../../model/policy/pinned-node.ts';
+import { excludedNodesOf, withSurge } from '../../model/policy/surge.ts';
 import { STACK_LABEL } from '../../model/stack.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
 import { digestOf, specFieldsOf } from '../../model/swarm/spec-fields.ts';
 import type { StackFacts } from '../../model/swarm/swarm-view.ts';
 import type { ApiService, ApiServiceSpec, ApiTask, ApiTaskSpec } from './api.ts';
-import type { HealthOfEnded } from './health-of-ended.ts';
+import type { ExitHealthByTask } from './exit-health.ts';
+import { hasHealthCheck, isLongRunning, restartConditionOf } from './long-running.ts';
 import { runFactsOf } from './run-facts.ts';
-import { conditionOf, hasHealthCheck, wasToRunOn } from './run-on.ts';
 
 /** Derives the deployment state of the services of Compose stacks. Pure. */
 
@@ -19,27 +19,27 @@ import { conditionOf, hasHealthCheck, wasToRunOn } from './run-on.ts';
 const MONITOR_MS = 5_000;
 
 /** Returns the IDs of the services whose exited tasks are needed to explain why they differ from their spec. */
-export function troubled(services: readonly ApiService[], tasks: readonly ApiTask[]): readonly string[] {
+export function degradedServiceIds(services: readonly ApiService[], tasks: readonly ApiTask[]): readonly string[] {
   const isShort = ({ ID, Spec }: ApiService): boolean => {
     const own = tasks.filter(({ ServiceID }) => ServiceID === ID);
     const { Mode } = Spec;
     if (isScheduled(Spec.Labels ?? {})) return true;
     if (isJob(Spec)) return own.some(({ Status }) => Status.State !== 'complete');
     // If a task may exit permanently, no desired task remains to show that it is missing.
-    if (Mode.Global && (mayEnd(Spec) || own.length === 0)) return true;
+    if (Mode.Global && (mayExitPermanently(Spec) || own.length === 0)) return true;
     return runningOf(ID, tasks).length < (Mode.Global ? own.length : (Mode.Replicated?.Replicas ?? 0));
   };
-  return services.filter((s) => (isOfStack(s) && stopOf(s) !== null) || isShort(s)).map(({ ID }) => ID);
+  return services.filter((s) => (isStackService(s) && haltedUpdateOf(s) !== null) || isShort(s)).map(({ ID }) => ID);
 }
 
-const isOfStack = ({ Spec }: ApiService): boolean => Spec.Labels?.[STACK_LABEL] !== undefined;
+const isStackService = ({ Spec }: ApiService): boolean => Spec.Labels?.[STACK_LABEL] !== undefined;
 const isJob = ({ Mode, Labels }: ApiServiceSpec): boolean =>
   Boolean(Mode.ReplicatedJob ?? Mode.GlobalJob) || isScheduled(Labels ?? {});
 const runningOf = (service: string, tasks: readonly ApiTask[]): readonly ApiTask[] =>
   tasks.filter(({ ServiceID, Status }) => ServiceID === service && Status.State === 'running');
 
-const mayEnd = (spec: ApiServiceSpec): boolean =>
-  conditionOf(spec) !== 'any' || (spec.TaskTemplate?.RestartPolicy?.MaxAttempts ?? 0) > 0;
+const mayExitPermanently = (spec: ApiServiceSpec): boolean =>
+  restartConditionOf(spec) !== 'any' || (spec.TaskTemplate?.RestartPolicy?.MaxAttempts ?? 0) > 0;
 
 /**
  * Returns null if the service is not part of a stack.
@@ -53,15 +53,15 @@ export function stackFactsOf(
   tasks: readonly ApiTask[],
   ended: readonly ApiTask[],
   open: ReadonlySet<string>,
-  health: HealthOfEnded | null = null,
+  health: ExitHealthByTask | null = null,
 ): StackFacts | null {
-  if (!isOfStack(service)) return null;
+  if (!isStackService(service)) return null;
   const started = runningOf(service.ID, tasks).map(({ Status }) => Date.parse(Status.Timestamp));
-  const stop = stopOf(service);
+  const stop = haltedUpdateOf(service);
   const gone = ended.filter(({ ServiceID }) => ServiceID === service.ID);
   const own = [...tasks.filter(({ ServiceID }) => ServiceID === service.ID), ...gone];
   const error = lastError(own, gone, service, health);
-  const { done, givenUp } = endsOf(own, service, open, health);
+  const { done, givenUp } = countExitedReplicas(own, service, open, health);
   const run = runFactsOf(service, own);
   return {
     specHash: specHashOf(service.Spec),
@@ -87,11 +87,11 @@ export function stackFactsOf(
  * exit, so a replica whose newest task has exited will not be restarted. It has finished if it exited cleanly and is
  * not long-running.
  */
-function endsOf(
+function countExitedReplicas(
   own: readonly ApiTask[],
   { Spec }: ApiService,
   open: ReadonlySet<string>,
-  health: HealthOfEnded | null,
+  health: ExitHealthByTask | null,
 ) {
   if (isJob(Spec)) return { done: 0, givenUp: 0 };
   const replicas = Spec.Mode.Replicated?.Replicas ?? Number.POSITIVE_INFINITY;
@@ -99,7 +99,7 @@ function endsOf(
     const isWanted = DesiredState !== 'shutdown' && DesiredState !== 'remove';
     return !isWanted && (Spec.Mode.Global ? open.has(NodeID) : (Slot ?? 0) <= replicas);
   });
-  const isDone = (task: ApiTask): boolean => task.Status.State === 'complete' && !wasToRunOn(task, Spec, health);
+  const isDone = (task: ApiTask): boolean => task.Status.State === 'complete' && !isLongRunning(task, Spec, health);
   const hasFailed = (task: ApiTask): boolean =>
     ['failed', 'rejected', 'complete'].includes(task.Status.State) && !isDone(task);
   return { done: last.filter(isDone).length, givenUp: last.filter(hasFailed).length };
@@ -124,30 +124,30 @@ function lastError(
   own: readonly ApiTask[],
   ended: readonly ApiTask[],
   { Spec }: ApiService,
-  health: HealthOfEnded | null,
+  health: ExitHealthByTask | null,
 ): StackFacts['error'] | null {
   const newest = newestOf(own);
   // A completed job has no error, even if earlier attempts failed.
   const isOver = (task: ApiTask): boolean =>
     isJob(Spec) && newest.get(String(task.Slot ?? task.NodeID))?.Status.State === 'complete';
   const errors = ended.flatMap((task) => {
-    const isOfThis = programOf(task.Spec) === programOf(Spec.TaskTemplate);
-    const why = isOver(task) ? '' : endOf(task, Spec, health);
+    const isOfThis = comparableTaskSpec(task.Spec) === comparableTaskSpec(Spec.TaskTemplate);
+    const why = isOver(task) ? '' : exitReasonOf(task, Spec, health);
     return why ? [{ why, at: Date.parse(task.Status.Timestamp), ...(isOfThis && { isOfThis }) }] : [];
   });
   return errors.sort((a, b) => a.at - b.at).at(-1) ?? null;
 }
 
 /** Why a task exited. Docker reports no error when a long-running process exits cleanly. */
-function endOf(task: ApiTask, spec: ApiServiceSpec, health: HealthOfEnded | null): string {
+function exitReasonOf(task: ApiTask, spec: ApiServiceSpec, health: ExitHealthByTask | null): string {
   const { Err = '', State } = task.Status;
   const { status, said = '' } = health?.get(task.ID) ?? {};
   if (status === 'unhealthy' || UNHEALTHY.test(Err)) {
     const env = (task.Spec ?? spec.TaskTemplate)?.ContainerSpec?.Env ?? [];
     const values = Object.fromEntries(env.map((one) => [one.split('=')[0] ?? '', one.slice(one.indexOf('=') + 1)]));
-    return `its health check fails${said && `: ${withoutValues(said, values)}`}`;
+    return `its health check fails${said && `: ${redactVariableValues(said, values)}`}`;
   }
-  if (Err !== '' || State !== 'complete' || isJob(spec) || !wasToRunOn(task, spec, health)) return oneLine(Err);
+  if (Err !== '' || State !== 'complete' || isJob(spec) || !isLongRunning(task, spec, health)) return oneLine(Err);
   return status === undefined && hasHealthCheck(spec)
     ? 'its program ended without an error: by itself, or because its health check failed'
     : 'its program ends by itself, without an error';
@@ -157,9 +157,12 @@ function endOf(task: ApiTask, spec: ApiServiceSpec, health: HealthOfEnded | null
 const UNHEALTHY = /unhealthy container/;
 
 /** Returns the newest exited task of each replica, if only its node knows whether a health check failed. */
-export const unexplained = (services: readonly ApiService[], ended: readonly ApiTask[]): readonly ApiTask[] =>
+export const tasksWithUnknownHealth = (
+  services: readonly ApiService[],
+  ended: readonly ApiTask[],
+): readonly ApiTask[] =>
   services.flatMap((service) => {
-    if (!isOfStack(service) || isJob(service.Spec)) return [];
+    if (!isStackService(service) || isJob(service.Spec)) return [];
     const own = newestOf(ended.filter(({ ServiceID }) => ServiceID === service.ID));
     return [...own.values()].filter(({ Status }) => Status.State === 'complete' || UNHEALTHY.test(Status.Err ?? ''));
   });
@@ -168,14 +171,14 @@ export const unexplained = (services: readonly ApiService[], ended: readonly Api
  * A comparable form of a task spec, without the placement and the force-update counter. `Runtime` is dropped because
  * Docker sets it on services but not on their tasks.
  */
-const programOf = (spec: ApiTaskSpec | undefined): string =>
+const comparableTaskSpec = (spec: ApiTaskSpec | undefined): string =>
   canonicalJson({ ...spec, Placement: undefined, ForceUpdate: undefined, Runtime: undefined });
 
 /**
  * Whether an update was paused or rolled back. Scheduled jobs are exempt: each run is an update, which Docker pauses if
  * the process exits immediately.
  */
-function stopOf({ UpdateStatus, Spec }: ApiService): StackFacts['stopped'] | null {
+function haltedUpdateOf({ UpdateStatus, Spec }: ApiService): StackFacts['stopped'] | null {
   if (isScheduled(Spec.Labels ?? {})) return null;
   const { State = '' } = UpdateStatus ?? {};
   if (State === 'paused') return 'paused';
@@ -189,9 +192,9 @@ const SCALED_DOWN = 'swarm.cronjob.scaledown';
 function specHashOf(spec: ApiServiceSpec): string {
   const { Labels, TaskTemplate: { ForceUpdate: _, Placement, ...task } = {}, Mode, ...rest } = spec;
   const before = { constraints: Placement?.Constraints ?? [], labels: Labels ?? {} };
-  const { constraints, labels } = keptOff(before.labels).reduce(
+  const { constraints, labels } = excludedNodesOf(before.labels).reduce(
     (now, node) => withSurge(now, node, false),
-    withoutHome(before),
+    withoutPinnedNode(before),
   );
   const isLeft = labels[LABEL.replicas] === 'live' || isScheduled(labels);
   const mode = isLeft ? Object.keys(Mode) : Mode;

@@ -1,10 +1,10 @@
 import type { Engine } from '../../docker/engine.ts';
-import { mixesParts, ONE_PART_BYTES } from '../../model/swarm/harmful-engines.ts';
+import { hasRaftChunkBug, RAFT_CHUNK_BYTES } from '../../model/swarm/engine-bugs.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
 import type { ApiNode } from './api.ts';
 
 /** Half of the observation timeout. */
-const LIMIT_MS = 1_500;
+const LIST_TIMEOUT_MS = 1_500;
 /** Docker does not report the size of a secret. This estimate fits a certificate and its key. */
 const SECRET_BYTES = 4_000;
 
@@ -17,10 +17,11 @@ interface SwarmLists {
 
 /** Estimates `SwarmView.stateBytes`. This requires fetching all configs, so it is done only when the size matters. */
 export async function stateSizeOf(engine: Engine, known: SwarmLists, signal: AbortSignal): Promise<number | undefined> {
-  const mixes = known.nodes.some((n) => n.ManagerStatus && mixesParts(n.Description.Engine?.EngineVersion ?? ''));
+  const mixes = known.nodes.some((n) => n.ManagerStatus && hasRaftChunkBug(n.Description.Engine?.EngineVersion ?? ''));
   const joins = known.nodes.some(({ Spec }) => Spec.Role === 'worker' && Spec.Labels?.[LABEL.pool] === undefined);
   if (!mixes || !joins) return undefined;
-  const list = (path: string) => engine.call<readonly unknown[]>({ method: 'GET', path, limitMs: LIMIT_MS }, signal);
+  const list = (path: string) =>
+    engine.call<readonly unknown[]>({ method: 'GET', path, limitMs: LIST_TIMEOUT_MS }, signal);
   try {
     const [configs, secrets] = await Promise.all([list('/configs'), list('/secrets')]);
     const told = [known.services, known.tasks, configs].map((each) => JSON.stringify(each).length);
@@ -28,6 +29,6 @@ export async function stateSizeOf(engine: Engine, known: SwarmLists, signal: Abo
   } catch {
     signal.throwIfAborted();
     // A listing that takes this long implies many configs.
-    return ONE_PART_BYTES;
+    return RAFT_CHUNK_BYTES;
   }
 }

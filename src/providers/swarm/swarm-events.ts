@@ -5,13 +5,13 @@ import type { ClusterName, MachineId } from '../../model/ids.ts';
 import type { Machine } from '../../model/observed.ts';
 
 /** Every manager reports all node and service events, so only one is watched for them. */
-const CHANGES = { type: ['node', 'service'] };
+const CHANGE_FILTER = { type: ['node', 'service'] };
 /**
  * The other managers are watched only for the stream closing, which means that the engine or its server has stopped.
  */
-const NOTHING = { type: ['daemon'] };
+const LIVENESS_FILTER = { type: ['daemon'] };
 /** A stream that closes sooner was cut by an intermediary, and would be cut again immediately. */
-const SHORTEST_MS = 30_000;
+const MIN_STREAM_LIFETIME_MS = 30_000;
 
 interface Connections {
   to(cluster: ClusterName, machine: MachineId): Engine;
@@ -23,8 +23,8 @@ export interface SwarmEvents {
   follow(cluster: ClusterName, machines: readonly Machine[]): void;
 }
 
-interface Followed {
-  readonly filters: typeof CHANGES;
+interface ManagerWatch {
+  readonly filters: typeof CHANGE_FILTER;
   readonly stop: AbortController;
 }
 
@@ -34,34 +34,34 @@ export function createSwarmEvents(
   clock: Pick<Clock, 'monotonic'>,
   closed: AbortSignal,
 ): SwarmEvents {
-  const all = new Map<ClusterName, Map<MachineId, Followed>>();
+  const all = new Map<ClusterName, Map<MachineId, ManagerWatch>>();
 
-  async function read(cluster: ClusterName, manager: MachineId, { filters, stop }: Followed): Promise<void> {
+  async function read(cluster: ClusterName, manager: MachineId, { filters, stop }: ManagerWatch): Promise<void> {
     const signal = AbortSignal.any([closed, stop.signal]);
     const began = clock.monotonic();
     try {
       const call = { method: 'GET', path: '/events', query: { filters } } as const;
       for await (const _ of await connections.to(cluster, manager).stream(call, signal)) hints.give(cluster);
     } finally {
-      if (!signal.aborted && clock.monotonic() - began >= SHORTEST_MS) hints.give(cluster);
+      if (!signal.aborted && clock.monotonic() - began >= MIN_STREAM_LIFETIME_MS) hints.give(cluster);
     }
   }
 
   return {
     follow(cluster, machines) {
-      const followed = all.get(cluster) ?? new Map<MachineId, Followed>();
+      const followed = all.get(cluster) ?? new Map<MachineId, ManagerWatch>();
       all.set(cluster, followed);
       const managers = machines.filter(({ engine }) => engine?.isManager).map(({ id }) => id);
-      const teller = managers.find((id) => followed.get(id)?.filters === CHANGES) ?? managers[0];
+      const teller = managers.find((id) => followed.get(id)?.filters === CHANGE_FILTER) ?? managers[0];
       for (const [id, { filters, stop }] of followed) {
-        if (managers.includes(id) && (id === teller) === (filters === CHANGES)) continue;
+        if (managers.includes(id) && (id === teller) === (filters === CHANGE_FILTER)) continue;
         stop.abort();
         followed.delete(id);
       }
       if (!hints.areHeard()) return;
       for (const id of managers) {
         if (followed.has(id)) continue;
-        const mine = { filters: id === teller ? CHANGES : NOTHING, stop: new AbortController() };
+        const mine = { filters: id === teller ? CHANGE_FILTER : LIVENESS_FILTER, stop: new AbortController() };
         followed.set(id, mine);
         read(cluster, id, mine)
           .catch(() => {}) // the next observation reconnects

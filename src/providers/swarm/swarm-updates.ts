@@ -1,5 +1,5 @@
 import { fail } from '../../base/result.ts';
-import { answer } from '../../docker/problems.ts';
+import { tryEngineCall } from '../../docker/problems.ts';
 import type { Swarm } from '../provider.ts';
 import type { ApiSwarm } from './api.ts';
 import { withOptions } from './live-options.ts';
@@ -7,7 +7,7 @@ import { send } from './send.ts';
 import type { SwarmOptions } from './swarm-options.ts';
 
 /** Same as for node updates. The leader responds in 0.05 s. */
-const LIMIT_MS = 5_000;
+const UPDATE_TIMEOUT_MS = 5_000;
 
 export function createSwarmUpdates({ engineOf, failpoint }: SwarmOptions): Pick<Swarm, 'setSwarm'> {
   return {
@@ -17,8 +17,8 @@ export function createSwarmUpdates({ engineOf, failpoint }: SwarmOptions): Pick<
     async setSwarm({ cluster }, via, version, options, signal) {
       const engine = engineOf(cluster, via);
       const what = `the swarm of ${cluster}`;
-      const seen = await answer(what, signal, async () => {
-        const call = { method: 'GET', path: '/swarm', limitMs: LIMIT_MS } as const;
+      const seen = await tryEngineCall(what, signal, async () => {
+        const call = { method: 'GET', path: '/swarm', limitMs: UPDATE_TIMEOUT_MS } as const;
         const { Version, Spec } = await engine.call<ApiSwarm>(call, signal); // the tokens are dropped here
         return { version: Version.Index, spec: Spec };
       });
@@ -31,8 +31,8 @@ export function createSwarmUpdates({ engineOf, failpoint }: SwarmOptions): Pick<
         rotateManagerUnlockKey: false,
       };
       const body = { ...withOptions(seen.value.spec, options) };
-      const call = { method: 'POST', path: '/swarm/update', query, body, limitMs: LIMIT_MS } as const;
-      return answer(what, signal, () => send<void>(failpoint, 'set-swarm', engine, call, signal));
+      const call = { method: 'POST', path: '/swarm/update', query, body, limitMs: UPDATE_TIMEOUT_MS } as const;
+      return tryEngineCall(what, signal, () => send<void>(failpoint, 'set-swarm', engine, call, signal));
     },
   };
 }

@@ -21,7 +21,7 @@ export function parseSwarm(
     },
     options: parseOptions(swarm.Spec),
     security: {
-      rootExpiresAt: endOf(swarm.TLSInfo?.TrustRoot ?? ''),
+      rootExpiresAt: latestExpiryOf(swarm.TLSInfo?.TrustRoot ?? ''),
       autolock: swarm.Spec.EncryptionConfig?.AutoLockManagers === true,
       rootRotations: swarm.Spec.CAConfig?.ForceRotate ?? 0,
     },
@@ -29,7 +29,7 @@ export function parseSwarm(
 }
 
 /** The latest expiry of these PEM certificates. There are two during a rotation. Null if none can be parsed. */
-function endOf(pem: string): number | null {
+function latestExpiryOf(pem: string): number | null {
   const found = pem.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? [];
   try {
     const ends = found.map((one) => Date.parse(new X509Certificate(one).validTo)).filter(Number.isFinite);

@@ -3,7 +3,7 @@ import { hedge } from '../../base/hedge.ts';
 import { withLimit } from '../../base/limit.ts';
 import { fail, ok } from '../../base/result.ts';
 import type { Engine } from '../../docker/engine.ts';
-import { answer } from '../../docker/problems.ts';
+import { tryEngineCall } from '../../docker/problems.ts';
 import type { ClusterName, MachineId } from '../../model/ids.ts';
 import type { Machine } from '../../model/observed.ts';
 import { describeProblem, type Problem } from '../../model/problem.ts';
@@ -11,14 +11,14 @@ import { LABEL } from '../../model/swarm/labels.ts';
 import type { SwarmView } from '../../model/swarm/swarm-view.ts';
 import type { Swarm } from '../provider.ts';
 import type { ApiNode, ApiService, ApiSwarm, ApiTask } from './api.ts';
+import { createExitHealthReader, type ReadExitHealth } from './exit-health.ts';
 import { type ApiNetwork, lacksAddress, withFullNetworks } from './full-networks.ts';
-import { createHealthOfEnded, type LookAtHealth } from './health-of-ended.ts';
 import { nodesWithoutNetworks } from './lost-networks.ts';
 import { createMembership } from './membership.ts';
 import { createNodeUpdates } from './node-updates.ts';
 import { createServiceUpdates } from './service-updates.ts';
 import { parseService } from './service-view.ts';
-import { stackFactsOf, troubled, unexplained } from './stack-facts.ts';
+import { degradedServiceIds, stackFactsOf, tasksWithUnknownHealth } from './stack-facts.ts';
 import { stateSizeOf } from './state-size.ts';
 import type { SwarmOptions } from './swarm-options.ts';
 import { createSwarmUpdates } from './swarm-updates.ts';
@@ -29,38 +29,50 @@ import { viewTasks } from './task-views.ts';
  * Timeout for reading the whole view from one manager, which normally takes 0.05 s. Without a leader, `GET /nodes`
  * would block for 20 s.
  */
-const LOOK_LIMIT_MS = 3_000;
+const OBSERVE_TIMEOUT_MS = 3_000;
 /** Delay before a hedged request goes to the next manager: ten times the usual response time. */
-const PATIENCE_MS = 500;
+const HEDGE_DELAY_MS = 500;
 /**
  * All non-terminal desired states, for the `desired-state` filter. These are swarmkit's names, which the engine
  * accepts.
  */
-const WANTED = ['new', 'pending', 'assigned', 'accepted', 'preparing', 'ready', 'starting', 'running', 'complete'];
+const NON_TERMINAL_STATES = [
+  'new',
+  'pending',
+  'assigned',
+  'accepted',
+  'preparing',
+  'ready',
+  'starting',
+  'running',
+  'complete',
+];
 
 /** Implements `Swarm` over any connection to the engines. */
 export function createSwarm(options: SwarmOptions): Swarm {
   const { engineOf, clock } = options;
-  const healthOfEnded = createHealthOfEnded(options);
+  const healthOfEnded = createExitHealthReader(options);
   return {
     async observe({ cluster }, machines, signal) {
       const members = machines.filter(({ engine }) => engine !== null && engine.swarm !== 'inactive');
       if (members.length === 0) return ok(null);
-      const managers = members.filter(({ engine }) => engine?.isManager).sort(byTrouble);
+      const managers = members.filter(({ engine }) => engine?.isManager).sort(errorFreeFirst);
       // These managers have already been waited for, so halve the timeout.
-      const limitMs = managers.every(({ engine }) => engine?.seemsLeaderless) ? LOOK_LIMIT_MS / 2 : LOOK_LIMIT_MS;
+      const limitMs = managers.every(({ engine }) => engine?.seemsLeaderless)
+        ? OBSERVE_TIMEOUT_MS / 2
+        : OBSERVE_TIMEOUT_MS;
       const looked = await hedge(
         clock,
         managers,
-        PATIENCE_MS,
+        HEDGE_DELAY_MS,
         ({ id }, inner) =>
-          lookThrough(clock, engineOf(cluster, id), id, inner, limitMs, healthOfEnded(cluster, machines)),
+          observeViaManager(clock, engineOf(cluster, id), id, inner, limitMs, healthOfEnded(cluster, machines)),
         signal,
       );
       if (looked.ok) return looked;
       if (managers.length > 0 && managers.every(({ engine }) => engine?.seemsLeaderless))
         return fail({ kind: 'no-leader', detail: 'its managers answer, but none of them is the leader' });
-      return fail(nobodyAnswers(cluster, members, looked.problem));
+      return fail(noManagerProblem(cluster, members, looked.problem));
     },
     ...createMembership(options),
     ...createNodeUpdates(options),
@@ -70,22 +82,22 @@ export function createSwarm(options: SwarmOptions): Swarm {
 }
 
 /** Observes the swarm through one manager, with a timeout. */
-export const lookThrough = (
+export const observeViaManager = (
   clock: Clock,
   engine: Engine,
   through: MachineId,
   signal: AbortSignal,
-  limitMs = LOOK_LIMIT_MS,
-  lookAtHealth: LookAtHealth | null = null,
+  limitMs = OBSERVE_TIMEOUT_MS,
+  lookAtHealth: ReadExitHealth | null = null,
 ) =>
-  answer(through, signal, () =>
-    withLimit(clock, limitMs, signal, (inner) => look(engine, through, lookAtHealth, inner)),
+  tryEngineCall(through, signal, () =>
+    withLimit(clock, limitMs, signal, (inner) => readSwarmView(engine, through, lookAtHealth, inner)),
   );
 
-async function look(
+async function readSwarmView(
   engine: Engine,
   through: MachineId,
-  lookAtHealth: LookAtHealth | null,
+  lookAtHealth: ReadExitHealth | null,
   signal: AbortSignal,
 ): Promise<SwarmView> {
   const get = <T>(path: string, filters: object = {}): Promise<T> =>
@@ -94,7 +106,7 @@ async function look(
     engine.call<ApiSwarm>({ method: 'GET', path: '/swarm' }, signal).then(parseSwarm), // the tokens are dropped here
     get<readonly ApiNode[]>('/nodes'),
     get<readonly ApiService[]>('/services'),
-    get<readonly ApiTask[]>('/tasks', { 'desired-state': WANTED }),
+    get<readonly ApiTask[]>('/tasks', { 'desired-state': NON_TERMINAL_STATES }),
   ]);
   // The temporary copy of a database that a restore starts is not one of the user's services.
   const twins = allServices.filter(({ Spec }) => Spec.Labels?.[LABEL.kind] === 'data').map(({ ID }) => ID);
@@ -113,13 +125,13 @@ async function look(
         })
       : [];
   const limited = services.flatMap(({ ID, Spec }) => (Spec.TaskTemplate?.RestartPolicy?.MaxAttempts ? [ID] : []));
-  const told = [...new Set([...troubled(services, wanted), ...limited])];
+  const told = [...new Set([...degradedServiceIds(services, wanted), ...limited])];
   const ended =
     told.length > 0 ? await get<readonly ApiTask[]>('/tasks', { service: told, 'desired-state': ['shutdown'] }) : [];
   const open = new Set(
     nodes.flatMap(({ ID, Spec, Status }) => (Spec.Availability === 'active' && Status.State === 'ready' ? [ID] : [])),
   );
-  const unclear = unexplained(services, ended);
+  const unclear = tasksWithUnknownHealth(services, ended);
   const health = lookAtHealth && unclear.length > 0 ? await lookAtHealth(unclear, signal) : null;
   const views = services.map((service) => {
     const deployment = stackFactsOf(service, wanted, ended, open, health);
@@ -139,11 +151,11 @@ async function look(
 }
 
 /** Sorts managers without an engine error first, because a partitioned manager still reports itself as a manager. */
-function byTrouble(a: Machine, b: Machine): number {
+function errorFreeFirst(a: Machine, b: Machine): number {
   return Number((a.engine?.error ?? null) !== null) - Number((b.engine?.error ?? null) !== null);
 }
 
-function nobodyAnswers(cluster: ClusterName, members: readonly Machine[], problems: readonly Problem[]): Problem {
+function noManagerProblem(cluster: ClusterName, members: readonly Machine[], problems: readonly Problem[]): Problem {
   const noLeader = problems.find(({ kind }) => kind === 'no-leader');
   if (noLeader) return noLeader;
   const what = `the swarm of ${cluster}`;

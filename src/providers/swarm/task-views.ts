@@ -16,12 +16,12 @@ export function viewTasks(
   const byReplica = new Map<string, ApiTask[]>();
   for (const task of ended) byReplica.set(replicaOf(task), [...(byReplica.get(replicaOf(task)) ?? []), task]);
   const failed = new Map(
-    services.filter(isPaused).map(({ ID, Spec }) => [ID, placementAside(Spec.TaskTemplate)] as const),
+    services.filter(isPaused).map(({ ID, Spec }) => [ID, specWithoutPlacement(Spec.TaskTemplate)] as const),
   );
   return tasks
     .map((task): TaskView => {
       const wanted = failed.get(task.ServiceID);
-      const isSpared = wanted !== undefined && placementAside(task.Spec) !== wanted;
+      const isSpared = wanted !== undefined && specWithoutPlacement(task.Spec) !== wanted;
       const restarts = restartsOf(task, byReplica.get(replicaOf(task)) ?? []);
       return { ...parseTask(task), restarts, ...(isSpared ? { spared: true } : {}) };
     })
@@ -51,7 +51,8 @@ const isPaused = ({ UpdateStatus }: ApiService): boolean =>
  * A comparable form of a task spec. A change of constraints alone does not replace a task (swarmkit,
  * orchestrator/task.go, IsTaskDirty).
  */
-const placementAside = (spec: ApiTaskSpec | undefined): string => JSON.stringify({ ...spec, Placement: undefined });
+const specWithoutPlacement = (spec: ApiTaskSpec | undefined): string =>
+  JSON.stringify({ ...spec, Placement: undefined });
 
 /**
  * The restart attempts that a replica has used, as swarmkit counts them (orchestrator/restart, taskinit). Every task

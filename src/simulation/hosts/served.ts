@@ -1,5 +1,5 @@
-import { lostIn } from '../../model/hosts/lost.ts';
-import { lookAtHosts } from '../../providers/simulated/hosts/look.ts';
+import { lostManagersIn } from '../../model/hosts/lost.ts';
+import { observeSimulatedHosts } from '../../providers/simulated/hosts/observe.ts';
 import { machineOf } from '../../providers/simulated/reach.ts';
 import type { World } from '../../providers/simulated/world.ts';
 import type { Change } from '../trace.ts';
@@ -8,11 +8,11 @@ import type { Change } from '../trace.ts';
  * Returns a world whose machines are only the hosts that serve the cluster, each in its pool, so that the node
  * invariants apply as to any other world. `Change.hosts` includes the other hosts.
  */
-export function asServed<T extends World | null>(world: T): T {
+export function withServingHostsOnly<T extends World | null>(world: T): T {
   if (!world?.machines.some(({ host }) => host)) return world;
   const { record, owner, places = [] } = world;
-  const ask = record && { owner, places, spec: record.spec, swarm: record.swarmId, lost: lostIn(record) };
-  const seen = ask ? lookAtHosts(world, ask).machines : [];
+  const ask = record && { owner, places, spec: record.spec, swarm: record.swarmId, lost: lostManagersIn(record) };
+  const seen = ask ? observeSimulatedHosts(world, ask).machines : [];
   const machines = seen.flatMap(({ id, pool, zone, hash, createdAt, leaving }) => {
     const machine = machineOf(world, id);
     return machine ? [{ ...machine, pool, zone, hash, createdAt, ...(leaving && { leaving }) }] : [];

@@ -1,16 +1,16 @@
 import type { Rule } from '../../model/rules.ts';
-import type { Broken, Invariant, Trace } from '../trace.ts';
+import type { Invariant, Trace, Violation } from '../trace.ts';
 import { L5 } from './advice.ts';
 import { S32 } from './as-declared.ts';
 import { S28, S33, S34 } from './backups.ts';
 import { S5, S7 } from './budgets.ts';
 import { S13, S16, S24, S26, S27 } from './data.ts';
+import { S22 } from './healthy-swarm.ts';
 import { S18, S19, S20, S25 } from './hosts.ts';
 import { L1, L2, L3 } from './liveness.ts';
-import { S22 } from './living-swarm.ts';
-import { S6 } from './looks.ts';
 import { S29 } from './moves.ts';
 import { L6, S30, S31 } from './networks.ts';
+import { S6 } from './observations.ts';
 import { S3 } from './one-swarm.ts';
 import { S11, S12 } from './outputs.ts';
 import { S8, S9 } from './ownership.ts';
@@ -67,7 +67,7 @@ export const INVARIANTS = {
 } as const satisfies Record<Rule, Invariant>;
 
 /** Returns all invariant violations in a trace, ordered by time. */
-export const judge = (trace: Trace): readonly Broken[] =>
+export const checkInvariants = (trace: Trace): readonly Violation[] =>
   Object.values(INVARIANTS)
     .flatMap((invariant) => invariant(trace))
     .sort((a, b) => a.at - b.at);

@@ -5,11 +5,11 @@ import { isScheduled } from '../../model/jobs/schedule.ts';
 import { STACK_LABEL } from '../../model/stack.ts';
 import type { Condition } from '../../model/status/status.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
-import { isOfSpec, type WorldService } from '../../providers/simulated/workload.ts';
+import { matchesServiceSpec, type WorldService } from '../../providers/simulated/workload.ts';
 import type { World, WorldSwarm } from '../../providers/simulated/world.ts';
 import { PATHS } from '../simulation.ts';
 import { fileOf } from '../stacks/compose.ts';
-import type { Broken, Invariant, Look, Status, Trace } from '../trace.ts';
+import type { Invariant, ReconcileEntry, Status, Trace, Violation } from '../trace.ts';
 
 /**
  * S32: the `Healthy` condition is True although the world differs from the spec. The comparison reads the simulated world
@@ -18,8 +18,8 @@ import type { Broken, Invariant, Look, Status, Trace } from '../trace.ts';
 export const S32: Invariant = (trace) => [...afterEachReconciliation(trace), ...atEnd(trace)];
 
 /** The status that a reconciliation leaves behind, written or unchanged, is known when the same process starts the next one. */
-function afterEachReconciliation({ entries }: Trace): readonly Broken[] {
-  const looks = new Map<string, Look>();
+function afterEachReconciliation({ entries }: Trace): readonly Violation[] {
+  const looks = new Map<string, ReconcileEntry>();
   const statuses = new Map<string, Status>();
   return entries.flatMap((entry) => {
     if (entry.kind === 'status') statuses.set(entry.path, entry);
@@ -44,7 +44,7 @@ function afterEachReconciliation({ entries }: Trace): readonly Broken[] {
 const reportsHealthy = ({ text }: Status): boolean =>
   isHealthy(JSON.parse(/^ {4}"conditions": (\[.*?^ {4}\])/ms.exec(text)?.[1] ?? '[]'));
 
-const atEnd = ({ end }: Trace): readonly Broken[] =>
+const atEnd = ({ end }: Trace): readonly Violation[] =>
   (end?.worlds ?? []).flatMap((world) => {
     const file = end?.statuses.get(world.cluster);
     if (!end || !file || !world.record || !isHealthy(file.status.conditions)) return [];
@@ -54,7 +54,7 @@ const atEnd = ({ end }: Trace): readonly Broken[] =>
 const isHealthy = (conditions: readonly Condition[]): boolean =>
   conditions.some((condition) => condition.type === 'Healthy' && condition.status === 'True');
 
-const report = (at: number, cluster: string, differences: readonly string[]): readonly Broken[] =>
+const report = (at: number, cluster: string, differences: readonly string[]): readonly Violation[] =>
   differences.map((what) => ({ invariant: 'S32', at, why: `${cluster} is reported as healthy, but ${what}` }));
 
 function differencesOf(world: World | null, { spec }: ClusterSpec): readonly string[] {
@@ -104,7 +104,7 @@ function stackDifferences(swarm: WorldSwarm, stack: string, compose: readonly st
 function missingTasks({ tasks, members }: WorldSwarm, service: WorldService): readonly string[] {
   if (service.mode !== 'replicated' || isScheduled(service.labels)) return [];
   const good = tasks.filter((task) => {
-    if (task.service !== service.id || (service.stack && !isOfSpec(task, service))) return false;
+    if (task.service !== service.id || (service.stack && !matchesServiceSpec(task, service))) return false;
     const isUp = task.state === 'running' && members.some(({ id, state }) => id === task.node && state === 'ready');
     return isUp || task.state === 'complete';
   });

@@ -1,7 +1,7 @@
-import { AWAITING_RESTORE } from '../../model/policy/home.ts';
+import { AWAITING_RESTORE } from '../../model/policy/pinned-node.ts';
 import type { WorldService } from '../../providers/simulated/workload.ts';
 import type { WorldCopy } from '../../providers/simulated/world.ts';
-import { type Change, changesOf, type Invariant, looksOf, type Trace } from '../trace.ts';
+import { type Change, changesOf, type Invariant, reconcileEntriesOf, type Trace } from '../trace.ts';
 
 /** Each prune that skep started, with the service's backups at that time and those being removed. */
 const prunings = (trace: Trace) =>
@@ -71,7 +71,7 @@ const isOnlyInRepository = (volume: string, { before }: Change): boolean =>
   !before?.restoredVolumes?.includes(volume);
 
 const hasAgreed = (trace: Trace, { cluster, at }: Change): boolean =>
-  looksOf(trace).some(
+  reconcileEntriesOf(trace).some(
     ({ observed: { record }, ...look }) =>
       look.cluster === cluster && look.at <= at && record.ok && record.value?.intents.some(({ empty }) => empty),
   );

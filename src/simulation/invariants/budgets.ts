@@ -5,17 +5,17 @@ import {
   isRestarted,
   isStale,
   memberOn,
+  observedSnapshotOf,
   removedBy,
   type Snapshot,
   snapshotOf,
-  snapshotOfLook,
   snapshotsOf,
 } from '../snapshot.ts';
-import { type Broken, type Change, changesOf, type Invariant, isBeingDeleted } from '../trace.ts';
+import { type Change, changesOf, type Invariant, isBeingDeleted, type Violation } from '../trace.ts';
 
 /** S5: skep makes more nodes of a pool unavailable than allowed. Nodes that are already down count too. */
 export const S5: Invariant = (trace) =>
-  changesOf(trace, 'set-node', 'remove-machine').flatMap((change): readonly Broken[] => {
+  changesOf(trace, 'set-node', 'remove-machine').flatMap((change): readonly Violation[] => {
     if (isBeingDeleted(change) || change.before?.record?.firstReadyAt == null) return [];
     const [first, ...others] = snapshotsOf(change).map((sight) => shortages(sight, change));
     const pools = (first ?? []).filter((pool) => others.every((some) => some.includes(pool)));
@@ -74,18 +74,18 @@ function isAvailable(sight: Snapshot, machine: Machine): boolean {
 
 /** S7: self-healing removes an unhealthy worker although the circuit breaker of section 4 is open. */
 export const S7: Invariant = (trace) =>
-  changesOf(trace, 'remove-machine').flatMap((change): readonly Broken[] => {
+  changesOf(trace, 'remove-machine').flatMap((change): readonly Violation[] => {
     if (isBeingDeleted(change) || change.before?.record?.firstReadyAt == null || !change.look) return [];
-    const seen = snapshotOfLook(change.look);
+    const seen = observedSnapshotOf(change.look);
     return removedBy(change)
-      .filter((id) => isBraked(seen, id) && isBraked(snapshotOf(change.before), id))
+      .filter((id) => isCircuitBreakerOpen(seen, id) && isCircuitBreakerOpen(snapshotOf(change.before), id))
       .map((id) => ({ invariant: 'S7', at: change.at, why: `${change.cluster}: ${id} is taken away under the brake` }));
   });
 
-function isBraked(sight: Snapshot, id: string): boolean {
+function isCircuitBreakerOpen(sight: Snapshot, id: string): boolean {
   const machine = sight.machines.find((m) => m.id === id);
   const { record } = sight;
-  if (!machine || !record || machine.pool === MANAGERS || !looksBad(sight, machine)) return false;
+  if (!machine || !record || machine.pool === MANAGERS || !appearsUnhealthy(sight, machine)) return false;
   // The node is removed because the provider is reclaiming it, not because it is unhealthy.
   if (machine.leaving) return false;
   const pool = expand(record.spec, record.source, record.sizes).pools.find((p) => p.name === machine.pool);
@@ -100,16 +100,16 @@ function isBraked(sight: Snapshot, id: string): boolean {
   const here = sight.machines.filter((m) => m.pool === pool.name);
   // The pool has more machines than declared, so this one is removed as surplus.
   if (here.length > pool.count) return false;
-  const bad = pool.count - here.filter((m) => isWell(sight, m)).length;
+  const bad = pool.count - here.filter((m) => isHealthyNode(sight, m)).length;
   const zone = sight.machines.filter((m) => m.zone === machine.zone);
-  return bad > pool.health.maxUnhealthy || (zone.length > 1 && zone.every((m) => looksBad(sight, m)));
+  return bad > pool.health.maxUnhealthy || (zone.length > 1 && zone.every((m) => appearsUnhealthy(sight, m)));
 }
 
-const isWell = (sight: Snapshot, machine: Machine): boolean =>
-  !looksBad(sight, machine) && memberOn(sight, machine)?.labels['skep.pool'] !== undefined;
+const isHealthyNode = (sight: Snapshot, machine: Machine): boolean =>
+  !appearsUnhealthy(sight, machine) && memberOn(sight, machine)?.labels['skep.pool'] !== undefined;
 
 /** The machine is stopped, or the swarm reports its member as down or disconnected. */
-function looksBad(sight: Snapshot, machine: Machine): boolean {
+function appearsUnhealthy(sight: Snapshot, machine: Machine): boolean {
   if (machine.state === 'stopped') return true;
   const state = memberOn(sight, machine)?.state;
   return state === 'down' || state === 'disconnected';

@@ -1,9 +1,9 @@
 import { STACK_LABEL } from '../../model/stack.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
-import { isDiscarded } from '../../model/swarm/local-thing.ts';
-import { meets } from '../../providers/simulated/placing.ts';
+import { isDiscarded } from '../../model/swarm/local-data-item.ts';
+import { meets } from '../../providers/simulated/scheduler.ts';
 import type { WorldService } from '../../providers/simulated/workload.ts';
-import type { WorldMachine, WorldMember, WorldSwarm, WorldThing } from '../../providers/simulated/world.ts';
+import type { WorldLocalResource, WorldMachine, WorldMember, WorldSwarm } from '../../providers/simulated/world.ts';
 import type { Snapshot } from '../snapshot.ts';
 import {
   type Change,
@@ -11,11 +11,11 @@ import {
   type Invariant,
   isBeingDeleted,
   isBeingRecovered,
-  type Look,
-  looksOf,
+  type ReconcileEntry,
+  reconcileEntriesOf,
   type Trace,
 } from '../trace.ts';
-import { membersMade } from './set-available.ts';
+import { membersSetTo } from './set-available.ts';
 import { memberOf, poolOf, removals } from './tasks.ts';
 
 /**
@@ -37,17 +37,17 @@ export const S13: Invariant = (trace) =>
   });
 
 /** Maximum age of a delayed or stale observation (call-faults.ts, draw-story.ts). */
-const OLDEST_MS = 15_000;
+const MAX_OBSERVATION_AGE_MS = 15_000;
 
 /**
  * S16: a disk with protected data is destroyed, although its engine has responded since the data was written. Uses the
  * disk's true contents, not what skep observed.
  */
 export const S16: Invariant = (trace) => {
-  const looks = looksOf(trace);
+  const looks = reconcileEntriesOf(trace);
   /** When the machine's engine last responded, in ms since the epoch. */
   const heardAt = (id: string, { cluster, at, look }: Change): number => {
-    const hears = ({ observed: { infrastructure } }: Look): boolean =>
+    const hears = ({ observed: { infrastructure } }: ReconcileEntry): boolean =>
       infrastructure.ok && infrastructure.value.machines.some((m) => m.id === id && m.engine !== null);
     const last = look && hears(look) ? look : looks.findLast((l) => l.cluster === cluster && l.at <= at && hears(l));
     return last?.observed.now ?? 0;
@@ -58,23 +58,23 @@ export const S16: Invariant = (trace) => {
     const lost = things.find(
       (thing) =>
         isProtected(thing, id, sight) &&
-        !hasMovedOn(thing, change.before?.machines) &&
-        thing.at < heardAt(id, change) - OLDEST_MS,
+        !hasCompleteCopy(thing, change.before?.machines) &&
+        thing.at < heardAt(id, change) - MAX_OBSERVATION_AGE_MS,
     );
     return lost ? `S16 ${lost.kind} ${lost.name} is lost with ${id}` : null;
   });
 };
 
 /** Whether another machine has a complete copy of the data. */
-const hasMovedOn = (
-  { kind, name, wroteAt = Number.POSITIVE_INFINITY }: WorldThing,
+const hasCompleteCopy = (
+  { kind, name, wroteAt = Number.POSITIVE_INFINITY }: WorldLocalResource,
   machines: readonly WorldMachine[] = [],
 ): boolean =>
   machines.some(({ things = [] }) =>
     things.some((other) => other.kind === kind && other.name === name && (other.hasUntil ?? 0) >= wroteAt),
   );
 
-function isProtected({ kind, name }: WorldThing, id: string, sight: Snapshot): boolean {
+function isProtected({ kind, name }: WorldLocalResource, id: string, sight: Snapshot): boolean {
   if (isDiscarded(memberOf(sight, id)?.labels) || poolOf(sight, id)?.localData === 'Discard') return false;
   const users = kind === 'volume' ? (sight.swarm?.services ?? []).filter((s) => s.localData.includes(name)) : [];
   return users.length === 0 || users.some((s) => !isDiscarded(s.labels) && !s.mode.startsWith('global'));
@@ -87,7 +87,7 @@ function isProtected({ kind, name }: WorldThing, id: string, sight: Snapshot): b
 export const S24: Invariant = (trace) =>
   changesOf(trace, 'set-node').flatMap((change) => {
     if (isBeingDeleted(change) || isBeingRecovered(change)) return [];
-    return membersMade(change, 'drain')
+    return membersSetTo(change, 'drain')
       .filter(({ member }) => member.availability === 'active' && comesBack(change, member))
       .flatMap(({ swarm, member }) =>
         leavingData(change, swarm, member).map((name) => ({
@@ -133,7 +133,7 @@ export const S26: Invariant = (trace) =>
   changesOf(trace, 'deploy').flatMap((change) => {
     const { before, after, at, cluster } = change;
     // Deployments run concurrently with reconciliations.
-    const look = looksOf(trace).findLast(
+    const look = reconcileEntriesOf(trace).findLast(
       (one) => one.cluster === cluster && one.at <= at && one.plan.batch.some(({ kind }) => kind === 'deploy'),
     );
     if (!look) return [];
@@ -143,7 +143,9 @@ export const S26: Invariant = (trace) =>
         if (!now || now.version === was.version || isAgreed(trace, change, was)) return [];
         const left = swarm.members.find(
           (member) =>
-            hasSeen(look, was, member) && keeps(change, now, member) && !meets(swarm, now.constraints, member),
+            hasSeen(look, was, member) &&
+            hasProtectedDataOn(change, now, member) &&
+            !meets(swarm, now.constraints, member),
         );
         const why = `${cluster}: ${was.name} is deployed away from its data on ${left?.hostname}`;
         return left ? [{ invariant: 'S26', at, why }] : [];
@@ -156,7 +158,7 @@ export const S26: Invariant = (trace) =>
  */
 function isAgreed(trace: Trace, { before, cluster }: Change, { labels }: WorldService): boolean {
   const agreed = before?.record?.deployments?.[labels[STACK_LABEL] ?? '']?.agreed;
-  return looksOf(trace).some(
+  return reconcileEntriesOf(trace).some(
     (look) =>
       look.cluster === cluster &&
       look.observed.record.ok &&
@@ -165,14 +167,18 @@ function isAgreed(trace: Trace, { before, cluster }: Change, { labels }: WorldSe
 }
 
 /** Whether the observation behind the deployment saw a task of the service on this node. */
-const hasSeen = ({ observed }: Look, service: WorldService, member: WorldMember): boolean =>
+const hasSeen = ({ observed }: ReconcileEntry, service: WorldService, member: WorldMember): boolean =>
   observed.swarm.ok &&
   observed.swarm.value?.tasks.some(
     ({ serviceId, nodeId, desired, state }) =>
       serviceId === service.id && nodeId === member.id && desired === 'running' && state === 'running',
   ) === true;
 
-function keeps({ before }: Change, { localData, labels, mode }: WorldService, member: WorldMember): boolean {
+function hasProtectedDataOn(
+  { before }: Change,
+  { localData, labels, mode }: WorldService,
+  member: WorldMember,
+): boolean {
   const machine = before?.machines.find(({ id }) => id === member.hostname);
   const pool = before?.record?.spec.spec.workers.find(({ name }) => name === machine?.pool);
   if (pool?.localData === 'Discard' || [labels, member.labels].some(isDiscarded) || mode.startsWith('global'))

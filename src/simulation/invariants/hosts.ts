@@ -1,13 +1,13 @@
-import { lostIn } from '../../model/hosts/lost.ts';
+import { lostManagersIn } from '../../model/hosts/lost.ts';
 import type { SwarmId } from '../../model/ids.ts';
 import type { ClusterRecord } from '../../model/record.ts';
 import type { WorldMachine } from '../../providers/simulated/world.ts';
 import { memberOn, type Snapshot, snapshotsOf, swarmsIn } from '../snapshot.ts';
-import { type Broken, type Change, changesOf, type Invariant, isBeingDeleted, isBeingRecovered } from '../trace.ts';
+import { type Change, changesOf, type Invariant, isBeingDeleted, isBeingRecovered, type Violation } from '../trace.ts';
 
 /** Invariants for existing servers (`provider: hosts`). */
 
-const broken = (invariant: string, { at, cluster }: Change, why: string): Broken => ({
+const broken = (invariant: string, { at, cluster }: Change, why: string): Violation => ({
   invariant,
   at,
   why: `${cluster}: ${why}`,
@@ -24,13 +24,13 @@ export const S18: Invariant = (trace) =>
       (host) => host.state !== 'running' && beforeOf(change, host)?.state === 'running',
     );
     return stopped.flatMap(({ id }) => {
-      const faults = snapshotsOf(change).map((sight) => riskOf(sight, id));
+      const faults = snapshotsOf(change).map((sight) => quorumRiskOf(sight, id));
       const [first] = faults;
       return first && faults.every((fault) => fault !== null) ? [broken('S18', change, first)] : [];
     });
   });
 
-function riskOf(sight: Snapshot, id: string): string | null {
+function quorumRiskOf(sight: Snapshot, id: string): string | null {
   const members = sight.swarm?.members ?? [];
   const machine = sight.machines.find((m) => m.id === id);
   const self = machine && memberOn(sight, machine);
@@ -52,21 +52,21 @@ export const S19: Invariant = (trace) =>
     if (!change.hosts) return [];
     const touched = change.hosts.after.filter((host) => {
       const before = beforeOf(change, host);
-      return before !== undefined && handOf(before) !== handOf(host);
+      return before !== undefined && mutableHostState(before) !== mutableHostState(host);
     });
     const others = touched.flatMap((host) => {
-      const whose = whoseIs(change, beforeOf(change, host) as WorldMachine, trace.owner);
+      const whose = reasonNotManaged(change, beforeOf(change, host) as WorldMachine, trace.owner);
       return whose === null ? [] : [`${host.id} is changed, and ${whose}`];
     });
-    return [...others, ...swarmsTaken(change)].map((why) => broken('S19', change, why));
+    return [...others, ...unmanagedSwarmChanges(change)].map((why) => broken('S19', change, why));
   });
 
 /** The host state that skep can change: swarm membership, engine and claim. */
-const handOf = ({ membership, joining, host }: WorldMachine): string =>
+const mutableHostState = ({ membership, joining, host }: WorldMachine): string =>
   JSON.stringify([membership?.swarm, joining?.swarm, host?.claim, host?.upgrade]);
 
 /** Why skep must not change a host. Null if the host serves the cluster or is unused. */
-function whoseIs(
+function reasonNotManaged(
   { before }: Change,
   { id, membership, things = [], host }: WorldMachine,
   owner: string,
@@ -86,13 +86,13 @@ function whoseIs(
 
 /** Whether this is the cluster's former swarm, which an operator declared lost. */
 const wasGivenUp = (record: ClusterRecord | null | undefined, swarm: SwarmId): boolean =>
-  record != null && lostIn(record).some((lost) => lost.swarm === swarm);
+  record != null && lostManagersIn(record).some((lost) => lost.swarm === swarm);
 
 /**
  * Finds unmanaged swarms in which a node, service or option changed, or which received a record that does not name
  * them.
  */
-function swarmsTaken({ before, after, cause, hosts }: Change): readonly string[] {
+function unmanagedSwarmChanges({ before, after, cause, hosts }: Change): readonly string[] {
   const { record = null, swarms = [] } = before ?? {};
   const founder = hosts?.before.find(({ id }) => id === record?.founder);
   const ours = record?.swarmId ?? (founder?.host?.claim ? founder.membership?.swarm : undefined);
@@ -140,7 +140,7 @@ export const S25: Invariant = (trace) => {
 };
 
 /** Whether the cluster spec enables image cleanup, and no service's current or previous spec uses this image. */
-const isSpare = (image: string, change: Change): boolean =>
+const isRemovableImage = (image: string, change: Change): boolean =>
   change.cause === 'remove-images' &&
   snapshotsOf(change).some(
     ({ record, swarm }) =>
@@ -159,7 +159,9 @@ export const S20: Invariant = (trace) =>
       const images = Object.keys(host.host?.images ?? {}).filter((image) => !(image in (after?.host?.images ?? {})));
       return [
         ...(lost ? [`${lost.kind} ${lost.name} is deleted on ${host.id}`] : []),
-        ...images.filter((image) => !isSpare(image, change)).map((image) => `image ${image} is deleted on ${host.id}`),
+        ...images
+          .filter((image) => !isRemovableImage(image, change))
+          .map((image) => `image ${image} is deleted on ${host.id}`),
       ].map((why) => broken('S20', change, why));
     }),
   );

@@ -4,22 +4,22 @@ import { HOLDS, type HoldReason, holdKind } from '../../model/hold.ts';
 import type { ClusterName } from '../../model/ids.ts';
 import type { World } from '../../providers/simulated/world.ts';
 import { swarmsIn } from '../snapshot.ts';
-import { type Broken, changesOf, type End, type Invariant, looksOf } from '../trace.ts';
-import { isDestructive } from './looks.ts';
+import { changesOf, type End, type Invariant, reconcileEntriesOf, type Violation } from '../trace.ts';
+import { isDestructive } from './observations.ts';
 
 /** L1: after the faults stop, every cluster converges or settles in a listed hold. None waits forever. */
 export const L1: Invariant = ({ end }) => {
   if (!end) return [];
   const names = new Set([...end.declared.keys(), ...end.worlds.filter((w) => w.record).map((w) => w.cluster)]);
   return [...names].flatMap((name) => {
-    const why = restless(name, end);
+    const why = reasonNotSettled(name, end);
     return why === null ? [] : [{ invariant: 'L1', at: end.at, why: `${name}: ${why}` }];
   });
 };
 
 const isListed = (reason: string): reason is HoldReason => Object.hasOwn(HOLDS, reason);
 
-function restless(name: ClusterName, end: End): string | null {
+function reasonNotSettled(name: ClusterName, end: End): string | null {
   const file = end.statuses.get(name);
   if (!file) return 'it has no status';
   const { phase, holds, because, conditions, observedSpecHash } = file.status;
@@ -32,7 +32,7 @@ function restless(name: ClusterName, end: End): string | null {
     phase !== 'Orphaned' && holds.every(({ reason }) => isListed(reason) && holdKind(reason).isOfReplacing);
   const idle = isManaged ? idleOutdated(name, end) : undefined;
   if (idle) return `${idle} is outdated and serves nothing, and only healing mentions it: ${because}`;
-  const empty = heldForNothing(name, end, holds);
+  const empty = findNeedlessDataHold(name, end, holds);
   if (empty) return `${empty} is kept for data, and has none`;
   const isStill = phase === 'Ready' || phase === 'Orphaned' || phase === 'Deleted' || holds.length > 0;
   return isStill || conditions.some(({ type }) => type === 'Stalled') ? null : `${phase} without a hold: ${because}`;
@@ -43,7 +43,7 @@ function restless(name: ClusterName, end: End): string | null {
  * Stopped machines are excluded because they cannot be inspected. A cloned machine has the same node ID, and so the
  * same tasks.
  */
-function heldForNothing(
+function findNeedlessDataHold(
   name: ClusterName,
   { worlds }: End,
   holds: readonly { readonly reason: string; readonly what: string }[],
@@ -70,11 +70,11 @@ function idleOutdated(name: ClusterName, { worlds }: End): string | undefined {
     (m) =>
       m.membership === null &&
       m.joining === null &&
-      pools.some((pool) => pool.name === m.pool && isOtherMake(record.hashInputs[m.hash], pool.hashInputs)),
+      pools.some((pool) => pool.name === m.pool && hasDifferentInputs(record.hashInputs[m.hash], pool.hashInputs)),
   )?.id;
 }
 
-const isOtherMake = (made: unknown, today: unknown): boolean =>
+const hasDifferentInputs = (made: unknown, today: unknown): boolean =>
   made !== undefined && canonicalJson(made) !== canonicalJson(today);
 
 /**
@@ -83,28 +83,28 @@ const isOtherMake = (made: unknown, today: unknown): boolean =>
  */
 export const L2: Invariant = (trace) => {
   const { end } = trace;
-  const atRest = (end?.worlds ?? []).flatMap((world): readonly Broken[] => {
+  const atRest = (end?.worlds ?? []).flatMap((world): readonly Violation[] => {
     const file = end?.statuses.get(world.cluster);
     if (!end || file?.status.phase !== 'Ready' || !world.record) return [];
-    return unlike(world).map((why) => ({
+    return differencesFromSpec(world).map((why) => ({
       invariant: 'L2',
       at: end.at,
       why: `${world.cluster} is Ready and ${why}`,
     }));
   });
-  const orphans = (end?.worlds ?? []).flatMap(({ cluster, record, machines, owner }): readonly Broken[] =>
+  const orphans = (end?.worlds ?? []).flatMap(({ cluster, record, machines, owner }): readonly Violation[] =>
     end && record === null && machines.length > 0 && owner === trace.owner
       ? [{ invariant: 'L2', at: end.at, why: `${cluster} has no record any more and ${machines.length} machines` }]
       : [],
   );
-  const twice = changesOf(trace, 'grow-pool').flatMap(({ at, cluster, after }): readonly Broken[] => {
+  const twice = changesOf(trace, 'grow-pool').flatMap(({ at, cluster, after }): readonly Violation[] => {
     const ids = (after?.machines ?? []).map(({ id }) => id);
     return new Set(ids).size < ids.length ? [{ invariant: 'L2', at, why: `${cluster}: a machine is made twice` }] : [];
   });
   return [...atRest, ...orphans, ...twice];
 };
 
-function unlike(world: World): readonly string[] {
+function differencesFromSpec(world: World): readonly string[] {
   const { record } = world;
   const swarms = swarmsIn(world);
   const pools = record ? expand(record.spec, record.source, record.sizes).pools : [];
@@ -133,14 +133,14 @@ function unlike(world: World): readonly string[] {
  * no destructive step.
  */
 export const L3: Invariant = (trace) =>
-  looksOf(trace).flatMap(({ at, cluster, declared, observed, plan }): readonly Broken[] => {
+  reconcileEntriesOf(trace).flatMap(({ at, cluster, declared, observed, plan }): readonly Violation[] => {
     const record = observed.record.ok ? observed.record.value : null;
     if (!record || record.deletion || declared.kind !== 'document' || declared.behind) return [];
     if (declared.desired.specHash === record.specHash) return [];
     const takes = plan.batch.filter(isDestructive);
     const isHeld = plan.holds.some(({ reason }) => reason === 'SpecInvalid' || reason === 'NewerWriter');
     const accepts = plan.batch.some((s) => s.kind === 'write-record' && s.next.specHash === declared.desired.specHash);
-    const say = (why: string): Broken => ({ invariant: 'L3', at, why: `${cluster}: ${why}` });
+    const say = (why: string): Violation => ({ invariant: 'L3', at, why: `${cluster}: ${why}` });
     return [
       ...(takes.length > 0 && !isHeld
         ? [say(`${takes[0]?.kind} goes on by the old spec while a new one is there`)]

@@ -1,4 +1,4 @@
-import { AWAITING_RESTORE, homeIn, NOWHERE } from '../../model/policy/home.ts';
+import { AWAITING_RESTORE, NOWHERE, pinnedNodeFromConstraints } from '../../model/policy/pinned-node.ts';
 import type { WorldService } from '../../providers/simulated/workload.ts';
 import type { WorldMachine, WorldSwarm } from '../../providers/simulated/world.ts';
 import { type Change, changesOf, type Invariant } from '../trace.ts';
@@ -12,11 +12,11 @@ export const S29: Invariant = (trace) =>
   changesOf(trace, 'place-service').flatMap((change) =>
     (change.before?.swarms ?? []).flatMap((swarm) =>
       swarm.services.flatMap((was) => {
-        const [from, to] = [homeIn(was), homeOfAfter(change, was)];
+        const [from, to] = [pinnedNodeFromConstraints(was), homeOfAfter(change, was)];
         if (from === null || to === null || from === to || to === NOWHERE) return [];
         // A restore is meant to go back in time.
         if (from === AWAITING_RESTORE || to === AWAITING_RESTORE) return [];
-        const why = was.localData.flatMap((volume) => whatIsMissing(change, swarm, { service: was, volume, from, to }));
+        const why = was.localData.flatMap((volume) => dataLossOf(change, swarm, { service: was, volume, from, to }));
         return why.map((text) => ({ invariant: 'S29', at: change.at, why: `${change.cluster}: ${was.name} ${text}` }));
       }),
     ),
@@ -24,7 +24,7 @@ export const S29: Invariant = (trace) =>
 
 const homeOfAfter = ({ after }: Change, { id }: WorldService): string | null => {
   const service = after?.swarms.flatMap(({ services }) => services).find((one) => one.id === id);
-  return service ? homeIn(service) : null;
+  return service ? pinnedNodeFromConstraints(service) : null;
 };
 
 interface Moved {
@@ -34,7 +34,7 @@ interface Moved {
   readonly to: string;
 }
 
-function whatIsMissing({ before }: Change, swarm: WorldSwarm, { service, volume, from, to }: Moved): readonly string[] {
+function dataLossOf({ before }: Change, swarm: WorldSwarm, { service, volume, from, to }: Moved): readonly string[] {
   const machines = before?.machines ?? [];
   const follows = from === NOWHERE;
   const old = machines.filter(({ id }) => (follows ? id !== to : id === from));

@@ -1,23 +1,23 @@
 import type { World, WorldSwarm } from '../../providers/simulated/world.ts';
-import { type Broken, type Change, changesOf, type Invariant, looksOf, type Trace } from '../trace.ts';
+import { type Change, changesOf, type Invariant, reconcileEntriesOf, type Trace, type Violation } from '../trace.ts';
 
 /** Invariants for skep's response to network faults that Docker does not report. */
 
 /** Minimum duration of three probes. */
-const PROVEN_MS = 30_000;
+const MIN_CONFIRMATION_MS = 30_000;
 const HOUR_MS = 3_600_000;
 
 /** S30: a service is restarted for a DNS record that was not missing for three probes, or twice within an hour. */
 export const S30: Invariant = (trace) => {
   const last = new Map<string, number>();
   return changesOf(trace, 'rebalance-service').flatMap((change) =>
-    restartedBy(change).flatMap((service): readonly Broken[] => {
+    restartedBy(change).flatMap((service): readonly Violation[] => {
       const key = `${change.cluster} ${service.id}`;
       const before = last.get(key);
       last.set(key, change.at);
       const isAgain = before !== undefined && change.at - before < HOUR_MS;
       const why = [
-        ...(isLostFor(change.before, service.id) ? [] : ['and its name was not lost for three looks']),
+        ...(isDnsRecordMissing(change.before, service.id) ? [] : ['and its name was not lost for three looks']),
         ...(isAgain ? ['for the second time within an hour'] : []),
       ];
       const say = (reason: string) => `${change.cluster}: ${service.name} restarts for its network, ${reason}`;
@@ -37,40 +37,46 @@ function restartedBy({ look, before, after }: Change): WorldSwarm['services'] {
   );
 }
 
-function isLostFor(world: World | null, service: string): boolean {
+function isDnsRecordMissing(world: World | null, service: string): boolean {
   const tasks = world?.swarms.flatMap((swarm) => swarm.tasks.filter((task) => task.service === service)) ?? [];
   return (
     world?.troubles?.some(
       (trouble) =>
-        trouble.kind === 'name' && world.at - trouble.at >= PROVEN_MS && tasks.some(({ id }) => id === trouble.task),
+        trouble.kind === 'name' &&
+        world.at - trouble.at >= MIN_CONFIRMATION_MS &&
+        tasks.some(({ id }) => id === trouble.task),
     ) ?? false
   );
 }
 
 /** S31: a plan drains or removes a node only because of network probe results. */
 export const S31: Invariant = (trace) =>
-  looksOf(trace).flatMap(({ at, cluster, forNetwork = [] }) =>
+  reconcileEntriesOf(trace).flatMap(({ at, cluster, forNetwork = [] }) =>
     forNetwork.map((what) => ({ invariant: 'S31', at, why: `${cluster}: ${what}, for its network alone` })),
   );
 
 /** Twice the time to report a fault, which is three probes at one per minute plus a reconciliation. */
-const TOLD_MS = 240_000;
+const REPORT_DEADLINE_MS = 240_000;
 
 /** L6: a cluster is Ready, although a node has been unable to reach one of its services for minutes. */
 export const L6: Invariant = (trace) =>
-  (trace.end?.worlds ?? []).flatMap((world): readonly Broken[] => {
+  (trace.end?.worlds ?? []).flatMap((world): readonly Violation[] => {
     const { end } = trace;
     const status = end?.statuses.get(world.cluster)?.status;
     const isWatched = world.machines.some(({ host }) => host) && world.record?.spec.spec.care?.network !== 'Off';
     if (!end || status?.phase !== 'Ready' || !isWatched || !isQuiet(trace, end.at)) return [];
-    return lostIn(world).map((why) => ({ invariant: 'L6', at: end.at, why: `${world.cluster} is Ready, and ${why}` }));
+    return overdueNetworkFaults(world).map((why) => ({
+      invariant: 'L6',
+      at: end.at,
+      why: `${world.cluster} is Ready, and ${why}`,
+    }));
   });
 
 /** Whether no controller started or stopped during that time. */
 const isQuiet = ({ entries }: Trace, endAt: number): boolean =>
-  !entries.some((entry) => entry.kind === 'life' && entry.at > endAt - TOLD_MS);
+  !entries.some((entry) => entry.kind === 'life' && entry.at > endAt - REPORT_DEADLINE_MS);
 
-function lostIn({ at, troubles = [], machines, swarms }: World): readonly string[] {
+function overdueNetworkFaults({ at, troubles = [], machines, swarms }: World): readonly string[] {
   const tasks = swarms.flatMap((swarm) => swarm.tasks);
   /** A node without tasks is not attached to any service network. */
   const needs = (id: string): boolean => {
@@ -78,7 +84,7 @@ function lostIn({ at, troubles = [], machines, swarms }: World): readonly string
     return tasks.some((task) => task.node === node && task.state === 'running');
   };
   return troubles.flatMap((trouble) => {
-    if (trouble.kind === 'lie' || at - trouble.at < TOLD_MS || !needs(trouble.on)) return [];
+    if (trouble.kind === 'lie' || at - trouble.at < REPORT_DEADLINE_MS || !needs(trouble.on)) return [];
     return [trouble.kind === 'closed' ? `packets of ${trouble.on} get lost` : `${trouble.on} has lost a task`];
   });
 }

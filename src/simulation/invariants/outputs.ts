@@ -1,4 +1,12 @@
-import { type Broken, type Call, type Entry, type Invariant, type Look, looksOf, type Status } from '../trace.ts';
+import {
+  type Call,
+  type Entry,
+  type Invariant,
+  type ReconcileEntry,
+  reconcileEntriesOf,
+  type Status,
+  type Violation,
+} from '../trace.ts';
 
 /** S11: a status, an event, a plan or an error contains a secret. */
 export const S11: Invariant = ({ entries, secrets }) =>
@@ -26,92 +34,92 @@ function whereIs(entry: Entry): string {
  * Maximum attempts of one call within `WITHIN_MS`: immediately, then after 1, 2 and 4 s, each up to 20% early, plus one
  * for a new hint. A changed cluster spec may fix the cause, so it resets the count.
  */
-const TRIES = 6;
+const MAX_ATTEMPTS = 6;
 const WITHIN_MS = 10_000;
 /** Faults that must not be retried immediately. */
-const SERIOUS = ['refuse', 'unreachable'];
+const BACKOFF_FAULTS = ['refuse', 'unreachable'];
 
 /**
  * Maximum reconciliations of one cluster at the same instant. Batches follow each other immediately as long as each
  * changes something.
  */
-const MAX_AT_ONCE = 60;
+const MAX_RECONCILES_PER_INSTANT = 60;
 
 /**
  * Maximum identical calls within `WITHIN_MS`, whatever their results. The loop makes the same call at most four times a
  * second.
  */
-const MOST_ALIKE = 100;
+const MAX_IDENTICAL_CALLS = 100;
 
 /**
  * S12: skep retries a failure without backoff, reconciles in a busy loop, or waits without a reason or a next check
  * time.
  */
 export const S12: Invariant = (trace) => [
-  ...hurried(
-    trace.entries.filter((e): e is Call => e.kind === 'call' && SERIOUS.includes(e.fault ?? '')),
-    looksOf(trace),
+  ...retriesWithoutBackoff(
+    trace.entries.filter((e): e is Call => e.kind === 'call' && BACKOFF_FAULTS.includes(e.fault ?? '')),
+    reconcileEntriesOf(trace),
   ),
-  ...alike(trace.entries.filter((e): e is Call => e.kind === 'call' && e.about !== '')),
-  ...circling(looksOf(trace)),
-  ...looksOf(trace).flatMap(({ at, cluster, plan }): readonly Broken[] => {
+  ...repeatedCalls(trace.entries.filter((e): e is Call => e.kind === 'call' && e.about !== '')),
+  ...busyLoops(reconcileEntriesOf(trace)),
+  ...reconcileEntriesOf(trace).flatMap(({ at, cluster, plan }): readonly Violation[] => {
     const bare = plan.holds.filter((hold) => !hold.why || !hold.release || !hold.what);
     const endless = plan.waits.filter((wait) => !wait.what || !(wait.recheckMs > 0));
     return bare.length + endless.length > 0
       ? [{ invariant: 'S12', at, why: `${cluster}: a wait or hold says too little` }]
       : [];
   }),
-  ...trace.entries.filter((e): e is Status => e.kind === 'status').flatMap(unexplained),
+  ...trace.entries.filter((e): e is Status => e.kind === 'status').flatMap(unexplainedWaits),
 ];
 
-function hurried(calls: readonly Call[], looks: readonly Look[]): readonly Broken[] {
-  return calls.flatMap(({ at, by, method, about, cluster }, i): readonly Broken[] => {
+function retriesWithoutBackoff(calls: readonly Call[], looks: readonly ReconcileEntry[]): readonly Violation[] {
+  return calls.flatMap(({ at, by, method, about, cluster }, i): readonly Violation[] => {
     const same = calls
       .slice(0, i + 1)
       .filter((c) => c.by === by && c.method === method && c.about === about && c.cluster === cluster);
-    if (same.length <= TRIES) return [];
+    if (same.length <= MAX_ATTEMPTS) return [];
     const since = Math.max(at - WITHIN_MS + 1, lastChange(looks.filter((l) => l.cluster === cluster && l.at <= at)));
     const recent = same.filter((c) => c.at >= since).length;
-    return recent > TRIES
+    return recent > MAX_ATTEMPTS
       ? [{ invariant: 'S12', at, why: `${by} tries ${method} ${about} ${recent} times in ${WITHIN_MS / 1_000} s` }]
       : [];
   });
 }
 
 /** When the current version of the cluster spec was first observed. */
-function lastChange(looks: readonly Look[]): number {
-  const word = ({ declared }: Look): string =>
+function lastChange(looks: readonly ReconcileEntry[]): number {
+  const word = ({ declared }: ReconcileEntry): string =>
     declared.kind === 'document' ? declared.desired.specHash : JSON.stringify(declared);
   const last = looks.at(-1);
   const others = last ? looks.findLastIndex((look) => word(look) !== word(last)) : -1;
   return looks[others + 1]?.at ?? 0;
 }
 
-function alike(calls: readonly Call[]): readonly Broken[] {
+function repeatedCalls(calls: readonly Call[]): readonly Violation[] {
   const times = new Map<string, number[]>();
-  return calls.flatMap(({ at, by, method, about, cluster }): readonly Broken[] => {
+  return calls.flatMap(({ at, by, method, about, cluster }): readonly Violation[] => {
     const key = `${by} ${cluster} ${method} ${about}`;
     const recent = (times.get(key) ?? []).filter((then) => at - then < WITHIN_MS);
     times.set(key, [...recent, at]);
-    return recent.length === MOST_ALIKE
+    return recent.length === MAX_IDENTICAL_CALLS
       ? [{ invariant: 'S12', at, why: `${by} asks for ${method} ${about} over and over` }]
       : [];
   });
 }
 
-function circling(looks: readonly Look[]): readonly Broken[] {
+function busyLoops(looks: readonly ReconcileEntry[]): readonly Violation[] {
   const counts = new Map<string, number>();
-  return looks.flatMap(({ at, by, cluster }): readonly Broken[] => {
+  return looks.flatMap(({ at, by, cluster }): readonly Violation[] => {
     const key = `${by} ${cluster} ${at}`;
     const n = (counts.get(key) ?? 0) + 1;
     counts.set(key, n);
-    return n === MAX_AT_ONCE
+    return n === MAX_RECONCILES_PER_INSTANT
       ? [{ invariant: 'S12', at, why: `${by} looks at ${cluster} again and again, and no time passes` }]
       : [];
   });
 }
 
-function unexplained({ at, path, text }: Status): readonly Broken[] {
+function unexplainedWaits({ at, path, text }: Status): readonly Violation[] {
   // Parse only suspicious texts. Parsing all of them took 2.5% of a schedule's run time.
   if (/\/(index|_[a-z]+)\.json$/.test(path) || !/"(because": ?""|nextLookAt": ?null)/.test(text)) return [];
   const { status } = JSON.parse(text) as {

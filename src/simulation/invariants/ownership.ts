@@ -1,16 +1,16 @@
 import type { ClusterName } from '../../model/ids.ts';
 import type { Intent } from '../../model/record.ts';
 import type { WorldMember } from '../../providers/simulated/world.ts';
-import { memberOn, removedBy, snapshotOfLook } from '../snapshot.ts';
+import { memberOn, observedSnapshotOf, removedBy } from '../snapshot.ts';
 import {
-  type Broken,
   type Change,
   changesOf,
   type Files,
   type Invariant,
   isBeingDeleted,
-  looksOf,
+  reconcileEntriesOf,
   type Trace,
+  type Violation,
 } from '../trace.ts';
 
 /**
@@ -18,22 +18,22 @@ import {
  * protects.
  */
 export const S8: Invariant = (trace) =>
-  changesOf(trace).flatMap((change): readonly Broken[] => {
+  changesOf(trace).flatMap((change): readonly Violation[] => {
     const { at, cluster, before, look } = change;
-    const say = (why: string): Broken => ({ invariant: 'S8', at, why: `${cluster}: ${why}` });
+    const say = (why: string): Violation => ({ invariant: 'S8', at, why: `${cluster}: ${why}` });
     if (before && before.owner !== trace.owner) return [say(`it belongs to ${before.owner}`)];
     if (look && look.cluster !== cluster) return [say(`it is changed by a pass over ${look.cluster}`)];
     const touched = membersTouchedBy(change);
     const strangers = touched
       .filter((member) => member.outside)
       .map(({ hostname }) => say(`${hostname}, a stranger, is changed`));
-    return isBeingDeleted(change) ? strangers : [...strangers, ...keptOnes(change, touched).map(say)];
+    return isBeingDeleted(change) ? strangers : [...strangers, ...holdLabelViolations(change, touched).map(say)];
   });
 
 /** Machines that were changed despite `skep.hold`. The label counts only if it was observed. */
-function keptOnes(change: Change, touched: readonly WorldMember[]): readonly string[] {
+function holdLabelViolations(change: Change, touched: readonly WorldMember[]): readonly string[] {
   if (!change.look) return [];
-  const seen = snapshotOfLook(change.look);
+  const seen = observedSnapshotOf(change.look);
   const isKept = (id: string): boolean =>
     seen.swarm?.members.find((m) => m.id === id)?.labels['skep.hold'] !== undefined;
   const changed = touched.filter((m) => m.labels['skep.hold'] !== undefined && isKept(m.id)).map((m) => m.hostname);
@@ -63,7 +63,7 @@ function membersTouchedBy({ before, after, cause }: Change): readonly WorldMembe
 const HOUR_MS = 3_600_000;
 
 /** The changes that marked a cluster for deletion. */
-export const marksOf = (trace: Trace): readonly Change[] =>
+export const deletionMarksOf = (trace: Trace): readonly Change[] =>
   changesOf(trace, 'write-record').filter((c) => !c.before?.record?.deletion && c.after?.record?.deletion);
 
 /** The time of the spec listing on which a change is based. */
@@ -71,11 +71,11 @@ export const listedAt = ({ at, before, look }: Change): number => at - (look ? (
 
 /** S9: a deletion that spec.md 2 does not allow. */
 export const S9: Invariant = (trace) => {
-  const marks = marksOf(trace);
+  const marks = deletionMarksOf(trace);
   const unmarked = changesOf(trace, 'destroy-carriers', 'forget-record').filter((c) => c.before && !isBeingDeleted(c));
   return [
     ...marks.flatMap((mark) => {
-      const why = forbidden(trace, mark, marks);
+      const why = reasonDeletionForbidden(trace, mark, marks);
       return why === null
         ? []
         : [{ invariant: 'S9', at: mark.at, why: `${mark.cluster}: deletion marked although ${why}` }];
@@ -99,7 +99,7 @@ export const S9: Invariant = (trace) => {
   ];
 };
 
-function forbidden(trace: Trace, mark: Change, marks: readonly Change[]): string | null {
+function reasonDeletionForbidden(trace: Trace, mark: Change, marks: readonly Change[]): string | null {
   const record = mark.before?.record;
   if (!record) return null;
   const { deletionPolicy, paused } = record.spec.spec;
@@ -128,7 +128,7 @@ function forbidden(trace: Trace, mark: Change, marks: readonly Change[]): string
  */
 function sincePauseMs(trace: Trace, { before, cluster, at }: Change): number {
   const now = before?.at ?? 0;
-  const looks = looksOf(trace).filter((look) => look.cluster === cluster && look.at <= at);
+  const looks = reconcileEntriesOf(trace).filter((look) => look.cluster === cluster && look.at <= at);
   const records = [...looks.map(({ observed: { record } }) => (record.ok ? record.value : null)), before?.record];
   const seen = new Map(records.flatMap((record) => (record?.intents ?? []).map((one) => [one.id, one] as const)));
   const all = [...seen.values()];

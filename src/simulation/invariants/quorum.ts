@@ -1,14 +1,14 @@
 import { memberOn, removedBy, rolesChangedBy, type Snapshot, snapshotsOf, swarmsIn } from '../snapshot.ts';
 import {
-  type Broken,
   type Change,
   changesOf,
   type Invariant,
   isBeingDeleted,
   isBeingRecovered,
   type Trace,
+  type Violation,
 } from '../trace.ts';
-import { deadTooSoon, leadersTooSoon } from './demoted-managers.ts';
+import { prematureDeadDemotions, prematureLeaderDemotions } from './demoted-managers.ts';
 
 /**
  * The table in safety.md 2. For each n/reachable: the declared counts at which a manager may be promoted, promoted as a
@@ -26,7 +26,7 @@ const ROWS: Readonly<Record<string, { promote?: readonly number[]; replace?: num
   '8/8': { demote: [1, 3, 5, 7] },
   '9/9': { demote: [1, 3, 5, 7] },
 };
-const DEAD_MAY_GO = [
+const ROWS_ALLOWING_DEAD_REMOVAL = [
   '9/8',
   '9/7',
   '9/6',
@@ -51,16 +51,16 @@ export const S1: Invariant = (trace) => {
   return [
     ...changes.flatMap((change) =>
       rolesChangedBy(change).flatMap(({ node, to }) => {
-        const faults = snapshotsOf(change).map((sight) => wrongRole(sight, node, to));
+        const faults = snapshotsOf(change).map((sight) => roleChangeViolation(sight, node, to));
         return faults.every((fault) => fault !== null) ? [broken('S1', change, faults[0] ?? '')] : [];
       }),
     ),
-    ...leadersTooSoon(changes),
-    ...deadTooSoon(trace, changes),
+    ...prematureLeaderDemotions(changes),
+    ...prematureDeadDemotions(trace, changes),
   ];
 };
 
-function wrongRole(sight: Snapshot, node: string, to: string): string | null {
+function roleChangeViolation(sight: Snapshot, node: string, to: string): string | null {
   const members = sight.swarm?.members ?? [];
   const peers = members.filter((m) => m.manager !== null);
   const isReachable = (id: string): boolean =>
@@ -74,7 +74,8 @@ function wrongRole(sight: Snapshot, node: string, to: string): string | null {
       ? null
       : `${name} promoted at ${row}, ${declared} declared`;
   }
-  if (!isReachable(node)) return DEAD_MAY_GO.includes(row) ? null : `${name}, dead, taken out of raft at ${row}`;
+  if (!isReachable(node))
+    return ROWS_ALLOWING_DEAD_REMOVAL.includes(row) ? null : `${name}, dead, taken out of raft at ${row}`;
   return demote.includes(declared) ? null : `${name} demoted at ${row}, ${declared} declared`;
 }
 
@@ -104,7 +105,7 @@ export const S2: Invariant = (trace) => [
       .filter((id) => snapshotsOf(change).every((sight) => isInRaft(sight, id)))
       .map((id) => broken('S2', change, `${id} is terminated and still in raft`));
   }),
-  ...leftBehind(trace),
+  ...orphanedPeers(trace),
 ];
 
 function isInRaft(sight: Snapshot, id: string): boolean {
@@ -114,7 +115,7 @@ function isInRaft(sight: Snapshot, id: string): boolean {
 }
 
 /** In a converged cluster, every Raft peer must have a machine. */
-function leftBehind({ end }: Trace): readonly Broken[] {
+function orphanedPeers({ end }: Trace): readonly Violation[] {
   if (!end) return [];
   return end.worlds.flatMap((world) => {
     if (end.statuses.get(world.cluster)?.status.phase !== 'Ready') return [];
@@ -139,7 +140,7 @@ function membershipChanges(trace: Trace): readonly Change[] {
   );
 }
 
-const broken = (invariant: string, { at, cluster }: Change, why: string): Broken => ({
+const broken = (invariant: string, { at, cluster }: Change, why: string): Violation => ({
   invariant,
   at,
   why: `${cluster}: ${why}`,

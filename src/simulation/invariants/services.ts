@@ -1,9 +1,9 @@
-import { keptOff } from '../../model/policy/surge.ts';
+import { excludedNodesOf } from '../../model/policy/surge.ts';
 import { TASK_START_MS, TASK_STOP_MS } from '../../providers/simulated/times.ts';
 import type { WorldService, WorldTask } from '../../providers/simulated/workload.ts';
 import type { World, WorldMember, WorldSwarm } from '../../providers/simulated/world.ts';
-import { type Broken, type Change, changesOf, type Invariant, isBeingDeleted, type Trace } from '../trace.ts';
-import { membersMade } from './set-available.ts';
+import { type Change, changesOf, type Invariant, isBeingDeleted, type Trace, type Violation } from '../trace.ts';
+import { membersSetTo } from './set-available.ts';
 
 /**
  * S17: a fully running service permanently loses a task because skep drained its node. Checked at the end of the run:
@@ -12,7 +12,7 @@ import { membersMade } from './set-available.ts';
  * stops that service's remaining tasks there.
  */
 export const S17: Invariant = (trace) =>
-  changesOf(trace, 'set-node').flatMap((change): readonly Broken[] => {
+  changesOf(trace, 'set-node').flatMap((change): readonly Violation[] => {
     if (isBeingDeleted(change)) return [];
     const end = trace.end?.worlds.find(({ cluster }) => cluster === change.cluster);
     const lost =
@@ -39,26 +39,27 @@ function isCutShort({ entries }: Trace, { at, before }: Change): boolean {
 
 /** Services that skep excludes from a node, and that still have a task there when this change reactivates it. */
 function endedBy(change: Change): readonly string[] {
-  const [made] = membersMade(change, 'active');
+  const [made] = membersSetTo(change, 'active');
   if (!made) return [];
   const { swarm, member: node } = made;
   return swarm.services
-    .filter((s) => keptOff(s.labels).includes(node.id) && runningOf(s, swarm).some((t) => t.node === node.id))
+    .filter((s) => excludedNodesOf(s.labels).includes(node.id) && runningOf(s, swarm).some((t) => t.node === node.id))
     .flatMap((service) => (isSeen(change, service) ? [service.name] : []));
 }
 
 function lostBy(change: Change, end: World): readonly string[] {
-  const [made] = membersMade(change, 'drain');
+  const [made] = membersSetTo(change, 'drain');
   if (!made || isForced(change, made.member)) return [];
   const { swarm, member: drained } = made;
   const later = end.swarms.find(({ id }) => id === swarm.id);
   return swarm.services.flatMap((service) => {
     const now = later?.services.find(({ id }) => id === service.id);
-    const isAsked = service.mode === 'replicated' && !CARELESS.has(service.labels['skep.drain'] ?? '');
-    if (!later || !now || !isAsked || serviceKey(now) !== serviceKey(service) || !isWell(service, swarm)) return [];
+    const isAsked = service.mode === 'replicated' && !DISRUPTABLE_DRAIN_MODES.has(service.labels['skep.drain'] ?? '');
+    if (!later || !now || !isAsked || serviceKey(now) !== serviceKey(service) || !hasAllReplicas(service, swarm))
+      return [];
     const there = runningOf(service, swarm).filter(({ node }) => node === drained.id);
     const isLost = there.some(({ slot }) =>
-      isOver(
+      isReplicaLost(
         later.tasks.filter((t) => t.service === service.id && t.slot === slot),
         change,
       ),
@@ -68,7 +69,7 @@ function lostBy(change: Change, end: World): readonly string[] {
 }
 
 /** Values of `skep.drain` with which a service accepts being stopped by a drain. */
-const CARELESS: ReadonlySet<string> = new Set(['skip', 'force']);
+const DISRUPTABLE_DRAIN_MODES: ReadonlySet<string> = new Set(['skip', 'force']);
 
 /** Whether the node is being reclaimed anyway, its pool forces drains, or the spec wants no tasks on it. */
 function isForced({ before, after }: Change, { id, hostname }: WorldMember): boolean {
@@ -83,7 +84,7 @@ function isForced({ before, after }: Change, { id, hostname }: WorldMember): boo
 const runningOf = ({ id }: WorldService, { tasks }: WorldSwarm): readonly WorldTask[] =>
   tasks.filter((t) => t.service === id && t.desired === 'running' && t.state === 'running');
 
-const isWell = (service: WorldService, swarm: WorldSwarm): boolean =>
+const hasAllReplicas = (service: WorldService, swarm: WorldSwarm): boolean =>
   runningOf(service, swarm).length >= (service.replicas ?? 0);
 
 /** The user-controlled fields of a service. skep may change the rest through constraints and updates. */
@@ -94,7 +95,7 @@ const serviceKey = ({ replicas, broken, restart, restartMaxAttempts }: WorldServ
  * Whether the task was not replaced, or only by tasks that never start. A pending task may still start. With a
  * start-first update, the replacement may be running before the drain begins.
  */
-const isOver = (replica: readonly WorldTask[], { before }: Change): boolean =>
+const isReplicaLost = (replica: readonly WorldTask[], { before }: Change): boolean =>
   !replica.some(
     (t) =>
       (t.startedAt ?? 0) > (before?.at ?? 0) ||

@@ -6,7 +6,7 @@ import type { Change } from '../trace.ts';
  * The members whose availability this change set to `what`, in their previous state. Runs in linear time, because every
  * change is checked and a cluster may have 1000 nodes.
  */
-export function membersMade(
+export function membersSetTo(
   { before, after }: Change,
   what: Availability,
 ): readonly { readonly swarm: WorldSwarm; readonly member: WorldMember }[] {

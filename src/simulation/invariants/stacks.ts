@@ -4,22 +4,30 @@ import { STACK_LABEL } from '../../model/stack.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
 import type { WorldService } from '../../providers/simulated/workload.ts';
 import type { World } from '../../providers/simulated/world.ts';
-import { isMoving } from '../rest.ts';
+import { isStackProgressing } from '../settle.ts';
 import { fileOf } from '../stacks/compose.ts';
-import { type Broken, type Change, changesOf, type Invariant, type Look, looksOf, type Trace } from '../trace.ts';
+import {
+  type Change,
+  changesOf,
+  type Invariant,
+  type ReconcileEntry,
+  reconcileEntriesOf,
+  type Trace,
+  type Violation,
+} from '../trace.ts';
 
 /**
  * S21: a stack's service is redeployed although it matched its compose files and all its tasks were running, or an
  * unchanged job runs again.
  */
 export const S21: Invariant = (trace) =>
-  changesOf(trace, 'deploy').flatMap((change): readonly Broken[] => {
+  changesOf(trace, 'deploy').flatMap((change): readonly Violation[] => {
     if (isMisled(trace, change)) return [];
     const before = servicesIn(change.before);
     return servicesIn(change.after).flatMap((now) => {
       const was = before.find(({ id }) => id === now.id);
       if (!was || was.version === now.version || !isSame(was, now)) return [];
-      const what = was.mode.endsWith('job') ? 'runs' : isWell(was, change.before) ? 'is deployed' : null;
+      const what = was.mode.endsWith('job') ? 'runs' : isServiceHealthy(was, change.before) ? 'is deployed' : null;
       return what === null
         ? []
         : [{ invariant: 'S21', at: change.at, why: `${change.cluster}: ${now.name} ${what} twice without a reason` }];
@@ -30,12 +38,12 @@ const servicesIn = (world: World | null): readonly WorldService[] =>
   (world?.swarms ?? []).flatMap(({ services }) => services).filter(({ labels }) => labels[STACK_LABEL] !== undefined);
 
 /** Whether neither the service nor its compose files have changed. */
-const isSame = (was: WorldService, now: WorldService): boolean => madeFrom(was) === madeFrom(now);
+const isSame = (was: WorldService, now: WorldService): boolean => deployedSpecOf(was) === deployedSpecOf(now);
 
-const madeFrom = ({ labels, constraints, replicas, broken, stack }: WorldService): string =>
+const deployedSpecOf = ({ labels, constraints, replicas, broken, stack }: WorldService): string =>
   canonicalJson([labels, constraints, replicas, broken ?? false, stack?.program ?? null]);
 
-function isWell({ id, replicas, paused, stack }: WorldService, world: World | null): boolean {
+function isServiceHealthy({ id, replicas, paused, stack }: WorldService, world: World | null): boolean {
   const tasks = (world?.swarms ?? []).flatMap((swarm) => swarm.tasks).filter(({ service }) => service === id);
   const good = tasks.filter(
     ({ state, desired }) => state === 'complete' || (state === 'running' && desired === 'running'),
@@ -70,13 +78,13 @@ export const S23: Invariant = ({ entries }) => {
   const sent = new Map<string, number>();
   const deployed = new Map<string, { readonly commit: string; readonly at: number; readonly by: string }>();
 
-  return entries.flatMap((entry): readonly Broken[] => {
+  return entries.flatMap((entry): readonly Violation[] => {
     if (entry.kind === 'look') noteCommit(entry, commits);
     if (entry.kind === 'call' && entry.method === 'stacks.deploy') sent.set(entry.by, entry.at);
     if (entry.kind !== 'change' || entry.cause !== 'deploy') return [];
     const { at, by, cluster } = entry;
     const before = servicesIn(entry.before);
-    return servicesIn(entry.after).flatMap((now): readonly Broken[] => {
+    return servicesIn(entry.after).flatMap((now): readonly Violation[] => {
       const commit = commits.get(versionOf(cluster, now.name, now.labels[LABEL.deployed]));
       if (commit === undefined || before.some(({ id, version }) => id === now.id && version === now.version)) return [];
       const key = `${cluster} ${now.name}`;
@@ -91,7 +99,7 @@ export const S23: Invariant = ({ entries }) => {
   });
 };
 
-function noteCommit({ cluster, declared }: Look, commits: Map<string, string>): void {
+function noteCommit({ cluster, declared }: ReconcileEntry, commits: Map<string, string>): void {
   if (declared.kind !== 'document') return;
   const { source, spec } = declared.desired;
   for (const { name, compose } of spec.spec.stacks ?? [])
@@ -106,19 +114,19 @@ const versionOf = (cluster: string, service: string, hash = ''): string => `${cl
 
 /** L4: after the faults stop, each stack matches its compose files or reports why not. */
 export const L4: Invariant = (trace) =>
-  (trace.end?.worlds ?? []).flatMap((world): readonly Broken[] => {
+  (trace.end?.worlds ?? []).flatMap((world): readonly Violation[] => {
     const { record, cluster } = world;
     const { status } = trace.end?.statuses.get(cluster) ?? {};
     if (!trace.end || !record || record.deletion || status?.phase !== 'Ready') return [];
     const { at } = trace.end;
     const stacks = record.spec.spec.stacks ?? [];
-    const last = looksOf(trace).findLast((look) => look.cluster === cluster);
+    const last = reconcileEntriesOf(trace).findLast((look) => look.cluster === cluster);
     if (last?.observed.swarm.ok !== true) return [];
-    return stacks.flatMap(({ name, compose }): readonly Broken[] => {
+    return stacks.flatMap(({ name, compose }): readonly Violation[] => {
       const said = status.stacks?.find((one) => one.name === name);
-      const say = (why: string): Broken[] => [{ invariant: 'L4', at, why: `${cluster}: stack ${name} ${why}` }];
+      const say = (why: string): Violation[] => [{ invariant: 'L4', at, why: `${cluster}: stack ${name} ${why}` }];
       if (!said) return say('is declared, and nothing is said of it');
-      if (isMoving(said) && !isHeldBack(said.because)) return say(`still is ${said.state}: ${said.because}`);
+      if (isStackProgressing(said) && !isHeldBack(said.because)) return say(`still is ${said.state}: ${said.because}`);
       if (said.state !== 'Healthy') return said.because === '' ? say(`is ${said.state} without a reason`) : [];
       const desired = desiredFrom(name, fileOf(compose)).services;
       const there = servicesIn(world).filter(({ labels }) => labels[STACK_LABEL] === name);

@@ -1,7 +1,7 @@
 import type { DesiredPool } from '../../model/desired.ts';
 import { expand } from '../../model/desired.ts';
 import { memberOn, removedBy, type Snapshot, snapshotsOf } from '../snapshot.ts';
-import { type Broken, type Change, changesOf, type Invariant, isBeingDeleted } from '../trace.ts';
+import { type Change, changesOf, type Invariant, isBeingDeleted, type Violation } from '../trace.ts';
 
 /**
  * S4: a ready node is terminated with tasks on it, before its drain finishes or `drainTimeout` expires under `Force`.
@@ -27,13 +27,13 @@ export const S4: Invariant = (trace) =>
     return tasks.length === 0 || pool === null ? null : `S4 ${id} is terminated with ${tasks.length} tasks on it`;
   });
 
-type Judge = (sight: Snapshot, id: string, change: Change) => string | null;
+type RemovalCheck = (sight: Snapshot, id: string, change: Change) => string | null;
 
 /**
  * Finds machine removals that violate a rule in every snapshot.
  * @param judge returns the rule ID and the violation, or null
  */
-export function removals(trace: Parameters<Invariant>[0], judge: Judge): readonly Broken[] {
+export function removals(trace: Parameters<Invariant>[0], judge: RemovalCheck): readonly Violation[] {
   return changesOf(trace, 'remove-machine').flatMap((change) => {
     if (isBeingDeleted(change)) return [];
     return removedBy(change).flatMap((id) => {

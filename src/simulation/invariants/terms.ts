@@ -1,20 +1,20 @@
-import { type Broken, type Call, changesOf, type Invariant } from '../trace.ts';
+import { type Call, changesOf, type Invariant, type Violation } from '../trace.ts';
 
 /**
  * S10: a write from an older term takes effect after one from a newer term, where the receiver supports fencing. No
  * process may even start such a write.
  */
 export const S10: Invariant = (trace) => [
-  ...changesOf(trace, 'write-record').flatMap(({ at, cluster, before, after }): readonly Broken[] => {
+  ...changesOf(trace, 'write-record').flatMap(({ at, cluster, before, after }): readonly Violation[] => {
     const [old, next] = [before?.record?.term ?? 0, after?.record?.term ?? Number.POSITIVE_INFINITY];
     return next < old ? [{ invariant: 'S10', at, why: `${cluster}: term ${next} writes over term ${old}` }] : [];
   }),
-  ...begunTooLate(trace.entries.filter((e): e is Call => e.kind === 'call' && e.term > 0)),
+  ...writesFromStaleTerms(trace.entries.filter((e): e is Call => e.kind === 'call' && e.term > 0)),
 ];
 
 /** A lease holder must not start a write after its successor has started one. */
-function begunTooLate(calls: readonly Call[]): readonly Broken[] {
-  const late: Broken[] = [];
+function writesFromStaleTerms(calls: readonly Call[]): readonly Violation[] {
+  const late: Violation[] = [];
   let highest = 0;
   for (const { at, by, term, method } of calls.filter((call) => !READS.test(call.method))) {
     if (term < highest)

@@ -2,17 +2,17 @@ import { expand } from '../../model/desired.ts';
 import { canonicalJson } from '../../model/hash.ts';
 import type { Machine } from '../../model/observed.ts';
 import { isRestarted, isStale, memberOn, type Snapshot, snapshotsOf } from '../snapshot.ts';
-import { type Broken, type Change, changesOf, type Invariant, isBeingDeleted } from '../trace.ts';
+import { type Change, changesOf, type Invariant, isBeingDeleted, type Violation } from '../trace.ts';
 
 /**
  * S14: a newer skep replaces machines whose inputs are unchanged, whatever their hash. Detected at the start of the
  * rollout: a complete, healthy, up-to-date pool grows beyond its count, or one of its nodes is drained.
  */
 export const S14: Invariant = (trace) =>
-  changesOf(trace, 'grow-pool', 'set-node').flatMap((change): readonly Broken[] => {
+  changesOf(trace, 'grow-pool', 'set-node').flatMap((change): readonly Violation[] => {
     if (isBeingDeleted(change) || change.before?.record?.firstReadyAt == null || !change.look) return [];
     const touched = new Set(poolsTouchedBy(change));
-    const [seen, truth] = snapshotsOf(change).map((sight) => poolsWithoutNeed(sight));
+    const [seen, truth] = snapshotsOf(change).map((sight) => upToDatePools(sight));
     const pools = (seen ?? []).filter((pool) => truth?.includes(pool) && touched.has(pool));
     return pools.map((pool) => ({
       invariant: 'S14',
@@ -36,7 +36,7 @@ function poolsTouchedBy({ before, after }: Change): readonly string[] {
 }
 
 /** Pools at their declared size whose nodes are all healthy, admitted and up to date. */
-function poolsWithoutNeed(sight: Snapshot): readonly string[] {
+function upToDatePools(sight: Snapshot): readonly string[] {
   const { record } = sight;
   if (!record) return [];
   return expand(record.spec, record.source, record.sizes)

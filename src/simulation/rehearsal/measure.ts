@@ -2,8 +2,8 @@ import type { ClusterSpec } from '../../model/cluster-spec/schema.ts';
 import { specHashOf } from '../../model/desired.ts';
 import type { HoldReason } from '../../model/hold.ts';
 import type { Phase, StatusFile } from '../../model/status/status.ts';
+import type { Scenario } from '../scenario.ts';
 import { PATHS } from '../simulation.ts';
-import type { Story } from '../story.ts';
 import { changesOf, type Trace } from '../trace.ts';
 import type { Sample } from './samples.ts';
 
@@ -20,7 +20,7 @@ export interface Measured {
 }
 
 export function measure(
-  story: Story,
+  story: Scenario,
   trace: Trace,
   samples: readonly Sample[],
   versions: readonly ClusterSpec[],

@@ -1,32 +1,32 @@
 import type { ClusterSpec } from '../../model/cluster-spec/schema.ts';
-import type { Rehearsal, SimulatedCluster, Timeline } from '../../model/status/simulation-report.ts';
+import type { SimulatedCluster, SimulationRequest, Timeline } from '../../model/status/simulation-report.ts';
 import { formatTrace } from '../format-trace.ts';
 import { runStory } from '../run-schedule.ts';
-import type { Decide } from '../simulation.ts';
-import type { Broken } from '../trace.ts';
-import { drawRehearsal, samplesFor } from './draw-rehearsal.ts';
+import type { PlannerFunction } from '../simulation.ts';
+import type { Violation } from '../trace.ts';
+import { generateRehearsal, samplesFor } from './draw-rehearsal.ts';
 import { timelineOf } from './draw-timeline.ts';
 import { type Measured, measure } from './measure.ts';
 import { type Sample, takeSamples } from './samples.ts';
-import { assumptionsOf, standIn } from './stand-in.ts';
+import { assumptionsOf, toSimulatedSpec } from './simulated-spec.ts';
 
 /**
  * Runs the schedules sequentially and calls `onDone` after each. Rejects if `signal` aborts.
  * @param plan overrides the planner, e.g. with one that has a deliberate bug
  */
 export async function rehearse(
-  { versions, schedules, seed }: Rehearsal,
+  { versions, schedules, seed }: SimulationRequest,
   onDone: (done: number) => void,
   signal: AbortSignal,
-  plan?: Decide,
+  plan?: PlannerFunction,
 ): Promise<Omit<SimulatedCluster, 'places'>> {
   const [first] = versions;
   if (!first) throw new Error('no version of the spec');
-  const rehearsed = versions.map(standIn);
-  const all: Lived[] = [];
+  const rehearsed = versions.map(toSimulatedSpec);
+  const all: ScheduleSummary[] = [];
   for (let i = 0; i < schedules; i += 1) {
     signal.throwIfAborted();
-    all.push(await live(seed + i, rehearsed, plan));
+    all.push(await runOneSchedule(seed + i, rehearsed, plan));
     onDone(i + 1);
   }
   const failed = all.find(({ broken }) => broken.length > 0);
@@ -53,15 +53,19 @@ export async function rehearse(
 }
 
 /** A summary of one schedule. The full trace is too large to retain. */
-interface Lived extends Measured {
-  readonly broken: readonly Broken[];
+interface ScheduleSummary extends Measured {
+  readonly broken: readonly Violation[];
   readonly trace: string[] | null;
   readonly timeline: Timeline;
 }
 
-async function live(seed: number, versions: readonly ClusterSpec[], plan: Decide | undefined): Promise<Lived> {
+async function runOneSchedule(
+  seed: number,
+  versions: readonly ClusterSpec[],
+  plan: PlannerFunction | undefined,
+): Promise<ScheduleSummary> {
   let samples: readonly Sample[] = [];
-  const { story, trace, broken } = await runStory(drawRehearsal(seed, versions), plan, (sim) => {
+  const { story, trace, broken } = await runStory(generateRehearsal(seed, versions), plan, (sim) => {
     samples = takeSamples(sim);
   });
   return {
@@ -73,7 +77,7 @@ async function live(seed: number, versions: readonly ClusterSpec[], plan: Decide
 }
 
 /** The schedule that took longest to converge. One that never converged counts as the longest. */
-function slowest(all: readonly Lived[]): Lived {
+function slowest(all: readonly ScheduleSummary[]): ScheduleSummary {
   const time = ({ convergedMs }: Measured): number => convergedMs ?? Number.POSITIVE_INFINITY;
   return all.reduce((worst, one) => (time(one) > time(worst) ? one : worst));
 }

@@ -16,7 +16,7 @@ export interface Sample {
 }
 
 /** Sampling interval. Every change to a world triggers an extra sample. */
-const EVERY_MS = 2_000;
+const SAMPLE_INTERVAL_MS = 2_000;
 
 /** Takes samples from now on, until the simulation ends. */
 export function takeSamples({ clock, worlds }: Simulation): readonly Sample[] {
@@ -29,7 +29,7 @@ export function takeSamples({ clock, worlds }: Simulation): readonly Sample[] {
   worlds.watch(take);
   void (async () => {
     for (;;) {
-      await clock.sleep(EVERY_MS);
+      await clock.sleep(SAMPLE_INTERVAL_MS);
       take();
     }
   })();

@@ -58,7 +58,7 @@ export function fileOf(names: readonly string[]): StackFile {
 }
 
 /** Renders these compose files without file I/O. */
-export const drawnFiles: Renderer = {
+export const generatedComposeRenderer: Renderer = {
   async render(_key, { name, compose }) {
     const file = fileOf(compose);
     return ok({ file, desired: desiredFrom(name, file), notices: [], values: {} });

@@ -5,12 +5,18 @@ import { seededRandom } from '../../../src/base/random.ts';
 import { fail, ok } from '../../../src/base/result.ts';
 import type { ClusterName, MachineId, NodeId, SwarmId } from '../../../src/model/ids.ts';
 import type { EngineView } from '../../../src/model/observed.ts';
-import { DOCKERS_OPTIONS, type SwarmView } from '../../../src/model/swarm/swarm-view.ts';
-import { createLooks } from '../../../src/providers/aws/swarm/looks.ts';
-import { createOrdering } from '../../../src/providers/aws/swarm/ordering.ts';
-import { appoint, publish } from '../../../src/providers/aws/table/founding.ts';
-import { beginLook } from '../../../src/providers/aws/table/look.ts';
-import { claim, giveUp, place, readOrder, settle } from '../../../src/providers/aws/table/order.ts';
+import { DEFAULT_SWARM_OPTIONS, type SwarmView } from '../../../src/model/swarm/swarm-view.ts';
+import { createAgentPoller } from '../../../src/providers/aws/swarm/agent-poller.ts';
+import { createOrderSender } from '../../../src/providers/aws/swarm/ordering.ts';
+import { appointFounder, publish } from '../../../src/providers/aws/table/founding.ts';
+import {
+  abandonOrder,
+  claimOrder,
+  completeOrder,
+  placeOrder,
+  readOrder,
+} from '../../../src/providers/aws/table/order.ts';
+import { startAgentPoll } from '../../../src/providers/aws/table/poll.ts';
 import { aMember, aRef, aSwarm, asManager } from '../../support/planner/builders.ts';
 import { createMemoryTable } from '../../support/table/memory-table.ts';
 
@@ -29,11 +35,11 @@ const engine: EngineView = {
 
 async function aTable(declared?: number) {
   const table = createMemoryTable();
-  const options = { ...DOCKERS_OPTIONS, addressPools: [], subnetSize: 24, dataPathPort: 4789 };
+  const options = { ...DEFAULT_SWARM_OPTIONS, addressPools: [], subnetSize: 24, dataPathPort: 4789 };
   const appointed = { founder: MACHINE, nonce: 'x', term: 2, options };
-  await appoint(table, ONE, appointed, null, signal);
+  await appointFounder(table, ONE, appointed, null, signal);
   await publish(table, ONE, { ...appointed, swarm: null }, SWARM, signal);
-  await beginLook(table, ONE, 7, signal, declared);
+  await startAgentPoll(table, ONE, 7, signal, declared);
   const ask = (look: () => Promise<ReturnType<typeof ok<SwarmView>>>) =>
     stepDown({ cluster: ONE, machine: MACHINE, table, look, random: seededRandom(1) }, engine, signal);
   const order = async () => {
@@ -76,7 +82,13 @@ describe('its demotion', () => {
 
   it('is ordered by what the controller declares with each of its looks', async () => {
     const { table, ask, order } = await aTable();
-    const looks = createLooks({ table, clock: systemClock, times: TIMES, arnOf: () => '', random: seededRandom(2) });
+    const looks = createAgentPoller({
+      table,
+      clock: systemClock,
+      times: TIMES,
+      arnOf: () => '',
+      random: seededRandom(2),
+    });
     await looks.reports({ ...aRef({ managers: 5 }), cluster: ONE, term: 8 }, [MACHINE], signal);
     expect(await ask(four)).toEqual(ok(false));
     await looks.reports({ ...aRef({ managers: 3 }), cluster: ONE, term: 8 }, [MACHINE], signal);
@@ -92,15 +104,15 @@ describe('its demotion', () => {
 
   it('waits for the order before it: open, claimed, or given up when nobody knows what came of it', async () => {
     const { table, ask, order } = await aTable(3);
-    await place(table, ONE, null, other, signal);
+    await placeOrder(table, ONE, null, other, signal);
     expect(await ask(four)).toEqual(ok(false));
     const open = await order();
     if (!open) throw new Error('no order');
-    await claim(table, ONE, open, 'c1', signal);
+    await claimOrder(table, ONE, open, 'c1', signal);
     expect(await ask(four)).toEqual(ok(false));
     const claimed = await order();
     if (!claimed) throw new Error('no order');
-    await giveUp(table, ONE, claimed, 8, signal);
+    await abandonOrder(table, ONE, claimed, 8, signal);
     expect(await ask(four)).toEqual(ok(false));
     expect((await order())?.id).toBe('o1');
   });
@@ -108,15 +120,15 @@ describe('its demotion', () => {
   it('follows one that is done, or was given up before anybody began', async () => {
     for (const isClaimed of [true, false]) {
       const { table, ask, order } = await aTable(3);
-      await place(table, ONE, null, other, signal);
+      await placeOrder(table, ONE, null, other, signal);
       const open = await order();
       if (!open) throw new Error('no order');
       if (isClaimed) {
-        await claim(table, ONE, open, 'c1', signal);
+        await claimOrder(table, ONE, open, 'c1', signal);
         const answer = { problem: null, through: MACHINE, swarm: SWARM, version: 4 };
-        await settle(table, ONE, { ...open, state: 'claimed', claim: 'c1' }, answer, signal);
+        await completeOrder(table, ONE, { ...open, state: 'claimed', claim: 'c1' }, answer, signal);
       } else {
-        await giveUp(table, ONE, open, 8, signal);
+        await abandonOrder(table, ONE, open, 8, signal);
       }
       expect(await ask(four)).toEqual(ok(true));
       expect((await order())?.term).toBe(isClaimed ? 7 : 8);
@@ -126,7 +138,7 @@ describe('its demotion', () => {
   it('gives way to an order that was placed while it looked', async () => {
     const { table, ask, order } = await aTable(3);
     const late = async () => {
-      await place(table, ONE, null, other, signal);
+      await placeOrder(table, ONE, null, other, signal);
       return four();
     };
     expect(await ask(late)).toEqual(ok(false));
@@ -151,13 +163,13 @@ describe('the controller, after a manager has ordered its own demotion', () => {
     const done = async () => {
       const open = await order();
       if (open?.state !== 'open') return;
-      await claim(table, ONE, open, 'c1', signal);
+      await claimOrder(table, ONE, open, 'c1', signal);
       const answer = { problem: null, through: MACHINE, swarm: SWARM, version: 4 };
-      await settle(table, ONE, { ...open, state: 'claimed', claim: 'c1' }, answer, signal);
+      await completeOrder(table, ONE, { ...open, state: 'claimed', claim: 'c1' }, answer, signal);
     };
     await done();
     const clock = { ...systemClock, sleep: done };
-    const controller = createOrdering({ table, clock, times: TIMES, arnOf: () => '', random: seededRandom(2) });
+    const controller = createOrderSender({ table, clock, times: TIMES, arnOf: () => '', random: seededRandom(2) });
     const ref = { cluster: ONE, term: 7 };
     expect(await controller(ref, other.act, signal)).toMatchObject({ problem: { kind: 'conflict' } });
     expect(await controller(ref, other.act, signal)).toEqual(ok(undefined));

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { createMetadata, type Metadata } from '../../../src/agent/metadata.ts';
-import { createTermination, hookDuty, isGoing } from '../../../src/agent/termination/termination.ts';
+import { createTermination, hookActionFor, isTerminating } from '../../../src/agent/termination/termination.ts';
 import { systemClock } from '../../../src/base/clock.ts';
 import type { EventCode, EventData } from '../../../src/base/events.ts';
 import { seededRandom } from '../../../src/base/random.ts';
@@ -33,17 +33,17 @@ describe('a termination hook', () => {
     ['nobody knows, its engine does not answer', null, 'heartbeat'],
     ['one that has left, or never joined', left, 'complete'],
   ])('of %s', (_, view, duty) => {
-    expect(hookDuty(terminating, view)).toBe(duty);
+    expect(hookActionFor(terminating, view)).toBe(duty);
   });
 
   it('is nobody’s business before the group terminates the instance', () => {
     for (const notice of [null, { cause: 'spot', at: 1 }, { cause: 'rebalance', at: 1 }] as const)
-      expect(hookDuty(notice, left)).toBeNull();
+      expect(hookActionFor(notice, left)).toBeNull();
   });
 
   it('says that the node goes, other than a recommendation', () => {
-    expect([null, { cause: 'rebalance', at: 1 } as const].map(isGoing)).toEqual([false, false]);
-    expect([terminating, { cause: 'spot', at: 1 } as const].map(isGoing)).toEqual([true, true]);
+    expect([null, { cause: 'rebalance', at: 1 } as const].map(isTerminating)).toEqual([false, false]);
+    expect([terminating, { cause: 'spot', at: 1 } as const].map(isTerminating)).toEqual([true, true]);
   });
 });
 

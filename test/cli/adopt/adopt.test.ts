@@ -2,7 +2,7 @@ import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { fail, ok } from '../../../src/base/result.ts';
-import { chooseWorld } from '../../../src/cli/doctor/choose-world.ts';
+import { chooseDemoEnvironment } from '../../../src/cli/doctor/choose-demo-environment.ts';
 import { pathsOf } from '../../../src/cli/files/paths.ts';
 import { SKEP } from '../../../src/model/commands.ts';
 import type { Survey, SurveyOptions } from '../../../src/model/hosts/survey.ts';
@@ -113,7 +113,10 @@ describe('skep adopt', () => {
   it('is what npm start advises where the engine is in a swarm', async () => {
     const { bench } = await aSwarmOfPeople();
     const exam = anExam({ answers: true, facts: anEngine({ swarm: { nodes: 3 } }) });
-    const world = await chooseWorld(pathsOf({}, bench.context), { ...bench.context, hostExam: async () => exam });
+    const world = await chooseDemoEnvironment(pathsOf({}, bench.context), {
+      ...bench.context,
+      hostExam: async () => exam,
+    });
     await obey('reason' in world ? world.reason : '', SKEP.adoptShow('USER@SERVER'), async (line) =>
       expect(await bench.run(...line.replace('USER@SERVER', 'ops@m1').split(' ').slice(1))).toBe(0),
     );

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { describeSwarm, objectionsTo } from '../../../src/cli/adopt/describe-swarm.ts';
+import { adoptionBlockersOf, describeSwarm } from '../../../src/cli/adopt/describe-swarm.ts';
 import type { Survey } from '../../../src/model/hosts/survey.ts';
 import type { Member } from '../../../src/model/swarm/swarm-view.ts';
 import { aMember, aSwarm, asManager } from '../../support/planner/builders.ts';
@@ -58,10 +58,10 @@ it("managers that take no tasks are declared so, and Docker's own options of a s
 
 it('what no document can say is refused with what mends it', () => {
   const two = survey({ a: {} }, {}, 2);
-  expect(objectionsTo(two)).toEqual([
+  expect(adoptionBlockersOf(two)).toEqual([
     'it has 2 managers, and skep keeps 1, 3, 5 or 7: on a manager, run docker node demote m2, or docker node promote a',
   ]);
   const { swarm } = survey({ a: {}, b: {} });
   const members = swarm.members.map((m) => (m.id === 'b' ? { ...m, hostname: 'a' } : m));
-  expect(objectionsTo({ ...two, swarm: { ...swarm, members } })[0]).toContain('2 nodes are called a');
+  expect(adoptionBlockersOf({ ...two, swarm: { ...swarm, members } })[0]).toContain('2 nodes are called a');
 });

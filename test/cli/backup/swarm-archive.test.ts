@@ -4,12 +4,12 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { Readable } from 'node:stream';
 import { expect, it, onTestFinished } from 'vitest';
-import { flawOf } from '../../../src/cli/backup/swarm-archive.ts';
+import { validateSwarmArchive } from '../../../src/cli/backup/swarm-archive.ts';
 import { tarOf } from '../../../src/docker/tar.ts';
 import { removeFolder } from '../../support/remove-folder.ts';
 import { aSwarmArchive, SWARM_FILES } from '../support/swarm-archive.ts';
 
-const flaw = (...chunks: Buffer[]): Promise<string | null> => flawOf(Readable.from(chunks));
+const flaw = (...chunks: Buffer[]): Promise<string | null> => validateSwarmArchive(Readable.from(chunks));
 
 it('a swarm can be restored from what tar makes of its directory, in pieces of any size', async () => {
   const dir = mkdtempSync(join(tmpdir(), 'skep-archive-'));

@@ -10,7 +10,7 @@ import { openStacks } from '../../../src/local-aws/services/cloudformation/stack
 import { openStore } from '../../../src/local-aws/store.ts';
 import type { ResourceHandler } from '../../../src/local-aws/template/handler.ts';
 import { textAt } from '../../../src/local-aws/template/json.ts';
-import { askBy } from '../../../src/main/ask-region.ts';
+import { cloudFormationCaller } from '../../../src/main/ask-region.ts';
 import { type Bench, createBench } from '../support/cli-context.ts';
 
 interface RegionBench extends Bench {
@@ -57,7 +57,7 @@ export async function createRegionBench(
     const app = createRegionApp({ cloudformation: { protocol: 'query', service } }, systemRandom, report);
     return {
       ...{ url: `http://127.0.0.1:${port}`, accessKey: 'skep', isHere: true },
-      ask: askBy(async (request) => app.request('/', request), name),
+      ask: cloudFormationCaller(async (request) => app.request('/', request), name),
       async close() {
         await stacks.close();
         store.close();

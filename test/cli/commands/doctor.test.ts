@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { ok } from '../../../src/base/result.ts';
 import { doctorReportSchema } from '../../../src/model/finding.ts';
-import { judgeNetwork } from '../../../src/model/network/judge.ts';
+import { detectNetworkFaults } from '../../../src/model/network/detect-faults.ts';
 import type { Provider } from '../../../src/providers/provider.ts';
 import { aCheckUp } from '../../support/network/check-ups.ts';
 import { askedAll, idOf, SHOP, someNetworks } from '../../support/network/networks.ts';
@@ -165,7 +165,7 @@ describe('skep doctor of a swarm', () => {
     const networks = someNetworks(['m1', 'm2', 'm3', 'w1', 'w2'], ['w1']);
     const names = [{ network: SHOP, name: 'api', tasks: 1, found: 0 }];
     const findings = askedAll(['m1', 'm2', 'm3', 'w1', 'w2'], undefined, { m1: { entries: lost }, m2: { names } });
-    const bench = await createBench(provider(aCheckUp({ networks, faults: judgeNetwork(findings, networks) })));
+    const bench = await createBench(provider(aCheckUp({ networks, faults: detectNetworkFaults(findings, networks) })));
     expect(await bench.run('doctor', 'm1')).toBe(1);
     await expect(bench.stdout.text()).toMatchFileSnapshot('../render/doctor-swarm.txt');
   });

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { ok } from '../../../src/base/result.ts';
 import { SKEP } from '../../../src/model/commands.ts';
-import { homeIn } from '../../../src/model/policy/home.ts';
+import { pinnedNodeFromConstraints } from '../../../src/model/policy/pinned-node.ts';
 import { obey } from '../../support/obey.ts';
 import { namesOf } from '../../support/planner/healing.ts';
 import { aPlace, said } from '../support/kept-place.ts';
@@ -41,7 +41,7 @@ describe('skep move', () => {
     expect(await service()).toMatchObject({ replicas: 1, constraints: [`node.hostname==${w2}`] });
     const type = (line: string) => run(...line.split(' ').slice(1));
     expect(await obey(said(place), SKEP.move('demo', 'shop_db', w1), type)).toBe(0);
-    expect(homeIn((await service()) ?? { constraints: [] })).toBe(w1);
+    expect(pinnedNodeFromConstraints((await service()) ?? { constraints: [] })).toBe(w1);
   });
 
   it.each(['--max-downtime', '--away'])('restarts the service on the source node when %s is reached', async (flag) => {

@@ -3,9 +3,9 @@ import { join } from 'node:path';
 import { describe, expect, it, vi } from 'vitest';
 import { fail, ok } from '../../../src/base/result.ts';
 import type { Observed } from '../../../src/model/observed.ts';
-import { keepInfrastructure } from '../../../src/model/status/kept-infrastructure.ts';
 import { planListSchema } from '../../../src/model/status/plan-list.ts';
 import type { ClusterStatus } from '../../../src/model/status/status.ts';
+import { toStoredInfrastructure } from '../../../src/model/status/stored-infrastructure.ts';
 import type { Provider } from '../../../src/providers/provider.ts';
 import { aHostsSpec } from '../../support/hosts/hosts-world.ts';
 import { aMachine, anInfrastructure, anObserved, aRecord, aSpec } from '../../support/planner/builders.ts';
@@ -13,7 +13,7 @@ import { createBench } from '../support/cli-context.ts';
 import { aStatus, put, putController, putStatus } from '../support/status-builder.ts';
 
 /** As a status file has it. */
-const kept = (look: Observed['infrastructure']) => (look.ok ? ok(keepInfrastructure(look.value)) : look);
+const kept = (look: Observed['infrastructure']) => (look.ok ? ok(toStoredInfrastructure(look.value)) : look);
 
 const DEMO = `apiVersion: skep/v1alpha1
 kind: ClusterSpec

@@ -1,13 +1,13 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import type { ProgramTrial, TrialFinding, TrialRequest } from '../../../src/model/program-trial.ts';
+import type { PluginTest, PluginTestFinding, PluginTestRequest } from '../../../src/model/plugin-test.ts';
 import { createBench } from '../support/cli-context.ts';
 
-const GOOD: TrialFinding = { check: 'lists machines', level: 'good', saw: null };
+const GOOD: PluginTestFinding = { check: 'lists machines', level: 'good', saw: null };
 
-async function aBench(trial: Partial<ProgramTrial> | null, settings = 'type: small\n') {
-  const asked: TrialRequest[] = [];
+async function aBench(trial: Partial<PluginTest> | null, settings = 'type: small\n') {
+  const asked: PluginTestRequest[] = [];
   const bench = await createBench({
     async programTrial(request) {
       asked.push(request);
@@ -46,7 +46,7 @@ describe('skep provider test', () => {
   it.each([
     [
       'something is wrong',
-      { run: async (tell: (one: TrialFinding) => void) => tell({ ...GOOD, level: 'wrong', saw: 'none' }) },
+      { run: async (tell: (one: PluginTestFinding) => void) => tell({ ...GOOD, level: 'wrong', saw: 'none' }) },
     ],
     ['something is left', { clean: async () => ['machine one (7)'] }],
   ])('exits 1 when %s', async (_, trial) => {

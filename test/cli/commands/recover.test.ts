@@ -2,9 +2,9 @@ import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { describe, expect, it } from 'vitest';
-import { openSealed } from '../../../src/cli/backup/sealed.ts';
+import { openEncryptedBackup } from '../../../src/cli/backup/encrypted-backup.ts';
 import type { MachineId } from '../../../src/model/ids.ts';
-import { DOCKERS_SECURITY } from '../../../src/model/swarm/swarm-security.ts';
+import { DEFAULT_SWARM_SECURITY } from '../../../src/model/swarm/swarm-security.ts';
 import type { Provider } from '../../../src/providers/provider.ts';
 import { UNLOCK_KEY } from '../../../src/providers/simulated/world.ts';
 import { expectWhole, holdsOf, keepFor, namesOf, recordOf } from '../../support/planner/healing.ts';
@@ -89,7 +89,7 @@ describe('recover', () => {
       const forced = await keeper.provider.swarm.forceNew(
         { cluster: keeper.cluster, spec },
         last,
-        DOCKERS_SECURITY,
+        DEFAULT_SWARM_SECURITY,
         signal,
       );
       expect(forced.ok).toBe(false);
@@ -244,7 +244,7 @@ describe('backup', () => {
     expect(await place.run('backup', 'demo', '--key-file', 'key', '-o', 'b.skepbackup')).toBe(0);
     const path = join(place.bench.dir, 'b.skepbackup');
     expect(place.bench.stdout.text()).toBe(`${path}\n`);
-    const sealed = await openSealed(path, Buffer.from(KEY, 'hex'));
+    const sealed = await openEncryptedBackup(path, Buffer.from(KEY, 'hex'));
     const { swarm } = await place.keeper.world();
     expect(sealed.about).toMatchObject({ cluster: 'demo', swarmId: swarm?.id });
     expect(sealed.about.machine).not.toBe(leader);

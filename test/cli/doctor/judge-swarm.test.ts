@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
+import { checkSwarm } from '../../../src/cli/doctor/swarm/check-swarm.ts';
 import type { SwarmFinding } from '../../../src/cli/doctor/swarm/finding.ts';
-import { judgeSwarm } from '../../../src/cli/doctor/swarm/judge-swarm.ts';
 import { withDisplacements } from '../../../src/model/data/volume-locations.ts';
 import type { CheckUp } from '../../../src/model/hosts/check-up.ts';
-import type { Sign } from '../../../src/model/hosts/signs.ts';
+import type { HostCondition } from '../../../src/model/hosts/host-conditions.ts';
 import { HOST_CHECKS, skipAll } from '../../../src/model/hosts/skipped-check.ts';
 import { noFindings } from '../../../src/model/network.ts';
 import type { Member, TaskView } from '../../../src/model/swarm/swarm-view.ts';
@@ -14,7 +14,7 @@ import { aService, aSpec, aTask, START } from '../../support/planner/builders.ts
 const well = aCheckUp();
 const NO_BACKUP = { 'skep.backup': 'none' };
 const wrongIn = (seen: CheckUp): readonly SwarmFinding[] =>
-  judgeSwarm(seen, START).filter(({ level }) => level !== 'ok');
+  checkSwarm(seen, START).filter(({ level }) => level !== 'ok');
 const withMembers = (change: (member: Member) => Partial<Member> | null): CheckUp => {
   const members = well.swarm.members.flatMap((member) => {
     const changed = change(member);
@@ -29,7 +29,7 @@ const withServers = (change: Partial<CheckUp['servers'][number]>, names = ['w1']
 
 describe('what skep doctor says of a swarm', () => {
   it('is only good where all is well', () => {
-    expect(judgeSwarm(well, START).map(({ level, saw }) => `${level} ${saw}`)).toEqual([
+    expect(checkSwarm(well, START).map(({ level, saw }) => `${level} ${saw}`)).toEqual([
       'ok packets pass on 10 ways between servers',
       'ok 1 service found by name',
       'ok 1 of 3 managers may fail, 3 are reached',
@@ -42,7 +42,7 @@ describe('what skep doctor says of a swarm', () => {
     const { networks } = well;
     const unasked = networks.services.map((one) => ({ ...one, name: 'young' }));
     const seen = { ...well, networks: { ...networks, services: [...networks.services, ...unasked] } };
-    expect(judgeSwarm(seen, START).map(({ saw }) => saw)).toContain('1 service found by name');
+    expect(checkSwarm(seen, START).map(({ saw }) => saw)).toContain('1 service found by name');
   });
 
   it('names a server that is away, and how it is forgotten', () => {
@@ -141,8 +141,8 @@ describe('what skep doctor says of a swarm', () => {
   it('names volumes without a backup, unless a document that it cannot read may have a store for them', () => {
     const services = [aService('db', { id: 'api0', replicas: 2, localData: ['data'] })];
     const seen = aCheckUp({ swarm: { ...well.swarm, services } });
-    const said = (...given: Parameters<typeof judgeSwarm>) =>
-      judgeSwarm(...given).flatMap(({ check, level, saw }) => (check === 'data' ? `${level} ${saw}` : []));
+    const said = (...given: Parameters<typeof checkSwarm>) =>
+      checkSwarm(...given).flatMap(({ check, level, saw }) => (check === 'data' ? `${level} ${saw}` : []));
     const none = ['warning skep makes no backup of the volumes of db'];
     expect([said(seen, START), said(seen, START, aSpec())]).toEqual([none, none]);
     const backups = { to: 'rest:https://backup.example.com/', env: 'backup.env' };
@@ -187,7 +187,7 @@ describe('what skep doctor says of a swarm', () => {
   });
 
   it('tells of servers that restart together, and of disks', () => {
-    const restarts: Sign = { sign: 'RebootsByItself', what: '02:00', system: 'apt' };
+    const restarts: HostCondition = { sign: 'RebootsByItself', what: '02:00', system: 'apt' };
     const [together] = wrongIn(withServers({ signs: [restarts] }, ['m1', 'm2', 'm3']));
     expect(together?.saw).toContain('the managers among them would take the quorum');
     const [full] = wrongIn(withServers({ signs: [{ sign: 'DiskFull', what: '' }] }));
@@ -208,7 +208,7 @@ describe('what skep doctor says of a swarm', () => {
     ]);
     const blind = noFindings('not-root');
     const seen = withServers({ network: blind }, ['m1', 'm2', 'm3', 'w1', 'w2']);
-    const all = judgeSwarm(seen, START).map(({ saw }) => saw);
+    const all = checkSwarm(seen, START).map(({ saw }) => saw);
     expect(all).toContainEqual(
       expect.stringContaining('not checked on m1, m2, m3 and 2 more (the ssh user is not root)'),
     );
@@ -217,7 +217,7 @@ describe('what skep doctor says of a swarm', () => {
 
   it('gives no tick for a host check that did not run', () => {
     const servers = (seen: CheckUp) =>
-      judgeSwarm(seen, START).flatMap(({ check, level, saw }) => (check === 'servers' ? `${level} ${saw}` : []));
+      checkSwarm(seen, START).flatMap(({ check, level, saw }) => (check === 'servers' ? `${level} ${saw}` : []));
     expect(servers(withServers({ skippedChecks: skipAll(['certificate'], 'not-root') }, ['w1', 'w2']))).toEqual([
       "warning not checked on w1 and w2 (the ssh user is not root): the node's certificate",
       'ok disks, memory, clocks and updates',

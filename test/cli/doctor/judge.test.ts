@@ -1,23 +1,23 @@
 import { exec } from 'node:child_process';
 import { promisify } from 'node:util';
 import { describe, expect, it } from 'vitest';
-import { demoWanted } from '../../../src/cli/doctor/examine.ts';
-import { judgeAddresses } from '../../../src/cli/doctor/judge-addresses.ts';
-import { judgeEngine } from '../../../src/cli/doctor/judge-engine.ts';
-import { judgeHost } from '../../../src/cli/doctor/judge-host.ts';
-import { judgeNode } from '../../../src/cli/doctor/judge-node.ts';
-import { judgePlace } from '../../../src/cli/doctor/judge-place.ts';
-import { judgePorts } from '../../../src/cli/doctor/judge-ports.ts';
+import { checkAddresses } from '../../../src/cli/doctor/check-addresses.ts';
+import { checkEngine } from '../../../src/cli/doctor/check-engine.ts';
+import { checkEnvironment } from '../../../src/cli/doctor/check-environment.ts';
+import { checkHost } from '../../../src/cli/doctor/check-host.ts';
+import { checkTestNode } from '../../../src/cli/doctor/check-node.ts';
+import { checkPublishedPorts } from '../../../src/cli/doctor/check-ports.ts';
+import type { DirectoryFacts, EnvironmentFacts } from '../../../src/cli/doctor/environment-facts.ts';
+import { demoLocalCluster } from '../../../src/cli/doctor/examine.ts';
 import type { LocalCluster } from '../../../src/cli/doctor/local-cluster.ts';
-import type { DirectoryFacts, PlaceFacts } from '../../../src/cli/doctor/place-facts.ts';
-import { HERE } from '../../../src/model/commands.ts';
+import { ON_CONTROLLER_HOST } from '../../../src/model/commands.ts';
 import type { Finding } from '../../../src/model/finding.ts';
 import type { EngineFacts, HostFacts } from '../../../src/model/hosts/host-facts.ts';
 import { obey } from '../../support/obey.ts';
 import { aHost, anEngine } from '../support/host-exam.ts';
 
 type Local = LocalCluster['local'];
-const plainest = await demoWanted();
+const plainest = await demoLocalCluster();
 
 function aWanted(local: Partial<Local> = {}, more: Partial<LocalCluster> = {}): LocalCluster {
   return {
@@ -37,19 +37,19 @@ const said = (findings: readonly Finding[], check: Finding['check']): string[] =
     .map(({ level, saw, cure }) => `${level}: ${saw}${cure ? ` → ${cure}` : ''}`);
 
 const onEngine = (wish: Partial<EngineFacts>, check: Finding['check'], local: Partial<Local> = {}): string[] =>
-  said(judgeEngine({ answers: true, facts: anEngine(wish) }, [aWanted(local)]), check);
+  said(checkEngine({ answers: true, facts: anEngine(wish) }, [aWanted(local)]), check);
 const onHost = (wish: Partial<HostFacts> | null, check: Finding['check'], nodes = 3): string[] =>
-  said(judgeHost(anEngine({ host: wish && aHost(wish) }), [aWanted({}, { nodes })]), check);
+  said(checkHost(anEngine({ host: wish && aHost(wish) }), [aWanted({}, { nodes })]), check);
 
 describe('a host with which nothing is wrong', () => {
   it('has nothing but ok', () => {
     const facts = anEngine();
     const wanted = [aWanted({ publish: ['8080:80'], subnet: '172.30.7.0/24' })];
     const all = [
-      ...judgeEngine({ answers: true, facts }, wanted),
-      ...judgeHost(facts, wanted),
-      ...judgeAddresses(facts, wanted),
-      ...judgePorts(facts, wanted),
+      ...checkEngine({ answers: true, facts }, wanted),
+      ...checkHost(facts, wanted),
+      ...checkAddresses(facts, wanted),
+      ...checkPublishedPorts(facts, wanted),
     ];
     expect(all.filter(({ level, cure }) => level !== 'ok' || cure !== null)).toEqual([]);
     expect([...new Set(all.map(({ check }) => check))]).toEqual([
@@ -70,7 +70,7 @@ describe('a host with which nothing is wrong', () => {
 
 describe('the engine', () => {
   const silent = (why: string, refusesOurVersion = false) =>
-    judgeEngine({ answers: false, why, refusesOurVersion }, [aWanted()]);
+    checkEngine({ answers: false, why, refusesOurVersion }, [aWanted()]);
 
   it('is in trouble when none answers, and what works without is said', () => {
     expect(silent('connect ENOENT')).toMatchObject(
@@ -148,15 +148,15 @@ describe('the engine', () => {
 
 it('what skep cannot tell, the commands tell that it names', async () => {
   const type = async (line: string): Promise<string> => (await promisify(exec)(line)).stdout;
-  expect(await obey(onEngine({ cgroupVersion: null }, 'cgroup')[0] ?? '', HERE.showCgroup(), type)).toMatch(
-    /^cgroup2?fs|^tmpfs/,
-  );
-  expect(await obey(onHost({ inotify: null }, 'inotify')[0] ?? '', HERE.showLimits(), type)).toContain(
+  expect(
+    await obey(onEngine({ cgroupVersion: null }, 'cgroup')[0] ?? '', ON_CONTROLLER_HOST.showCgroup(), type),
+  ).toMatch(/^cgroup2?fs|^tmpfs/);
+  expect(await obey(onHost({ inotify: null }, 'inotify')[0] ?? '', ON_CONTROLLER_HOST.showLimits(), type)).toContain(
     'max_user_watches',
   );
   const facts = anEngine({ dataRoot: '/tmp', host: aHost({ disk: null }) });
-  const [room = ''] = said(judgeHost(facts, [aWanted()]), 'disk');
-  expect(await obey(room, HERE.showRoom('/tmp'), type)).toContain('Avail');
+  const [room = ''] = said(checkHost(facts, [aWanted()]), 'disk');
+  expect(await obey(room, ON_CONTROLLER_HOST.showRoom('/tmp'), type)).toContain('Avail');
 });
 
 describe('the node that was tried', () => {
@@ -190,11 +190,11 @@ describe('the node that was tried', () => {
       `trouble: ${image} is not on the Docker engine here and could not be pulled (no route) → make its registry reachable, or load the image: docker load -i FILE`,
     ],
   ] as const)('%s', (_, trial, cluster, line) => {
-    expect(said([judgeNode(trial, aWanted({}, { cluster }))], 'node')).toEqual([line]);
+    expect(said([checkTestNode(trial, aWanted({}, { cluster }))], 'node')).toEqual([line]);
   });
 
   it('does not run', () => {
-    expect(judgeNode({ kind: 'fails', why: 'no rights' }, aWanted())).toMatchObject({
+    expect(checkTestNode({ kind: 'fails', why: 'no rights' }, aWanted())).toMatchObject({
       level: 'trouble',
       saw: 'the engine cannot run a node: no rights',
       cluster: 'demo',
@@ -269,13 +269,13 @@ describe('the host', () => {
   it('counts the nodes of all documents together', () => {
     const wanted = [aWanted({}, { nodes: 20 }), aWanted({}, { nodes: 20, cluster: 'other' })];
     const facts = anEngine({ host: aHost({ memoryAvailable: 2e9 }) });
-    expect(said(judgeHost(facts, wanted), 'memory')).toEqual([expect.stringMatching(/^trouble: .*40 nodes/)]);
+    expect(said(checkHost(facts, wanted), 'memory')).toEqual([expect.stringMatching(/^trouble: .*40 nodes/)]);
   });
 });
 
 describe('addresses', () => {
   const judged = (wish: Partial<EngineFacts>, ...wanted: readonly LocalCluster[]): string[] =>
-    said(judgeAddresses(anEngine(wish), wanted), 'addresses');
+    said(checkAddresses(anEngine(wish), wanted), 'addresses');
   const routes = (...networks: readonly string[]) => ({
     host: aHost({ routes: networks.map((network) => ({ device: 'eth1', network })) }),
   });
@@ -327,7 +327,7 @@ describe('addresses', () => {
 
 describe('published ports', () => {
   const judged = (wish: Partial<EngineFacts>, ...wanted: readonly LocalCluster[]): string[] =>
-    said(judgePorts(anEngine(wish), wanted), 'ports');
+    said(checkPublishedPorts(anEngine(wish), wanted), 'ports');
   const published = [{ container: 'web', cluster: null, address: '0.0.0.0', port: 8080 }];
   const publish = ['127.0.0.1:8080:80'];
 
@@ -374,8 +374,8 @@ describe('what lies around skep', () => {
     filesystem: null,
     ...wish,
   });
-  const judged = (wish: Partial<PlaceFacts>, hasStacks = false): string[] =>
-    judgePlace({ dockerClient: 'Docker 28', git: 'git 2', directories: [], ...wish }, hasStacks).map(
+  const judged = (wish: Partial<EnvironmentFacts>, hasStacks = false): string[] =>
+    checkEnvironment({ dockerClient: 'Docker 28', git: 'git 2', directories: [], ...wish }, hasStacks).map(
       ({ check, level, saw }) => `${check} ${level}: ${saw}`,
     );
 

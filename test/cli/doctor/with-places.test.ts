@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { withPlaces } from '../../../src/cli/doctor/swarm/with-places.ts';
+import { withCommandTargets } from '../../../src/cli/doctor/swarm/command-targets.ts';
 import { aCheckUp } from '../../support/network/check-ups.ts';
 import { idOf } from '../../support/network/networks.ts';
 
@@ -18,7 +18,7 @@ const [, , restart] = finding.cures;
 
 describe('a command for one server', () => {
   it('names the server where people have one', () => {
-    expect(withPlaces(finding, swarm, () => null).cures).toEqual([
+    expect(withCommandTargets(finding, swarm, () => null).cures).toEqual([
       { to: 'let them in, on w1', type: 'iptables -I INPUT' },
       { to: '', type: 'iptables -A INPUT' },
       restart,
@@ -26,10 +26,12 @@ describe('a command for one server', () => {
   });
 
   it('is typed where skep runs for machines that skep made', () => {
-    expect(withPlaces(finding, swarm, (machine, command) => `docker exec ${machine} ${command}`).cures).toEqual([
-      { to: 'let them in', type: 'docker exec w1 iptables -I INPUT' },
-      { to: '', type: 'docker exec w1 iptables -A INPUT' },
-      restart,
-    ]);
+    expect(withCommandTargets(finding, swarm, (machine, command) => `docker exec ${machine} ${command}`).cures).toEqual(
+      [
+        { to: 'let them in', type: 'docker exec w1 iptables -I INPUT' },
+        { to: '', type: 'docker exec w1 iptables -A INPUT' },
+        restart,
+      ],
+    );
   });
 });

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { changeText, parseChanges } from '../../../src/cli/edit/change-document.ts';
+import { changeText, parseChanges } from '../../../src/cli/edit/change-spec.ts';
 import { removeDocument } from '../../../src/cli/edit/remove-document.ts';
 import { documentSpans } from '../../../src/cli/edit/yaml-text.ts';
 

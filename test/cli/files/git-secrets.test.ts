@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { ignoreInGit } from '../../../src/cli/files/ignore-in-git.ts';
-import { HERE } from '../../../src/model/commands.ts';
+import { ON_CONTROLLER_HOST } from '../../../src/model/commands.ts';
 import { obey } from '../../support/obey.ts';
 import { createBench } from '../support/cli-context.ts';
 import { aStatus, put, putStatus } from '../support/status-builder.ts';
@@ -96,7 +96,8 @@ secrets:
     expect(warnings.map((line) => line.split(':')[0])).toEqual(files);
     expect(warnings[2]).toContain('the env file of stack shop, with API_TOKEN,');
     expect(repo.stdout.text() + repo.stderr.text()).not.toContain('hunter2');
-    for (const file of files) await obey(warnings.join('\n'), HERE.untrack(file), async (line) => repo.sh(line));
+    for (const file of files)
+      await obey(warnings.join('\n'), ON_CONTROLLER_HOST.untrack(file), async (line) => repo.sh(line));
     expect(await warningsOf(repo)).toEqual([]);
   });
 

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { isPending, type Planned } from '../../../src/cli/plan/planned.ts';
 import type { Forecast, ForecastStep } from '../../../src/model/plan.ts';
-import { LEARNT, type Step } from '../../../src/model/step.ts';
+import { OBSERVATION_ONLY_REASON, type Step } from '../../../src/model/step.ts';
 import { shownForecast } from '../../../src/report/shown-forecast.ts';
 import { aRecord } from '../../support/planner/builders.ts';
 
@@ -9,7 +9,7 @@ const step = (what: Step, waitMs = 0): ForecastStep => ({
   ...what,
   note: { marginAfter: 1, blinks: [], waitMs, takesMs: 0 },
 });
-const noted = (waitMs = 0, why = LEARNT): ForecastStep =>
+const noted = (waitMs = 0, why = OBSERVATION_ONLY_REASON): ForecastStep =>
   step({ kind: 'write-record', next: aRecord(), seenRevision: 1, why }, waitMs);
 const made = (waitMs = 0): ForecastStep => step({ kind: 'destroy-carriers', why: 'a test' }, waitMs);
 const forecast = (...batches: ForecastStep[][]): Forecast => ({

@@ -2,8 +2,8 @@ import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import type { ClusterView } from '../../../src/cli/intents/with-cluster.ts';
-import { follow } from '../../../src/cli/recover/follow.ts';
-import { leaveIntent } from '../../../src/controller/store/inbox.ts';
+import { followIntent } from '../../../src/cli/recover/follow.ts';
+import { enqueueIntent } from '../../../src/controller/store/inbox.ts';
 import type { ClusterName } from '../../../src/model/ids.ts';
 import type { Intent } from '../../../src/model/record.ts';
 import { anInfrastructure, aRecord } from '../../support/planner/builders.ts';
@@ -14,7 +14,7 @@ it('an intent that moves onto the record while one looks is not over', async () 
   const state = join(bench.dir, '.skep');
   const cluster = 'demo' as ClusterName;
   const intent: Intent = { id: 'i1', kind: 'recover', by: 'ann', at: 0, reason: null, until: null };
-  await leaveIntent(state, { cluster, intent });
+  await enqueueIntent(state, { cluster, intent });
   const seenWith = (intents: readonly Intent[]): ClusterView => ({
     record: aRecord({ intents }),
     infrastructure: anInfrastructure([]),
@@ -32,7 +32,7 @@ it('an intent that moves onto the record while one looks is not over', async () 
     paths: { specs: bench.dir, status: bench.dir, state },
     look: () => looks.shift()?.() ?? Promise.reject(new Error('one look too many')),
   };
-  const following = follow(
+  const following = followIntent(
     opened,
     { id: 'i1', until: bench.clock.now() + 60_000 },
     (_, isOver) => {

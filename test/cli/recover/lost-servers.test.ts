@@ -4,7 +4,7 @@ import { proposeNewSwarm, proposeSurvivor } from '../../../src/cli/recover/propo
 import { adoptedRecord } from '../../../src/controller/plan/lifecycle/adoption.ts';
 import { ON_SERVER } from '../../../src/model/commands.ts';
 import { expand } from '../../../src/model/desired.ts';
-import type { Silence } from '../../../src/model/hosts/silence.ts';
+import type { UnreachableCause } from '../../../src/model/hosts/unreachable-cause.ts';
 import type { MachineId } from '../../../src/model/ids.ts';
 import type { InfrastructureView } from '../../../src/model/observed.ts';
 import type { SwarmView } from '../../../src/model/swarm/swarm-view.ts';
@@ -112,7 +112,7 @@ it('elsewhere machines are removed instead', () => {
 
 describe('a server whose silence is no sign of a loss', () => {
   /** m2 is off, and ssh tells this of m3. */
-  const with3 = (silence: Silence | undefined, detail: string | null = null) => ({
+  const with3 = (silence: UnreachableCause | undefined, detail: string | null = null) => ({
     ...seen,
     infrastructure: {
       ...seen.infrastructure,
@@ -124,7 +124,7 @@ describe('a server whose silence is no sign of a loss', () => {
     },
   });
 
-  it.each<[Silence | undefined, string]>([
+  it.each<[UnreachableCause | undefined, string]>([
     [{ kind: 'login-refused' }, 'make the login to m3 work again'],
     [{ kind: 'host-key-changed' }, 'skep trust demo m3'],
     [{ kind: 'connection-refused' }, 'start sshd on m3'],
@@ -138,7 +138,7 @@ describe('a server whose silence is no sign of a loss', () => {
     expect(proposal).not.toHaveProperty('ifLost');
   });
 
-  it.each<[Silence['kind'], readonly string[] | null]>([
+  it.each<[UnreachableCause['kind'], readonly string[] | null]>([
     ['login-refused', ['m3']],
     ['host-key-changed', ['m3']],
     ['connection-refused', ['m3']],

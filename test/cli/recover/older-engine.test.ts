@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { olderEngine } from '../../../src/cli/recover/older-engine.ts';
+import { olderEngineWarning } from '../../../src/cli/recover/older-engine.ts';
 import type { ProviderKind } from '../../../src/model/ids.ts';
 import { silent } from '../../support/planner/guard-rows.ts';
 import { aSituation, seen } from '../../support/planner/worlds.ts';
@@ -16,7 +16,7 @@ it('who restores a backup into an older Docker than it is from hears it, with a 
     const its = { ...record.value, spec: { ...spec, spec: { ...spec.spec, provider } } } as NonNullable<
       typeof record.value
     >;
-    return olderEngine({ record: its, infrastructure: infrastructure.value, swarm }, machine, made);
+    return olderEngineWarning({ record: its, infrastructure: infrastructure.value, swarm }, machine, made);
   };
   expect(told('99.1.0')).toBe(
     `The backup is from Docker 99.1.0, and ${taker.id} has ${has}, which may not read all of it. To be safe, install Docker 99.1.0 on ${taker.id} first.`,

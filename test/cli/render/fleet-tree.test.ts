@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { timeInWords } from '../../../src/model/iso-time.ts';
+import { formatUtcTime } from '../../../src/model/iso-time.ts';
 import type { StatusFile } from '../../../src/model/status/status.ts';
-import { LEARNT } from '../../../src/model/step.ts';
+import { OBSERVATION_ONLY_REASON } from '../../../src/model/step.ts';
 import { drawTree } from '../../../src/report/branch.ts';
 import { fleetTree } from '../../../src/report/fleet-tree.ts';
 import { createPaint, noPaint } from '../../../src/report/paint.ts';
@@ -48,7 +48,7 @@ const troubled = () =>
 
 describe('the tree', () => {
   it('shows what comes next, without the notes that skep makes for itself', () => {
-    const note = { kind: 'write-record', what: 'write the record', why: LEARNT };
+    const note = { kind: 'write-record', what: 'write the record', why: OBSERVATION_ONLY_REASON };
     const made = { kind: 'grow-pool', what: 'make 1 machine in web: a', why: 'web: 2 declared, 1 there' };
     const planned = (...nextBatch: { kind: string; what: string; why: string }[]) =>
       draw(fleetOf([aStatus('a', { phase: 'Updating', plan: { digest: 'd', nextBatch, road: [] } })]), 80);
@@ -216,7 +216,9 @@ describe('the tree', () => {
 
   it('says from when nodes are that it cannot see now', () => {
     const staleSince = new Date(NOW - 120_000).toISOString();
-    expect(draw(fleetOf([aStatus('a', { phase: 'Degraded', staleSince })]), 200)).toContain(timeInWords(NOW - 120_000));
+    expect(draw(fleetOf([aStatus('a', { phase: 'Degraded', staleSince })]), 200)).toContain(
+      formatUtcTime(NOW - 120_000),
+    );
   });
 
   it('begins with a cluster that will be deleted, whatever else is wrong', () => {

@@ -4,15 +4,15 @@ import { explainText } from '../../../src/cli/render/explain.ts';
 import { planMarkdown } from '../../../src/cli/render/plan-markdown.ts';
 import { planText } from '../../../src/cli/render/plan-text.ts';
 import type { NodeId } from '../../../src/model/ids.ts';
-import type { Forecast, ForecastEstimate, ForecastStep, StepNote } from '../../../src/model/plan.ts';
-import { LEARNT } from '../../../src/model/step.ts';
+import type { Forecast, ForecastEstimate, ForecastStep, StepImpact } from '../../../src/model/plan.ts';
+import { OBSERVATION_ONLY_REASON } from '../../../src/model/step.ts';
 import { noPaint } from '../../../src/report/paint.ts';
 import { dayAndTime, timeOfDay } from '../../../src/report/time.ts';
 import { aStatus } from '../support/status-builder.ts';
 
-const NOTE: StepNote = { marginAfter: 1, blinks: [], waitMs: 0, takesMs: 0 };
+const NOTE: StepImpact = { marginAfter: 1, blinks: [], waitMs: 0, takesMs: 0 };
 const member = { node: 'n1' as NodeId, version: 1, hostname: 'demo-web-x1y2' };
-const drain = (note: Partial<StepNote>): ForecastStep => ({
+const drain = (note: Partial<StepImpact>): ForecastStep => ({
   ...member,
   kind: 'set-node',
   availability: 'drain',
@@ -99,7 +99,7 @@ describe('what a step costs', () => {
   it('is summed up by explain, which goes by the status file', () => {
     const step = { kind: 'promote', what: 'promote demo-managers-x1y2', why: '1 managers declared, 1 there' };
     const estimate = { ...ESTIMATE, withoutToleranceMs: 2_000, isCut: false };
-    const note = { kind: 'write-record', what: 'write the record', why: LEARNT };
+    const note = { kind: 'write-record', what: 'write the record', why: OBSERVATION_ONLY_REASON };
     const forecast = [note, step, note, step];
     const file = aStatus('demo', { plan: { digest: 'd', nextBatch: [note, step], road: forecast, estimate } });
     const lines = explainText(file, { now: 0, alive: true }, 80, noPaint);

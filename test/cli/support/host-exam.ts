@@ -1,5 +1,5 @@
-import type { EngineAnswer, EngineFacts, HostFacts, NodeTrial } from '../../../src/model/hosts/host-facts.ts';
-import type { HostExam } from '../../../src/providers/host-exam.ts';
+import type { EngineAnswer, EngineFacts, HostFacts, NodeTestResult } from '../../../src/model/hosts/host-facts.ts';
+import type { HostPreflight } from '../../../src/providers/host-preflight.ts';
 
 const GB = 1e9;
 
@@ -36,9 +36,9 @@ export const anEngine = (wish: Partial<EngineFacts> = {}): EngineFacts => ({
   ...wish,
 });
 
-const RUNS: NodeTrial = { kind: 'runs', imageOrigin: 'docker:28-dind, already here', further: {} };
+const RUNS: NodeTestResult = { kind: 'runs', imageOrigin: 'docker:28-dind, already here', further: {} };
 
-export interface RecordedExam extends HostExam {
+export interface RecordedExam extends HostPreflight {
   /** Images of which a node was tried, in order. */
   readonly tried: string[];
   closed: boolean;
@@ -46,7 +46,7 @@ export interface RecordedExam extends HostExam {
 
 export function anExam(
   answer: EngineAnswer = { answers: true, facts: anEngine() },
-  trial: NodeTrial = RUNS,
+  trial: NodeTestResult = RUNS,
 ): RecordedExam {
   const exam: RecordedExam = {
     tried: [],

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { Interrupted } from '../../../src/cli/exit.ts';
-import { CARRY } from '../../../src/cli/tasks/dial-inside.ts';
+import { RELAY_SCRIPT } from '../../../src/cli/tasks/dial-inside.ts';
 import { SKEP } from '../../../src/model/commands.ts';
 import { Services } from '../../../src/web/services.tsx';
 import { obey } from '../../support/obey.ts';
@@ -169,7 +169,7 @@ describe('skep forward', () => {
     onTestFinished(() => void there.close());
     const { port } = there.address() as AddressInfo;
     for (const word of ['hello', 'bye']) {
-      const carrier = spawn('sh', ['-c', CARRY, String(port)], { env: { PATH: dir } });
+      const carrier = spawn('sh', ['-c', RELAY_SCRIPT, String(port)], { env: { PATH: dir } });
       carrier.stdin.write(word);
       carrier.stdout.once('data', () => word === 'hello' && carrier.stdin.end());
       expect(await text(carrier.stdout)).toBe(word);

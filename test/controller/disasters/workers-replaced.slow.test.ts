@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { World } from '../../../src/providers/simulated/world.ts';
-import { spoilBoots } from '../../../src/simulation/spoilt-machines.ts';
+import { injectBootFaults } from '../../../src/simulation/startup-faults.ts';
 import { type Film, film, runningIn, swarmIn } from '../../support/planner/film.ts';
 import { aCluster, expectWhole, holdsOf, type Keeper, namesOf } from '../../support/planner/healing.ts';
 
@@ -82,7 +82,7 @@ describe('kubernetes-sigs/cluster-api #13020', () => {
         await keeper.pass();
         const never = { how: 'never', left: 100 } as const;
         const nature = new AbortController().signal;
-        await keeper.worlds.change(keeper.cluster, null, nature, ({ world }) => spoilBoots(world, never));
+        await keeper.worlds.change(keeper.cluster, null, nature, ({ world }) => injectBootFaults(world, never));
         await keeper.clock.step(5_000);
       }
     };

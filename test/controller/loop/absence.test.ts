@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { declaredFor, memoryOf, nextAbsences, trackerFrom } from '../../../src/controller/loop/absence.ts';
+import { declaredFor, nextAbsences, persistedAbsencesOf, trackerFrom } from '../../../src/controller/loop/absence.ts';
 import type { Accepted } from '../../../src/controller/loop/absence-reasons.ts';
 import { foldListing, type SourceView } from '../../../src/controller/loop/source-view.ts';
 import { parseFile } from '../../../src/model/cluster-spec/parse.ts';
@@ -296,7 +296,7 @@ describe('a document that was given another name', () => {
 
 describe('the next holder of the lease', () => {
   const next = async (views: readonly SourceView[], accepted = [record('a')]) =>
-    trackerFrom({ commit: views.at(-1)?.commit ?? null, ...memoryOf(await trackerAfter(views, accepted)) });
+    trackerFrom({ commit: views.at(-1)?.commit ?? null, ...persistedAbsencesOf(await trackerAfter(views, accepted)) });
 
   it('counts the grace anew', async () => {
     const begin = await next([listing(0, BOTH), listing(1, OTHER)]);

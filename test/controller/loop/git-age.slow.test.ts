@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { chmod } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import { gitAge } from '../../../src/controller/loop/git-age.ts';
+import { gitAncestry } from '../../../src/controller/loop/git-ancestry.ts';
 import { put, temporaryDirectory } from './support/specs.ts';
 
 function repository(directory = temporaryDirectory()) {
@@ -36,14 +36,14 @@ describe('the age of a commit', () => {
   it('is told along a branch and between branches, in linked work trees too', async () => {
     const { gitDir, git, commit, commits, directory } = three();
     const [first, , third] = commits;
-    expect(await gitAge(gitDir, first, third)).toEqual({ kind: 'older' });
-    expect(await gitAge(gitDir, third, first)).toEqual({ kind: 'newer' });
+    expect(await gitAncestry(gitDir, first, third)).toEqual({ kind: 'older' });
+    expect(await gitAncestry(gitDir, third, first)).toEqual({ kind: 'newer' });
     git('checkout', '-q', '-b', 'side', first);
     const side = commit();
-    expect(await gitAge(gitDir, side, third)).toEqual({ kind: 'beside', isWhole: true });
-    expect(await gitAge(gitDir, third, side)).toEqual({ kind: 'beside', isWhole: true });
+    expect(await gitAncestry(gitDir, side, third)).toEqual({ kind: 'beside', isWhole: true });
+    expect(await gitAncestry(gitDir, third, side)).toEqual({ kind: 'beside', isWhole: true });
     git('worktree', 'add', '-q', join(directory, 'linked'), 'main');
-    expect(await gitAge(join(gitDir, 'worktrees/linked'), first, third)).toEqual({ kind: 'older' });
+    expect(await gitAncestry(join(gitDir, 'worktrees/linked'), first, third)).toEqual({ kind: 'older' });
   });
 
   it('is unknown where a commit is not in the repository: a shallow clone, another history', async () => {
@@ -52,11 +52,11 @@ describe('the age of a commit', () => {
     const clone = temporaryDirectory();
     repository(clone).git('clone', '-q', '--depth', '1', `file://${directory}`, 'shallow');
     const shallow = join(clone, 'shallow/.git');
-    expect(await gitAge(shallow, third, second)).toMatchObject({ kind: 'unknown', isWhole: false });
-    expect(await gitAge(shallow, first, third)).toMatchObject({ kind: 'unknown', isWhole: false });
-    expect(await gitAge(join(clone, 'none'), first, third)).toMatchObject({ kind: 'unknown', isWhole: false });
+    expect(await gitAncestry(shallow, third, second)).toMatchObject({ kind: 'unknown', isWhole: false });
+    expect(await gitAncestry(shallow, first, third)).toMatchObject({ kind: 'unknown', isWhole: false });
+    expect(await gitAncestry(join(clone, 'none'), first, third)).toMatchObject({ kind: 'unknown', isWhole: false });
     const { gitDir, commits: strange } = three();
-    expect(await gitAge(gitDir, strange[0], 'f'.repeat(40))).toMatchObject({ kind: 'unknown', isWhole: true });
+    expect(await gitAncestry(gitDir, strange[0], 'f'.repeat(40))).toMatchObject({ kind: 'unknown', isWhole: true });
   });
 
   it('says of a shallow clone that fetched again that its history is not whole', async () => {
@@ -67,7 +67,7 @@ describe('the age of a commit', () => {
     const next = commit();
     git('-C', 'shallow', 'fetch', '-q', '--depth', '1');
     const shallow = join(clone, 'shallow/.git');
-    expect(await gitAge(shallow, next, commits[2])).toEqual({ kind: 'beside', isWhole: false });
+    expect(await gitAncestry(shallow, next, commits[2])).toEqual({ kind: 'beside', isWhole: false });
   });
 
   it('fetches nothing that a partial clone lacks', async () => {
@@ -77,29 +77,29 @@ describe('the age of a commit', () => {
     const clone = temporaryDirectory();
     repository(clone).git('clone', '-q', '--filter=blob:none', `file://${directory}`, 'partial');
     const later = commit();
-    expect(await gitAge(join(clone, 'partial/.git'), commits[2], later)).toMatchObject({ kind: 'unknown' });
+    expect(await gitAncestry(join(clone, 'partial/.git'), commits[2], later)).toMatchObject({ kind: 'unknown' });
   });
 
   it('is not asked with what is no hash, nor in the repository that the environment names', async () => {
     const { gitDir, commits } = three();
     const [first, , third] = commits;
-    expect(await gitAge(gitDir, first, 'main')).toMatchObject({ kind: 'unknown' });
+    expect(await gitAncestry(gitDir, first, 'main')).toMatchObject({ kind: 'unknown' });
     vi.stubEnv('GIT_OBJECT_DIRECTORY', temporaryDirectory());
-    expect(await gitAge(gitDir, first, third)).toEqual({ kind: 'older' });
+    expect(await gitAncestry(gitDir, first, third)).toEqual({ kind: 'older' });
   });
 
   it('is unknown without a git program, and not told by one that is ended', async () => {
     const { gitDir, commits } = three();
     const bin = temporaryDirectory();
     onlyIn(bin);
-    expect(await gitAge(gitDir, commits[0], commits[2])).toEqual({
+    expect(await gitAncestry(gitDir, commits[0], commits[2])).toEqual({
       kind: 'unknown',
       isWhole: false,
       because: 'there is no git program',
     });
     await put(join(bin, 'git'), '#!/bin/sh\nkill -9 $$\n');
     await chmod(join(bin, 'git'), 0o755);
-    expect(await gitAge(gitDir, commits[0], commits[2])).toMatchObject({ kind: 'silent' });
+    expect(await gitAncestry(gitDir, commits[0], commits[2])).toMatchObject({ kind: 'silent' });
   });
 
   it('is waited for no longer than 2 s', async () => {
@@ -108,7 +108,7 @@ describe('the age of a commit', () => {
     await put(join(bin, 'git'), '#!/bin/sh\nexec /bin/sleep 60\n');
     await chmod(join(bin, 'git'), 0o755);
     onlyIn(bin);
-    expect(await gitAge(gitDir, commits[0], commits[2])).toMatchObject({
+    expect(await gitAncestry(gitDir, commits[0], commits[2])).toMatchObject({
       kind: 'silent',
       because: 'git did not answer within 2 s',
     });

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { Age } from '../../../src/controller/loop/git-age.ts';
+import type { Ancestry } from '../../../src/controller/loop/git-ancestry.ts';
 import { createLaggingGuard } from '../../../src/controller/loop/lagging.ts';
 import type { Declared } from '../../../src/model/declared.ts';
 import { aDesired, aRecord, SOURCE } from '../../support/planner/builders.ts';
@@ -10,10 +10,10 @@ const record = aRecord({ source: { ...SOURCE, commit: NEW } });
 const changed: Declared = { kind: 'document', desired: aDesired({ workers: { web: 1 } }) };
 const same: Declared = { kind: 'document', desired: aDesired() };
 
-function guardWith(...answers: readonly Age[]) {
+function guardWith(...answers: readonly Ancestry[]) {
   const asked: string[] = [];
   const sink = collectEvents();
-  const ageOf = async (commit: string, other: string): Promise<Age> => {
+  const ageOf = async (commit: string, other: string): Promise<Ancestry> => {
     asked.push(`${commit[0]} ${other[0]}`);
     return answers[Math.min(asked.length, answers.length) - 1] ?? { kind: 'newer' };
   };
@@ -57,7 +57,7 @@ describe('the guard against a lagging checkout', () => {
 describe('a history that lacks a document', () => {
   const [BESIDE, UNKNOWN] = [{ kind: 'beside' }, { kind: 'unknown', because: 'both are not there' }] as const;
   const astray = /which does not descend from bbbbbbbbbb, where the document was last$/;
-  it.each<[string, readonly Age[], string | null, RegExp | null]>([
+  it.each<[string, readonly Ancestry[], string | null, RegExp | null]>([
     ['shows a removal when it descends from the one that had it', [{ kind: 'newer' }], NEW, null],
     ['does not when it is older', [{ kind: 'older' }], NEW, /which is older than/],
     ['does not when it lies beside', [{ ...BESIDE, isWhole: true }], NEW, astray],
@@ -65,7 +65,7 @@ describe('a history that lacks a document', () => {
     ['is taken at its word when it is cut off', [{ ...BESIDE, isWhole: false }], NEW, null],
     ['is taken at its word when nobody can compare', [{ ...UNKNOWN, isWhole: false }], NEW, null],
     ['does not while git is silent', [{ kind: 'silent', because: 'no answer' }], NEW, /is not known: no answer/],
-    ['shows one when the document was there at the same commit', [BESIDE as Age], OLD, null],
+    ['shows one when the document was there at the same commit', [BESIDE as Ancestry], OLD, null],
   ])('%s', async (_, ages, seen, expected) => {
     const why = await guardWith(...ages).strayed(OLD, seen === OLD ? null : NEW, seen);
     if (expected === null) expect(why).toBeNull();

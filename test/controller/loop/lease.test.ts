@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { seededRandom } from '../../../src/base/random.ts';
 import { type LeaderOptions, type Leadership, runLeader } from '../../../src/controller/loop/lease.ts';
-import { LEASE_TIMES, NOBODY } from '../../../src/controller/loop/lease-times.ts';
+import { LEASE_TIMES, PLACEHOLDER_HOLDER_PREFIX } from '../../../src/controller/loop/lease-times.ts';
 import type { LeaseStore } from '../../../src/model/lease.ts';
 import { createFakeClock, type FakeClock } from '../../support/fake-clock.ts';
 import { collectEvents } from './support/collect-events.ts';
@@ -258,7 +258,7 @@ describe('runLeader', () => {
 
   it.each([
     ['a lease that nobody ever held', null, true],
-    ['one that belongs to nobody', { ...ghost(0, true), holder: `${NOBODY}ghost` }, true],
+    ['one that belongs to nobody', { ...ghost(0, true), holder: `${PLACEHOLDER_HOLDER_PREFIX}ghost` }, true],
     ['one that another controller released', ghost(0, true), false],
   ])('knows whether it is the first one there, and still after it stepped down: %s', async (_, stored, isFirst) => {
     const clock = createFakeClock();

@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { mkdir, rename, rm, symlink, truncate, writeFile } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { refused } from '../../../src/controller/loop/parse-worker.ts';
+import { abortedParse } from '../../../src/controller/loop/parse-worker.ts';
 import type { SourceView } from '../../../src/controller/loop/source-view.ts';
 import type { ClusterName } from '../../../src/model/ids.ts';
 import { createFakeClock } from '../../support/fake-clock.ts';
@@ -197,7 +197,9 @@ describe('a listing of the specs directory', () => {
         if (path === 'wrong.yaml') return inlineParser.parse(path, bytes);
         tried.push(clock.monotonic() / 1_000);
         if (tried.length === 2) throw new Error('no thread');
-        return tried.length < 4 ? refused(path, 'takes longer than 2 s to parse') : inlineParser.parse(path, bytes);
+        return tried.length < 4
+          ? abortedParse(path, 'takes longer than 2 s to parse')
+          : inlineParser.parse(path, bytes);
       },
     };
     const source = sourceOf(dir, { parser, clock });

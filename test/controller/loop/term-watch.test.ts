@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { createTermWatch, type KeptClusters } from '../../../src/controller/loop/term-watch.ts';
+import { createTermWatch, type ManagedClusterLeases } from '../../../src/controller/loop/term-watch.ts';
 import type { ClusterName } from '../../../src/model/ids.ts';
 import type { ClusterRecord, Intent } from '../../../src/model/record.ts';
 import { aRecord } from '../../support/planner/builders.ts';
@@ -9,7 +9,7 @@ const HERE = { place: 'here', controller: 'here-1' };
 const THERE = { place: 'there', controller: 'there-1' };
 const RESUME = { id: 'r', kind: 'resume', by: 'ops', at: 1, reason: null, until: null } satisfies Intent;
 
-const watchIn = (term: number, isFirst = false, kept: KeptClusters = new Map()) =>
+const watchIn = (term: number, isFirst = false, kept: ManagedClusterLeases = new Map()) =>
   createTermWatch({ term, isFirst }, HERE, kept);
 /** What each look at these records answers, one after the other. */
 const looks = (watch: ReturnType<typeof watchIn>, records: readonly (ClusterRecord | null)[], asked: Intent[] = []) =>
@@ -35,7 +35,7 @@ describe('a record with a term that is not lower than that of the lease', () => 
   });
 
   it('is exceeded by a controller in a new place, until it has kept the cluster once', () => {
-    const kept: KeptClusters = new Map();
+    const kept: ManagedClusterLeases = new Map();
     const watch = watchIn(1, true, kept);
     expect([watch.takesOver(demo), ...looks(watch, [of(6, THERE)])]).toEqual([true, 6]);
     const next = watchIn(7, true, kept);

@@ -1,5 +1,11 @@
 import { describe, expect, it } from 'vitest';
-import { isOurs, labelsFor, membersWithoutMachine, nodesOf, type Stage } from '../../../src/controller/plan/nodes.ts';
+import {
+  isManagedMember,
+  labelsFor,
+  membersWithoutMachine,
+  nodesOf,
+  type Stage,
+} from '../../../src/controller/plan/nodes.ts';
 import type { Machine } from '../../../src/model/observed.ts';
 import type { Member } from '../../../src/model/swarm/swarm-view.ts';
 import { anAwsSpec } from '../../support/aws/an-aws-spec.ts';
@@ -14,7 +20,7 @@ const base = aSituation({ managers: 3, web: 1 }, { managers: 3, workers: { web: 
 
 describe('a member', () => {
   const ours = (hostname: string, over: Partial<Member> = {}, spec = aSpec()) =>
-    isOurs(aMember('x', { hostname, availability: 'pause', ...over }), spec);
+    isManagedMember(aMember('x', { hostname, availability: 'pause', ...over }), spec);
   it.each<[string, () => boolean, boolean]>([
     ['that bears our pool', () => ours('laptop', { labels: ADMITTED('web') }), true],
     ['that we drain', () => ours('laptop', { labels: { 'skep.intent': 'remove:1' } }), true],

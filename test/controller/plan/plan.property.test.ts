@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { makeForecast } from '../../../src/controller/plan/forecast/forecast.ts';
-import { imagine } from '../../../src/controller/plan/forecast/imagine.ts';
+import { predictState } from '../../../src/controller/plan/forecast/predict.ts';
 import { planCluster } from '../../../src/controller/plan/plan-cluster.ts';
 import type { Observed } from '../../../src/model/observed.ts';
 import type { Step } from '../../../src/model/step.ts';
@@ -200,7 +200,7 @@ describe('a forecast', () => {
         for (const workers of [first, then]) {
           const desired = aDesired({ managers, workers });
           const declared = { kind: 'document', desired } as const;
-          for (const batch of makeForecast(declared, world, FACTS).batches) world = imagine(world, batch, desired);
+          for (const batch of makeForecast(declared, world, FACTS).batches) world = predictState(world, batch, desired);
           expect(planCluster(declared, world, FACTS)).toMatchObject({
             asDeclared: true,
             batch: [],

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { type Learnt, nextRecord, whyWritten } from '../../../src/controller/plan/record.ts';
+import { nextRecord, type RecordUpdates, recordWriteReason } from '../../../src/controller/plan/record.ts';
 import { situationOf } from '../../../src/controller/plan/situation.ts';
 import type { MachineId } from '../../../src/model/ids.ts';
 import type { Observed } from '../../../src/model/observed.ts';
@@ -20,7 +20,7 @@ interface Case {
   readonly spec?: SpecWish;
   readonly source?: Partial<Source>;
   readonly look?: Partial<Observed>;
-  readonly learnt?: Partial<Learnt> & { readonly documented?: boolean };
+  readonly learnt?: Partial<RecordUpdates> & { readonly documented?: boolean };
   readonly machines?: typeof steady.machines;
 }
 
@@ -36,7 +36,7 @@ function written({ record: over, spec = SPEC, source, look, learnt, machines = s
   if (next === null) return null;
   const keys = new Set([...Object.keys(record), ...Object.keys(next)]) as Set<keyof ClusterRecord>;
   const changed = [...keys].filter((key) => JSON.stringify(next[key]) !== JSON.stringify(record[key]));
-  return { why: whyWritten(record, next), ...Object.fromEntries(changed.map((key) => [key, next[key]])) };
+  return { why: recordWriteReason(record, next), ...Object.fromEntries(changed.map((key) => [key, next[key]])) };
 }
 const LEARNT = { why: 'something was learnt', revision: 2 };
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { withoutSpent } from '../../../src/controller/plan/record.ts';
+import { pruneIntents } from '../../../src/controller/plan/record.ts';
 import type { SharedInfrastructure } from '../../../src/model/observed.ts';
 import type { Intent } from '../../../src/model/record.ts';
 import { anInfrastructure, aRecord, START } from '../../support/planner/builders.ts';
@@ -14,7 +14,7 @@ const kept = (intents: readonly Intent[], shared: Partial<SharedInfrastructure> 
   const record = aRecord({ intents });
   const seen = shared && { ...anInfrastructure([]).shared, ...shared };
   const after = isSpread === undefined ? undefined : { specHash: record.specHash, asDeclared: false, isSpread };
-  return withoutSpent(record, FACTS, { now: START, shared: seen }, after).map(({ id }) => id);
+  return pruneIntents(record, FACTS, { now: START, shared: seen }, after).map(({ id }) => id);
 };
 const change = said('confirm-change', 'a1', { change: 'a1' });
 const held = [{ digest: 'a1', what: 'x', why: 'y', differences: [] }];

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { emptyIn, missingIn, readCompose } from '../../../src/controller/stacks/compose-text.ts';
+import { missingVariableErrors, readCompose, unsetVariables } from '../../../src/controller/stacks/compose-text.ts';
 
 const read = (text: string) => readCompose(text, 'shop.yaml');
 
@@ -22,10 +22,10 @@ it('variables without a value are told, unless a comment, a default or a second 
     `    command: "$PLAIN $$NOT \${OTHER:-$INNER} \${EMPTY:?} \${MAY_BE_EMPTY?}"`,
   ].join('\n');
   const values = { EMPTY: '', MAY_BE_EMPTY: '' };
-  expect(emptyIn(read(text), 'shop.yaml', values)).toEqual(['APP (shop.yaml:3)', 'PLAIN (shop.yaml:4)']);
-  expect(missingIn(read(text), 'shop.yaml', values, 'shop.env')).toEqual([
+  expect(unsetVariables(read(text), 'shop.yaml', values)).toEqual(['APP (shop.yaml:3)', 'PLAIN (shop.yaml:4)']);
+  expect(missingVariableErrors(read(text), 'shop.yaml', values, 'shop.env')).toEqual([
     'shop.yaml:3: TAG needs a value (which one): write it into shop.env',
     'shop.yaml:4: EMPTY needs a value: write it into shop.env',
   ]);
-  expect(missingIn(read(text), 'shop.yaml', { ...values, TAG: '1', EMPTY: '1' }, null)).toEqual([]);
+  expect(missingVariableErrors(read(text), 'shop.yaml', { ...values, TAG: '1', EMPTY: '1' }, null)).toEqual([]);
 });

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { mistakeIn } from '../../../src/controller/stacks/listed-env-file.ts';
+import { describeEnvFileError } from '../../../src/controller/stacks/listed-env-file.ts';
 
 /** Each is refused by docker 28.2, which repeats what stands there. */
 it.each<[string, Buffer | string, string]>([
@@ -11,7 +11,7 @@ it.each<[string, Buffer | string, string]>([
   ['a long line', `A=1\r\nPW=${'4711'.repeat(20_000)}`, 'app.env:2 is longer than 64 kB'],
   ['something that a later docker minds', 'PW=4711\nNAME_ONLY\n', 'docker cannot read app.env'],
 ])('a mistake in an env_file is told with its line, and without what stands there: %s', (_, text, told) => {
-  const mistake = mistakeIn(Buffer.from(text), 'app.env');
+  const mistake = describeEnvFileError(Buffer.from(text), 'app.env');
   expect(mistake).toContain(told);
   expect(mistake).not.toMatch(/4711|52 55|horse/);
 });

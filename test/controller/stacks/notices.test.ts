@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { ignoredIn, remarksIn } from '../../../src/controller/stacks/notices.ts';
+import { dockerWarningsIn, ignoredOptionWarnings } from '../../../src/controller/stacks/notices.ts';
 
 const file = {
   services: {
@@ -9,8 +9,8 @@ const file = {
 };
 
 it('options that a swarm ignores are told with their services', () => {
-  expect(ignoredIn(file)).toEqual(['a swarm ignores these options: privileged of web; restart of db, web']);
-  expect(ignoredIn({ services: { web: { image: 'web', init: true } } })).toEqual([]);
+  expect(ignoredOptionWarnings(file)).toEqual(['a swarm ignores these options: privileged of web; restart of db, web']);
+  expect(ignoredOptionWarnings({ services: { web: { image: 'web', init: true } } })).toEqual([]);
 });
 
 it('nothing that the docker client prints when it succeeds gets lost', () => {
@@ -29,7 +29,7 @@ it('nothing that the docker client prints when it succeeds gets lost', () => {
     'versions of the image.',
     'a warning of the engine',
   ];
-  expect(remarksIn(stderr.join('\n'), file)).toEqual([
+  expect(dockerWarningsIn(stderr.join('\n'), file)).toEqual([
     'web publishes port 5432 on all addresses of the nodes, and not only on 127.0.0.1: a swarm cannot do that',
     'Ignoring unsupported options: restart, news',
     'a warning of the engine',

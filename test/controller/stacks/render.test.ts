@@ -3,10 +3,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { RunProgram } from '../../../src/base/run-program.ts';
-import { createRenderer, describeTrouble } from '../../../src/controller/stacks/render.ts';
+import { createRenderer, describeStackError } from '../../../src/controller/stacks/render.ts';
 import { fileToDeploy } from '../../../src/controller/stacks/stack-file.ts';
 import type { StackDeclaration } from '../../../src/model/cluster-spec/stacks-schema.ts';
-import { NO_VALUES } from '../../../src/model/stack.ts';
+import { MISSING_ENV_PREFIX } from '../../../src/model/stack.ts';
 import { removeFolder } from '../../support/remove-folder.ts';
 import { agreeing } from './support/agreeing.ts';
 
@@ -76,7 +76,9 @@ describe('the files of a stack', () => {
   it('are not read without their variables, and as soon as those are there', async () => {
     const renderer = open();
     await rm(join(specs, 'shop.env'));
-    await expect(rendered(renderer)).rejects.toThrow(`${NO_VALUES}there is no file ${join(specs, 'shop.env')}`);
+    await expect(rendered(renderer)).rejects.toThrow(
+      `${MISSING_ENV_PREFIX}there is no file ${join(specs, 'shop.env')}`,
+    );
     await writeFile(join(specs, 'shop.env'), 'TAG=7');
     expect(await renderer.changed()).toEqual(['demo shop']);
     expect((await rendered(renderer)).values).toEqual({ TAG: '7' });
@@ -188,5 +190,5 @@ describe('the files of a stack', () => {
 
 it('work that is aborted has words too: its error has a number as code', () => {
   const { reason } = AbortSignal.abort();
-  expect(describeTrouble(reason)).toBe('This operation was aborted');
+  expect(describeStackError(reason)).toBe('This operation was aborted');
 });

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { ok } from '../../../src/base/result.ts';
-import { describeDifferent, serviceDifferences } from '../../../src/controller/plan/stacks/differences.ts';
+import { describeChangedServices, serviceDifferences } from '../../../src/controller/plan/stacks/differences.ts';
 import { readCompose } from '../../../src/controller/stacks/compose-text.ts';
 import { desiredFrom, fileToDeploy, type StackFile } from '../../../src/controller/stacks/stack-file.ts';
 import type { SwarmView } from '../../../src/model/swarm/swarm-view.ts';
@@ -107,7 +107,9 @@ describe('what came through env', () => {
   it('is not shown of a tag that leads to another image', () => {
     const desired = following('web:hunter1', 'web:$TAG');
     const different = [{ name: 'shop_web', isThere: true }];
-    const why = describeDifferent(different, desired, [deployedAs('web:$TAG')], { images: { 'web:hunter1': old } });
+    const why = describeChangedServices(different, desired, [deployedAs('web:$TAG')], {
+      images: { 'web:hunter1': old },
+    });
     expect(why).toBe('shop_web: its tag is now sha256:bbbbbbbbbbbb');
   });
 

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { noHome } from '../../../src/controller/status/no-home.ts';
+import { noHomeNotices } from '../../../src/controller/status/no-home.ts';
 import { noticesOf } from '../../../src/controller/status/notices.ts';
-import type { LocalThing } from '../../../src/model/swarm/local-thing.ts';
+import type { LocalDataItem } from '../../../src/model/swarm/local-data-item.ts';
 import type { ServiceView } from '../../../src/model/swarm/swarm-view.ts';
 import { aDesired, aService, aTask } from '../../support/planner/builders.ts';
 import { aSituation, seen, withMachine } from '../../support/planner/worlds.ts';
@@ -9,12 +9,12 @@ import { aSituation, seen, withMachine } from '../../support/planner/worlds.ts';
 const W1 = 'demo-web-0001';
 
 /** A database on w1, of two workers. */
-function noticed(over: Partial<ServiceView> = {}, pool: object = {}, things: readonly LocalThing[] = []) {
+function noticed(over: Partial<ServiceView> = {}, pool: object = {}, things: readonly LocalDataItem[] = []) {
   const workers = [{ name: 'web', count: 2, ...pool }];
   const world = withMachine(aSituation({ managers: 1, web: 2 }, { spec: { workers } }), W1, { things });
   const services = [aService('db', { localData: ['db-data'], ...over })];
   const swarm = { ok: true, value: { ...world.swarm, services, tasks: [aTask('db', `n-${W1}`)] } } as const;
-  return noHome(seen(world, { swarm }), aDesired({ spec: { workers } }));
+  return noHomeNotices(seen(world, { swarm }), aDesired({ spec: { workers } }));
 }
 
 describe('the notices about a service that runs on w1, while w2 has a volume of the same name', () => {

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { noticesOf } from '../../../src/controller/status/notices.ts';
-import { CURES, ON_SERVER } from '../../../src/model/commands.ts';
-import type { HostRoom } from '../../../src/model/hosts/host-facts.ts';
+import { ON_SERVER, REMEDIATION_COMMANDS } from '../../../src/model/commands.ts';
+import type { HostCapacity } from '../../../src/model/hosts/host-facts.ts';
 import type { Machine, Observed } from '../../../src/model/observed.ts';
 import type { ClusterRecord } from '../../../src/model/record.ts';
 import type { Member, SwarmView } from '../../../src/model/swarm/swarm-view.ts';
@@ -29,7 +29,7 @@ const managers = (reachable: number, n = 3): SwarmView['members'] =>
 interface Options {
   readonly hash?: string;
   readonly swarm?: Partial<SwarmView>;
-  readonly host?: HostRoom | null;
+  readonly host?: HostCapacity | null;
   readonly images?: Readonly<Record<string, string>>;
   readonly record?: Partial<ClusterRecord>;
   readonly declared?: 1 | 3;
@@ -160,7 +160,7 @@ describe('notices', () => {
   );
 
   it.each([
-    ['local', CURES.restartNode('m1')],
+    ['local', REMEDIATION_COMMANDS.restartNode('m1')],
     ['hosts', `on m1: ${ON_SERVER.restartEngine()}`],
   ] as const)('NetworksLost where a node takes no part in them (%s)', (provider, cure) => {
     const members = managers(3);

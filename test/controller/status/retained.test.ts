@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { planCluster } from '../../../src/controller/plan/plan-cluster.ts';
-import { judge } from '../../../src/controller/status/verdict.ts';
+import { evaluateCluster } from '../../../src/controller/status/verdict.ts';
 import type { ClusterSpec } from '../../../src/model/cluster-spec/schema.ts';
 import type { Machine } from '../../../src/model/observed.ts';
 import type { ClusterRecord } from '../../../src/model/record.ts';
@@ -22,7 +22,7 @@ function said(spec: ClusterSpec, machines: readonly Machine[] | null) {
   const observed = anObserved({ record: { ok: true, value: record }, infrastructure });
   const plan = planCluster(declared, observed, FACTS);
   expect(plan.batch).toEqual([]);
-  return judge({ declared, observed, plan, record, failed: [] }, null);
+  return evaluateCluster({ declared, observed, plan, record, failed: [] }, null);
 }
 
 describe('a cluster that is kept without a document', () => {
@@ -65,8 +65,8 @@ describe('a cluster that is kept without a document', () => {
 });
 
 describe('a cluster that skep keeps no more', () => {
-  const gone = (before: Parameters<typeof judge>[1], last: ClusterRecord | null = null) =>
-    judge(
+  const gone = (before: Parameters<typeof evaluateCluster>[1], last: ClusterRecord | null = null) =>
+    evaluateCluster(
       {
         declared,
         observed: anObserved({ record: { ok: true, value: last } }),

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { Call } from '../../../src/providers/simulated/faults.ts';
 import { nodesReady } from '../../../src/report/cluster-branch.ts';
-import { goesWell, rolloutOf } from '../../../src/report/rollout.ts';
+import { isRolloutProgressing, rolloutOf } from '../../../src/report/rollout.ts';
 import { aCluster } from '../../support/planner/healing.ts';
 import { createKeeper } from '../../support/planner/keeper.ts';
 
@@ -52,7 +52,7 @@ describe('the status of a rollout that goes well', () => {
       const { nextMs } = await keeper.pass();
       const { status } = keeper.status();
       said.push(status.because);
-      expect(goesWell(status)).toBe(rolloutOf(status) !== null);
+      expect(isRolloutProgressing(status)).toBe(rolloutOf(status) !== null);
       await keeper.clock.step(nextMs ?? 1_000);
     }
     expect(said.join('\n')).not.toMatch(/could not|something else/);

@@ -1,13 +1,13 @@
 import { describe, expect, it } from 'vitest';
 import { countNodes } from '../../../src/controller/status/nodes-status.ts';
 import { noticesOf } from '../../../src/controller/status/notices.ts';
-import type { Sign } from '../../../src/model/hosts/signs.ts';
+import type { HostCondition } from '../../../src/model/hosts/host-conditions.ts';
 import { aDesired, aMachine, anInfrastructure, anObserved, aRecord, START } from '../../support/planner/builders.ts';
 
 const SINCE = Date.UTC(2026, 11, 10);
 
 /** @param signs by server; `m…` are managers */
-function prod(signs: Readonly<Record<string, readonly Sign[]>>) {
+function prod(signs: Readonly<Record<string, readonly HostCondition[]>>) {
   const machines = Object.entries(signs).map(([name, shown]) =>
     aMachine(name, {
       pool: name.startsWith('m') ? 'managers' : 'web',
@@ -25,9 +25,9 @@ function prod(signs: Readonly<Record<string, readonly Sign[]>>) {
   };
 }
 
-const restarts = (what: string): Sign => ({ sign: 'RebootsByItself', what, system: 'apt' });
-const needed: Sign = { sign: 'RebootNeeded', what: 'linux-image-6.1.0-31-amd64', since: SINCE };
-const ahead = (aheadS: number): readonly Sign[] => [{ sign: 'ClockOff', what: '', aheadS }];
+const restarts = (what: string): HostCondition => ({ sign: 'RebootsByItself', what, system: 'apt' });
+const needed: HostCondition = { sign: 'RebootNeeded', what: 'linux-image-6.1.0-31-amd64', since: SINCE };
+const ahead = (aheadS: number): readonly HostCondition[] => [{ sign: 'ClockOff', what: '', aheadS }];
 
 describe('what servers show', () => {
   it('is nothing when all are well', () => {

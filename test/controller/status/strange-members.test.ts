@@ -1,11 +1,11 @@
 import { expect, it } from 'vitest';
-import { strangeMembers } from '../../../src/controller/status/nodes-status.ts';
+import { unmanagedMembers } from '../../../src/controller/status/nodes-status.ts';
 import { aHostsSpec } from '../../support/hosts/hosts-world.ts';
 import { aMember, anInfrastructure, aSpec, aSwarm } from '../../support/planner/builders.ts';
 
 it('a server that somebody brought into the swarm is told with the way to have it kept too', () => {
-  const why = (spec: Parameters<typeof strangeMembers>[0]) =>
-    strangeMembers(spec, anInfrastructure([]), aSwarm({ members: [aMember('newbox')] })).map((one) => one.why);
+  const why = (spec: Parameters<typeof unmanagedMembers>[0]) =>
+    unmanagedMembers(spec, anInfrastructure([]), aSwarm({ members: [aMember('newbox')] })).map((one) => one.why);
   expect(why(aHostsSpec())).toEqual([
     expect.stringContaining('add its line to spec.hosts.machines, and skep keeps it too'),
   ]);

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { judge, type Told } from '../../../src/controller/status/verdict.ts';
+import { evaluateCluster, type VerdictInput } from '../../../src/controller/status/verdict.ts';
 import type { Plan } from '../../../src/model/plan.ts';
 import { anObserved, aRecord, START } from '../../support/planner/builders.ts';
 
@@ -14,7 +14,8 @@ it('an upgrade in place that was held is a change when it goes on, and no troubl
     const record = aRecord({ firstReadyAt: START, ...over });
     const observed = anObserved({ record: { ok: true, value: record } });
     const told = { declared: { kind: 'broken', complaints: [] }, observed, plan: WAITS, record, failed: [] };
-    return judge(told as unknown as Told, { phase: 'Held', observedGeneration: record.generation }).phase;
+    return evaluateCluster(told as unknown as VerdictInput, { phase: 'Held', observedGeneration: record.generation })
+      .phase;
   };
   expect([phaseWith({ rollout }), phaseWith({ rollout: null })]).toEqual(['Updating', 'Degraded']);
 });

@@ -3,7 +3,7 @@ import { readdir, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { createInbox, leaveIntent } from '../../../src/controller/store/inbox.ts';
+import { createInbox, enqueueIntent } from '../../../src/controller/store/inbox.ts';
 import type { ClusterName } from '../../../src/model/ids.ts';
 import type { Intent } from '../../../src/model/record.ts';
 import { removeFolder } from '../../support/remove-folder.ts';
@@ -23,9 +23,9 @@ describe('the inbox', () => {
   it('holds what a command left, oldest first, until it is removed', async () => {
     const { state, inbox } = setUp();
     expect(await inbox.list()).toEqual([]);
-    await leaveIntent(state, { cluster: DEMO, intent: intent('second', 2) });
-    await leaveIntent(state, { cluster: DEMO, intent: intent('first', 1) });
-    await leaveIntent(state, { cluster: DEMO, intent: intent('first', 1) });
+    await enqueueIntent(state, { cluster: DEMO, intent: intent('second', 2) });
+    await enqueueIntent(state, { cluster: DEMO, intent: intent('first', 1) });
+    await enqueueIntent(state, { cluster: DEMO, intent: intent('first', 1) });
     expect((await inbox.list()).map((pending) => pending.intent.id)).toEqual(['first', 'second']);
     expect((await inbox.list())[0]).toEqual({ cluster: DEMO, intent: intent('first') });
     await inbox.remove('first');
@@ -36,7 +36,7 @@ describe('the inbox', () => {
 
   it('moves aside what it cannot read, says so once, and goes on', async () => {
     const { sink, state, inbox } = setUp();
-    await leaveIntent(state, { cluster: DEMO, intent: intent('good') });
+    await enqueueIntent(state, { cluster: DEMO, intent: intent('good') });
     const file = { id: 'x', cluster: 'demo', intent: intent('x') };
     const bad = {
       'half.json': '{"id": "ha',
@@ -55,7 +55,7 @@ describe('the inbox', () => {
 
   it('takes no intent that the other side could not read', async () => {
     const { state } = setUp();
-    await expect(leaveIntent(state, { cluster: DEMO, intent: intent('../../etc/x') })).rejects.toThrow();
-    await expect(leaveIntent(state, { cluster: 'NO' as ClusterName, intent: intent('x') })).rejects.toThrow();
+    await expect(enqueueIntent(state, { cluster: DEMO, intent: intent('../../etc/x') })).rejects.toThrow();
+    await expect(enqueueIntent(state, { cluster: 'NO' as ClusterName, intent: intent('x') })).rejects.toThrow();
   });
 });

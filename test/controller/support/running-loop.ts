@@ -6,7 +6,7 @@ import { runController } from '../../../src/controller/loop/controller.ts';
 import { type FileAccess, realFiles } from '../../../src/controller/loop/file-access.ts';
 import { reconcile } from '../../../src/controller/reconcile.ts';
 import { createRecordsReader } from '../../../src/controller/records-reader.ts';
-import { createInbox, leaveIntent } from '../../../src/controller/store/inbox.ts';
+import { createInbox, enqueueIntent } from '../../../src/controller/store/inbox.ts';
 import { createStatusFiles } from '../../../src/controller/store/status-files.ts';
 import { type ClusterName, perKind } from '../../../src/model/ids.ts';
 import type { Intent } from '../../../src/model/record.ts';
@@ -124,7 +124,7 @@ export function createRunningLoop() {
 
   /** Leaves the intent of an operator. */
   const ask = (name: string, kind: Intent['kind'], until: number | null = null, place?: string) =>
-    leaveIntent(at(place).state, {
+    enqueueIntent(at(place).state, {
       cluster: name as ClusterName,
       intent: { id: `${kind}-${name}-${clock.now()}`, kind, by: 'ops', at: clock.now(), reason: null, until },
     });

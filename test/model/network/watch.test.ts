@@ -1,6 +1,11 @@
 import { describe, expect, it } from 'vitest';
 import type { NodeId } from '../../../src/model/ids.ts';
-import { afterLook, isLasting, pauseAfter, type SeenFault } from '../../../src/model/network/watch.ts';
+import {
+  isFaultConfirmed,
+  nextProbeDelay,
+  type TrackedFault,
+  updateTrackedFaults,
+} from '../../../src/model/network/watch.ts';
 import type { NetworkFault } from '../../../src/model/network.ts';
 
 const [w1, w2] = ['w1', 'w2'] as NodeId[] as [NodeId, NodeId];
@@ -14,12 +19,12 @@ const fault = (key: string, ...servers: NodeId[]): NetworkFault => ({
 
 /** Each look, 10 s after the one before. `null`: nobody answers. */
 function afterLooks(...looks: readonly (readonly NetworkFault[] | null)[]): {
-  seen: readonly SeenFault[];
+  seen: readonly TrackedFault[];
   now: number;
 } {
   const now = (looks.length - 1) * 10_000;
-  const seen = looks.reduce<readonly SeenFault[]>(
-    (before, found, i) => afterLook(before, found ?? [], new Set(found ? [w1, w2] : []), i * 10_000),
+  const seen = looks.reduce<readonly TrackedFault[]>(
+    (before, found, i) => updateTrackedFaults(before, found ?? [], new Set(found ? [w1, w2] : []), i * 10_000),
     [],
   );
   return { seen, now };
@@ -31,16 +36,16 @@ describe('a fault of a network', () => {
   it('counts after three looks and 30 seconds', () => {
     const counts = (n: number): boolean => {
       const { seen, now } = afterLooks(...Array.from({ length: n }, () => api));
-      return seen.some((one) => isLasting(one, now));
+      return seen.some((one) => isFaultConfirmed(one, now));
     };
     expect([1, 2, 3, 4].map(counts)).toEqual([false, false, false, true]);
     const [two] = afterLooks(api, api).seen;
-    expect(two && isLasting(two, 3_600_000)).toBe(false);
+    expect(two && isFaultConfirmed(two, 3_600_000)).toBe(false);
   });
 
   it('does not count for the time that has passed since the last look', () => {
     const [three] = afterLooks(api, api, api).seen;
-    expect(three && isLasting(three, 30_000)).toBe(false);
+    expect(three && isFaultConfirmed(three, 30_000)).toBe(false);
   });
 
   it('begins anew when a look does not show it', () => {
@@ -57,13 +62,13 @@ describe('the pause after a look', () => {
   const young = { ...fault('api', w1), since: 0, looks: 1 };
 
   it('is nearly a minute, and 10 seconds while a fault is young or a server was not asked', () => {
-    expect([pauseAfter([], 0, 0), pauseAfter([young], 0, 0), pauseAfter([], 0, 0, true)]).toEqual([
+    expect([nextProbeDelay([], 0, 0), nextProbeDelay([young], 0, 0), nextProbeDelay([], 0, 0, true)]).toEqual([
       45_000, 10_000, 10_000,
     ]);
-    expect(pauseAfter([{ ...young, looks: 3 }], 0, 30_000)).toBe(45_000);
+    expect(nextProbeDelay([{ ...young, looks: 3 }], 0, 30_000)).toBe(45_000);
   });
 
   it('is a hundred times the CPU that the look took', () => {
-    expect(pauseAfter([young], 2_000, 0)).toBe(200_000);
+    expect(nextProbeDelay([young], 2_000, 0)).toBe(200_000);
   });
 });

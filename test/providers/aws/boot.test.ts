@@ -3,8 +3,8 @@ import type { ClusterName, MachineId } from '../../../src/model/ids.ts';
 import { BOOT, readBootFailures } from '../../../src/providers/aws/table/boot.ts';
 import { encode } from '../../../src/providers/aws/table/item.ts';
 import { bootKey } from '../../../src/providers/aws/table/keys.ts';
-import { clearRemains } from '../../../src/providers/aws/table/remains.ts';
-import { ask } from '../../../src/providers/aws/table/request.ts';
+import { deleteLeftoverItems } from '../../../src/providers/aws/table/leftovers.ts';
+import { writeNodeRequest } from '../../../src/providers/aws/table/request.ts';
 import { createMemoryTable } from '../../support/table/memory-table.ts';
 import { aRequest, MACHINE } from './items.ts';
 
@@ -17,10 +17,10 @@ const row = encode(BOOT, { machine: MACHINE, step: 'agent', lines: ['FAILED'] },
 describe('what a machine says whose boot failed', () => {
   it('goes with its cluster', async () => {
     const table = createMemoryTable();
-    await ask(table, cluster, MACHINE, { ...aRequest, verb: 'join' }, signal);
+    await writeNodeRequest(table, cluster, MACHINE, { ...aRequest, verb: 'join' }, signal);
     await table.write(bootKey(cluster, arn), row, null, signal);
     expect(table.rows.size).toBe(2);
-    expect(await clearRemains({ table, arnOf }, { cluster, term: aRequest.term }, signal)).toEqual({ ok: true });
+    expect(await deleteLeftoverItems({ table, arnOf }, { cluster, term: aRequest.term }, signal)).toEqual({ ok: true });
     expect(table.rows.size).toBe(0);
   });
 

@@ -11,8 +11,12 @@ import {
 import { describe, expect, it } from 'vitest';
 import { changeStack } from '../../../src/providers/aws/cloudformation/change.ts';
 import { changeName, type DesiredStack } from '../../../src/providers/aws/cloudformation/desired-stack.ts';
-import { heldIn } from '../../../src/providers/aws/cloudformation/held.ts';
-import { answerTo, releaseOf, STACK_ANSWERS } from '../../../src/providers/aws/cloudformation/stack-status.ts';
+import { heldChangeOf } from '../../../src/providers/aws/cloudformation/held.ts';
+import {
+  actionForStatus,
+  STACK_ACTIONS,
+  stackRemediation,
+} from '../../../src/providers/aws/cloudformation/stack-status.ts';
 import type { Stack } from '../../../src/providers/aws/cloudformation/stacks.ts';
 import { createFakeClock } from '../../support/fake-clock.ts';
 
@@ -148,7 +152,7 @@ describe('a change of a stack', () => {
 
   it('that is confirmed as it was seen is made, and no other', async () => {
     const seen = { ...READY, ChangeSetId: 'arn:1', Changes: [replacing('Vpc', 'True')] };
-    const digest = heldIn(seen as DescribeChangeSetCommandOutput, desired, stack)?.digest ?? '';
+    const digest = heldChangeOf(seen as DescribeChangeSetCommandOutput, desired, stack)?.digest ?? '';
     const made = await change([seen], ['other', digest]);
     expect([made.result, made.of(ExecuteChangeSetCommand).length]).toEqual([{ ok: true }, 1]);
     for (const another of [
@@ -168,7 +172,7 @@ describe('a change of a stack', () => {
     expect([await disabled(READY, desired), await disabled(READY, kept)]).toEqual([[false], [true]]);
     expect(await disabled(referring, kept)).toEqual([true]);
     const seen = { ...READY, Changes: [replacing('Vpc', 'True')] };
-    const digest = heldIn(seen as DescribeChangeSetCommandOutput, desired, stack)?.digest ?? '';
+    const digest = heldChangeOf(seen as DescribeChangeSetCommandOutput, desired, stack)?.digest ?? '';
     expect(await disabled(seen, kept, [digest])).toEqual([false]);
   });
 
@@ -203,27 +207,30 @@ describe('a change of a stack', () => {
 
 describe('the states of a stack', () => {
   it('are all answered', () => {
-    expect(Object.keys(STACK_ANSWERS).sort()).toEqual(Object.values(StackStatus).sort());
+    expect(Object.keys(STACK_ACTIONS).sort()).toEqual(Object.values(StackStatus).sort());
   });
 
   it('have nothing taken while one of them goes on, and only then', () => {
     for (const status of Object.values(StackStatus)) {
       const goesOn = status.endsWith('_IN_PROGRESS') && status !== 'REVIEW_IN_PROGRESS';
-      expect([status, answerTo(status) === 'wait']).toEqual([status, goesOn]);
+      expect([status, actionForStatus(status) === 'wait']).toEqual([status, goesOn]);
     }
   });
 
   it('are answered otherwise where failures are kept, one alone', () => {
     const all = Object.values(StackStatus);
-    expect(all.filter((status) => answerTo(status, true) !== answerTo(status))).toEqual(['CREATE_FAILED']);
-    expect(answerTo('CREATE_FAILED', true)).toBe('person');
-    expect(releaseOf('CREATE_FAILED', 'skep-one-Base')).toContain('delete-stack --stack-name skep-one-Base');
+    expect(all.filter((status) => actionForStatus(status, true) !== actionForStatus(status))).toEqual([
+      'CREATE_FAILED',
+    ]);
+    expect(actionForStatus('CREATE_FAILED', true)).toBe('person');
+    expect(stackRemediation('CREATE_FAILED', 'skep-one-Base')).toContain('delete-stack --stack-name skep-one-Base');
   });
 
   it('that are left to a person say what to do; so is one that nobody knows', () => {
     for (const status of Object.values(StackStatus))
-      if (answerTo(status) === 'person') expect(releaseOf(status, 'skep-one-Base')).toContain('skep-one-Base');
-    expect(answerTo('NEW_STATE' as StackStatus)).toBe('person');
-    expect(releaseOf('DELETE_FAILED', 'skep-one-Pool-web')).toContain('--force-delete');
+      if (actionForStatus(status) === 'person')
+        expect(stackRemediation(status, 'skep-one-Base')).toContain('skep-one-Base');
+    expect(actionForStatus('NEW_STATE' as StackStatus)).toBe('person');
+    expect(stackRemediation('DELETE_FAILED', 'skep-one-Pool-web')).toContain('--force-delete');
   });
 });

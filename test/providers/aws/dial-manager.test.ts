@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { managersIn, wayTo } from '../../../src/providers/aws/dial-manager.ts';
+import { managersIn, sshTargetForInstance } from '../../../src/providers/aws/dial-manager.ts';
 import { greetingArgs } from '../../../src/providers/remote/ssh/ssh-args.ts';
 import { anAwsSpec } from '../../support/aws/an-aws-spec.ts';
 import { aMember, asManager } from '../../support/planner/builders.ts';
@@ -7,7 +7,7 @@ import { aMember, asManager } from '../../support/planner/builders.ts';
 const target = { id: 'i-0123456789abcdef0', address: '172.20.0.5' };
 const argsFor = (ssh: object) => {
   const access = anAwsSpec({ access: { ssh } }).spec.aws?.access.ssh;
-  return access ? greetingArgs(wayTo(access, target), { known: null, via: null }) : [];
+  return access ? greetingArgs(sshTargetForInstance(access, target), { known: null, via: null }) : [];
 };
 const words = (args: readonly string[]) =>
   args.filter((arg) => /^(ubuntu$|IdentityFile|HostName|ProxyCommand)/.test(arg));

@@ -1,13 +1,13 @@
 import { describe, expect, it } from 'vitest';
 import type { ClusterName } from '../../../src/model/ids.ts';
-import { takeDigestKey } from '../../../src/providers/aws/table/digest-key.ts';
-import { clearRemains, readRemains } from '../../../src/providers/aws/table/remains.ts';
+import { getOrCreateDigestKey } from '../../../src/providers/aws/table/digest-key.ts';
+import { deleteLeftoverItems, listLeftoverItems } from '../../../src/providers/aws/table/leftovers.ts';
 import type { Table } from '../../../src/providers/aws/table/table.ts';
 import { createMemoryTable } from '../../support/table/memory-table.ts';
 
 const { signal } = new AbortController();
 const cluster = 'one' as ClusterName;
-const take = (table: Table, key: string) => takeDigestKey(table, cluster, { key, term: 2 }, signal);
+const take = (table: Table, key: string) => getOrCreateDigestKey(table, cluster, { key, term: 2 }, signal);
 
 describe('the key of the digests of a cluster', () => {
   it('is made once', async () => {
@@ -28,9 +28,9 @@ describe('the key of the digests of a cluster', () => {
     const table = createMemoryTable();
     await take(table, 'first');
     const options = { table, arnOf: () => '' };
-    expect(await clearRemains(options, { cluster, term: 1 }, signal)).toMatchObject({ ok: false });
-    expect(await readRemains(options, cluster, signal)).toMatchObject({ value: [{ pk: 'key/one' }] });
-    expect(await clearRemains(options, { cluster, term: 2 }, signal)).toEqual({ ok: true });
+    expect(await deleteLeftoverItems(options, { cluster, term: 1 }, signal)).toMatchObject({ ok: false });
+    expect(await listLeftoverItems(options, cluster, signal)).toMatchObject({ value: [{ pk: 'key/one' }] });
+    expect(await deleteLeftoverItems(options, { cluster, term: 2 }, signal)).toEqual({ ok: true });
     expect(table.rows.size).toBe(0);
   });
 });

@@ -1,6 +1,6 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { readAct } from '../../../src/providers/aws/table/act.ts';
+import { parseSwarmOperation } from '../../../src/providers/aws/table/act.ts';
 import { REQUEST_VERBS } from '../../../src/providers/aws/table/request.ts';
 import type { Row } from '../../../src/providers/aws/table/row.ts';
 import { grown } from '../../support/release/other-release.ts';
@@ -43,16 +43,19 @@ describe.each(KINDS)('$name', ({ name, value, encode, decode }) => {
 
 describe('verbs', () => {
   it('are refused when they are not known, in words that name them', () => {
-    expect(readAct({ verb: 'repaint', node: 'n1' })).toMatchObject({
+    expect(parseSwarmOperation({ verb: 'repaint', node: 'n1' })).toMatchObject({
       ok: false,
       problem: { kind: 'refused', detail: expect.stringContaining('"repaint"') },
     });
-    expect(readAct({ verb: 'promote', node: 'n1' })).toMatchObject({ ok: false, problem: { kind: 'refused' } });
-    expect(readAct(7)).toMatchObject({ ok: false, problem: { kind: 'refused' } });
+    expect(parseSwarmOperation({ verb: 'promote', node: 'n1' })).toMatchObject({
+      ok: false,
+      problem: { kind: 'refused' },
+    });
+    expect(parseSwarmOperation(7)).toMatchObject({ ok: false, problem: { kind: 'refused' } });
   });
 
   it('read as they were written, without what the next release added', () => {
-    expect(readAct({ ...(anOrder.act as object), added: 1 })).toEqual({ ok: true, value: anOrder.act });
+    expect(parseSwarmOperation({ ...(anOrder.act as object), added: 1 })).toEqual({ ok: true, value: anOrder.act });
     expect(REQUEST_VERBS).toContain(aRequest.verb);
   });
 

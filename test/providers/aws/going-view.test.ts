@@ -1,7 +1,7 @@
 import type { CloudFormationClient, StackEvent, StackStatus } from '@aws-sdk/client-cloudformation';
 import { describe, expect, it } from 'vitest';
 import type { Stack } from '../../../src/providers/aws/cloudformation/stacks.ts';
-import { viewGoing } from '../../../src/providers/aws/stacks/view.ts';
+import { viewDeletingStacks } from '../../../src/providers/aws/stacks/view.ts';
 
 const { signal } = new AbortController();
 const NAME = 'skep-one-Base';
@@ -21,7 +21,7 @@ const BROKEN = [ofStack('UPDATE_IN_PROGRESS'), ofVpc('UPDATE_FAILED'), ofStack('
 const stuckIn = async (status: StackStatus, ...events: readonly Partial<StackEvent>[]) => {
   const client = { send: async () => ({ StackEvents: events.toReversed() }) } as unknown as CloudFormationClient;
   const stack = { id: NAME, name: NAME, status } as Stack;
-  const view = await viewGoing(client, [{ stack, desired: null }], signal);
+  const view = await viewDeletingStacks(client, [{ stack, desired: null }], signal);
   expect(view.leftovers).toBe(1);
   return view.stuck;
 };

@@ -6,7 +6,12 @@ import type {
   ResourceChange,
 } from '@aws-sdk/client-cloudformation';
 import { describe, expect, it } from 'vitest';
-import { findHeld, heldIn, replaces, takenBy } from '../../../src/providers/aws/cloudformation/held.ts';
+import {
+  destructiveEffectsOf,
+  findHeld,
+  heldChangeOf,
+  replaces,
+} from '../../../src/providers/aws/cloudformation/held.ts';
 import type { Stack } from '../../../src/providers/aws/cloudformation/stacks.ts';
 
 const { signal } = new AbortController();
@@ -32,7 +37,7 @@ const target = (
 describe('what a change takes away', () => {
   it('says which resource, for which property, and what is lost', () => {
     const Details = [target('CidrBlock', 'Always'), target('EnableDnsSupport', 'Never'), target('CidrBlock', 'Always')];
-    expect(takenBy(set(change('AWS::EC2::VPC', { Details })), wish)).toEqual([
+    expect(destructiveEffectsOf(set(change('AWS::EC2::VPC', { Details })), wish)).toEqual([
       'replace It (AWS::EC2::VPC), by its CidrBlock: this loses the machines in it',
     ]);
   });
@@ -44,12 +49,12 @@ describe('what a change takes away', () => {
     ['AWS::ElasticLoadBalancing::LoadBalancer', 'its address'],
     ['Custom::Something', 'what it holds'],
   ])('of %s is %s', (type, lost) => {
-    expect(takenBy(set(change(type)), wish)).toEqual([`replace It (${type}): this loses ${lost}`]);
+    expect(destructiveEffectsOf(set(change(type)), wish)).toEqual([`replace It (${type}): this loses ${lost}`]);
   });
 
   it('is nothing where the template keeps the old one', () => {
     const PolicyAction: PolicyAction = 'ReplaceAndRetain';
-    expect(takenBy(set(change('AWS::SQS::Queue', { PolicyAction })), wish)).toEqual([
+    expect(destructiveEffectsOf(set(change('AWS::SQS::Queue', { PolicyAction })), wish)).toEqual([
       'replace It (AWS::SQS::Queue): this loses nothing, the old one is kept and no longer used',
     ]);
   });
@@ -60,27 +65,27 @@ describe('what a change takes away', () => {
       change('AWS::EC2::VPC', { Replacement: 'Conditional' }),
       change('AWS::EC2::VPC', { Action: 'Add', Replacement: undefined }),
     ];
-    expect(takenBy(set(...changes), own)).toEqual([]);
-    expect(heldIn(set(...changes), wish, stack)).toBeNull();
+    expect(destructiveEffectsOf(set(...changes), own)).toEqual([]);
+    expect(heldChangeOf(set(...changes), wish, stack)).toBeNull();
   });
 
   it('with a template of somebody’s is also what may be replaced for a property that changes itself', () => {
     const maybe = (...Details: ReturnType<typeof target>[]) =>
       set(change('AWS::RDS::DBInstance', { Replacement: 'Conditional', Details }));
     const direct = [target('Engine', 'Conditionally'), target('Port', 'Always', 'DirectModification')];
-    expect(takenBy(maybe(...direct, target('Tags', 'Never')), own)).toEqual([
+    expect(destructiveEffectsOf(maybe(...direct, target('Tags', 'Never')), own)).toEqual([
       'perhaps replace It (AWS::RDS::DBInstance), by its Engine, Port: this loses the data in it',
     ]);
     const referring = [
       target('DBSubnetGroupName', 'Always', 'ResourceReference'),
       target('KmsKeyId', 'Always', 'ResourceAttribute'),
     ];
-    expect(takenBy(maybe(...referring, target('Tags', 'Never')), own)).toEqual([]);
+    expect(destructiveEffectsOf(maybe(...referring, target('Tags', 'Never')), own)).toEqual([]);
     // A pool that gets other zones.
     const subnets = target('VPCZoneIdentifier', 'Conditionally');
     const Details = [subnets];
     const group = set(change('AWS::AutoScaling::AutoScalingGroup', { Replacement: 'Conditional', Details }));
-    expect(takenBy(group, wish)).toEqual([]);
+    expect(destructiveEffectsOf(group, wish)).toEqual([]);
     expect([replaces(maybe(...direct), own), replaces(maybe(...referring), own), replaces(group, wish)]).toEqual([
       ...[true, false, false],
     ]);
@@ -89,14 +94,16 @@ describe('what a change takes away', () => {
   it('with a template of somebody’s is also what is left out of it and holds something; skep’s own stands as it is', () => {
     const gone = change('AWS::EFS::FileSystem', { Action: 'Remove', Replacement: undefined });
     const role = change('AWS::IAM::Role', { Action: 'Remove', Replacement: undefined });
-    expect(takenBy(set(gone, role), own)).toEqual(['remove It (AWS::EFS::FileSystem): this loses the data in it']);
-    expect(takenBy(set(gone, role), wish)).toEqual([]);
+    expect(destructiveEffectsOf(set(gone, role), own)).toEqual([
+      'remove It (AWS::EFS::FileSystem): this loses the data in it',
+    ]);
+    expect(destructiveEffectsOf(set(gone, role), wish)).toEqual([]);
   });
 });
 
 describe('the digest of a change', () => {
   const [one, two] = [change('AWS::EC2::VPC'), change('AWS::SQS::Queue', { LogicalResourceId: 'Queue' })];
-  const digest = (from: DescribeChangeSetCommandOutput) => heldIn(from, wish, stack)?.digest;
+  const digest = (from: DescribeChangeSetCommandOutput) => heldChangeOf(from, wish, stack)?.digest;
 
   it('is the same in whatever order it is told', () => {
     const Details = [target('A', 'Always'), target('B', 'Never')];

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { fail, ok } from '../../../src/base/result.ts';
 import type { ClusterName } from '../../../src/model/ids.ts';
-import { followViews } from '../../../src/providers/aws/swarm/hints.ts';
+import { watchViews } from '../../../src/providers/aws/swarm/hints.ts';
 import { readHead, writeView } from '../../../src/providers/aws/table/view.ts';
 import { must, signal } from '../../conformance/subject.ts';
 import { createFakeClock } from '../../support/fake-clock.ts';
@@ -34,7 +34,7 @@ it('hints at what is new in a view and at the bell, not at an answer to a look, 
     return [...hints];
   };
 
-  const following = followViews(
+  const following = watchViews(
     { table, clock },
     async () => [ONE, TWO],
     (name) => void hints.push(name),

@@ -1,14 +1,14 @@
 import type { z } from 'zod';
 import { ok } from '../../../src/base/result.ts';
 import type { MachineId, NodeId, SwarmId } from '../../../src/model/ids.ts';
-import { DOCKERS_OPTIONS } from '../../../src/model/swarm/swarm-view.ts';
+import { DEFAULT_SWARM_OPTIONS } from '../../../src/model/swarm/swarm-view.ts';
 import { BOOT, type BootFailure } from '../../../src/providers/aws/table/boot.ts';
 import { DIGEST_KEY } from '../../../src/providers/aws/table/digest-key.ts';
 import { FOUNDING, type Founding } from '../../../src/providers/aws/table/founding.ts';
 import { decode, encode, type ItemFormat } from '../../../src/providers/aws/table/item.ts';
-import { JOINING, type Joining } from '../../../src/providers/aws/table/join.ts';
-import { LOOK } from '../../../src/providers/aws/table/look.ts';
+import { JOIN_INFO, type JoinInfo } from '../../../src/providers/aws/table/join.ts';
 import { ORDER, type Order } from '../../../src/providers/aws/table/order.ts';
+import { AGENT_POLL } from '../../../src/providers/aws/table/poll.ts';
 import { REPORT, type Report } from '../../../src/providers/aws/table/report.ts';
 import { type NodeRequest, REQUEST } from '../../../src/providers/aws/table/request.ts';
 import type { Row } from '../../../src/providers/aws/table/row.ts';
@@ -25,10 +25,10 @@ export const aFounding: Founding = {
   founder: MACHINE,
   nonce: 'nonce-1',
   term: 4,
-  options: { ...DOCKERS_OPTIONS, addressPools: ['10.200.0.0/16'], subnetSize: 24, dataPathPort: 4789 },
+  options: { ...DEFAULT_SWARM_OPTIONS, addressPools: ['10.200.0.0/16'], subnetSize: 24, dataPathPort: 4789 },
   swarm: SWARM,
 };
-const joining: Joining = { addresses: ['10.0.0.5:2377', '10.0.1.5:2377'], workerToken: 'SWMTKN-1-x-y', revision: 2 };
+const joining: JoinInfo = { addresses: ['10.0.0.5:2377', '10.0.1.5:2377'], workerToken: 'SWMTKN-1-x-y', revision: 2 };
 export const aRequest: NodeRequest = { id: 'r1', term: 4, verb: 'join', limitMs: 60_000 };
 export const anOrder: Order = {
   id: 'o1',
@@ -87,9 +87,9 @@ const kind = <T extends object>(name: string, format: ItemFormat<T>, value: T): 
 });
 
 export const KINDS: readonly Kind[] = [
-  kind('look', LOOK, { look: 17, term: 4 }),
+  kind('look', AGENT_POLL, { look: 17, term: 4 }),
   kind('founding', FOUNDING, aFounding),
-  kind('joining', JOINING, joining),
+  kind('joining', JOIN_INFO, joining),
   kind('request', REQUEST, aRequest),
   kind('order', ORDER, anOrder),
   kind('report', REPORT, aReport),

@@ -10,11 +10,11 @@ import { expand } from '../../../src/model/desired.ts';
 import { sha256 } from '../../../src/model/hash.ts';
 import type { ClusterName } from '../../../src/model/ids.ts';
 import type { Machine } from '../../../src/model/observed.ts';
-import { isLaunch } from '../../../src/providers/aws/cloudformation/held.ts';
-import { parametersOfOther } from '../../../src/providers/aws/cloudformation/other-template.ts';
+import { parametersForNewTemplate } from '../../../src/providers/aws/cloudformation/changed-template.ts';
+import { isLaunchChange } from '../../../src/providers/aws/cloudformation/held.ts';
 import type { Stack } from '../../../src/providers/aws/cloudformation/stacks.ts';
-import { heardOnly } from '../../../src/providers/aws/own-template/heard-only.ts';
-import { ownStack } from '../../../src/providers/aws/own-template/own-stack.ts';
+import { desiredCustomStack } from '../../../src/providers/aws/own-template/own-stack.ts';
+import { requireAgentReport } from '../../../src/providers/aws/own-template/require-agent-report.ts';
 import type { Swarm } from '../../../src/providers/provider.ts';
 import { dockerTemplate, POOLS } from '../../support/aws/own-templates.ts';
 import { aMachine, anInfrastructure, anObserved, aRecord, SOURCE } from '../../support/planner/builders.ts';
@@ -46,7 +46,7 @@ const silent = (id: string): Machine => aMachine(id, { hash, engine: null, state
 
 describe('a cluster whose machines have no agent', () => {
   const machines = ['a', 'b', 'c'].map(silent);
-  const none = heardOnly({ observe: async () => ok(null) } as unknown as Swarm);
+  const none = requireAgentReport({ observe: async () => ok(null) } as unknown as Swarm);
 
   it('has a swarm of which nobody knows, never none', async () => {
     expect(await none.observe({ cluster, spec }, machines, signal)).toMatchObject({
@@ -82,10 +82,10 @@ describe('a change of a stack of somebody’s template', () => {
     ({ LogicalResourceId: 'It', ResourceType, Action, ...(Scope && { Scope }) }) as ResourceChange;
 
   it.each(['AWS::AutoScaling::LaunchConfiguration', 'AWS::EC2::LaunchTemplate'])('touches %s', (type) => {
-    expect(isLaunch(change(type, 'Modify', ['Properties', 'Tags']))).toBe(true);
-    expect(isLaunch(change(type, 'Remove'))).toBe(true);
+    expect(isLaunchChange(change(type, 'Modify', ['Properties', 'Tags']))).toBe(true);
+    expect(isLaunchChange(change(type, 'Remove'))).toBe(true);
     const others = [change(type, 'Add'), change(type, 'Modify', ['Tags']), change('AWS::SQS::Queue', 'Modify')];
-    expect(others.filter(isLaunch)).toEqual([]);
+    expect(others.filter(isLaunchChange)).toEqual([]);
   });
 
   it('that is long is put under a name of its content, where CloudFormation is told to fetch it', () => {
@@ -100,7 +100,10 @@ describe('a change of a stack of somebody’s template', () => {
         template: { file: '../Docker.tmpl', url: null, bucket: 'ours', pools: POOLS },
       };
       const other = { ...spec, spec: { ...spec.spec, aws } } as typeof spec;
-      return ownStack({ cluster, spec: other, path: 'sites/lyon/edge.yaml' }, new Map(), NONE, { owner: 'me', specs });
+      return desiredCustomStack({ cluster, spec: other, path: 'sites/lyon/edge.yaml' }, new Map(), NONE, {
+        owner: 'me',
+        specs,
+      });
     };
     const { template, own, tags } = stackIn('eu-west-3');
     const key = `skep-templates/${sha256(template)}.json`;
@@ -116,7 +119,7 @@ describe('a change of a stack of somebody’s template', () => {
   });
 
   it('is fetched by CloudFormation where it is named by a URL, and sends what the new one takes', async () => {
-    const desired = ownStack({ cluster, spec, path }, new Map(), said, { owner: 'me', specs: '/' });
+    const desired = desiredCustomStack({ cluster, spec, path }, new Map(), said, { owner: 'me', specs: '/' });
     expect(desired).toMatchObject({
       fault: null,
       own: { url, stored: null },
@@ -133,7 +136,7 @@ describe('a change of a stack of somebody’s template', () => {
     const stack = {
       parameters: { ManagerSize: '3', InstanceType: 't2.micro', Kept: 'x', Gone: 'y' },
     } as unknown as Stack;
-    expect(await parametersOfOther(client, stack, desired, signal)).toEqual([
+    expect(await parametersForNewTemplate(client, stack, desired, signal)).toEqual([
       { ParameterKey: 'ManagerSize', UsePreviousValue: true },
       { ParameterKey: 'InstanceType', ParameterValue: 't3.medium' },
       { ParameterKey: 'Kept', UsePreviousValue: true },

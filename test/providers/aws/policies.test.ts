@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { joinKey, lookKey, orderKey, reportKey, wakeupKey } from '../../../src/providers/aws/table/keys.ts';
+import { joinKey, orderKey, pollKey, reportKey, wakeupKey } from '../../../src/providers/aws/table/keys.ts';
 import { allowedOf, allows, arnOf, ITEM_VERBS, isAllowed, ME, ROLES } from './policies.ts';
 import { ONE, OTHER, RIGHTS, SWARM, TWO } from './rights.ts';
 
@@ -12,7 +12,7 @@ describe.each(ROLES)("a %s's credentials", (role) => {
 
   it('are worth nothing without a partition, on the table as a whole, and on another table', async () => {
     expect(await allowedOf(role, null, [...ITEM_VERBS, ...TABLE_VERBS])).toEqual([]);
-    const other = { verb: 'PutItem', partitions: [lookKey(ONE).pk, wakeupKey(ONE).pk], table: 'other' };
+    const other = { verb: 'PutItem', partitions: [pollKey(ONE).pk, wakeupKey(ONE).pk], table: 'other' };
     expect(await allows(role, other)).toBe(false);
   });
 
@@ -29,7 +29,7 @@ describe("a controller's query", () => {
     allows('controller', { verb: 'Query', partitions: [pk], attributes });
 
   it('names what is left of a cluster and sees nothing else of it', async () => {
-    for (const pk of [joinKey(ONE, SWARM).pk, lookKey(ONE).pk]) {
+    for (const pk of [joinKey(ONE, SWARM).pk, pollKey(ONE).pk]) {
       expect(await ask(pk, ['pk', 'sk'])).toBe(true);
       expect(await ask(pk, ['pk', 'sk', 'body'])).toBe(false);
     }

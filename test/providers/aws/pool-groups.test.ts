@@ -2,7 +2,7 @@ import type { AutoScalingClient } from '@aws-sdk/client-auto-scaling';
 import { describe, expect, it } from 'vitest';
 import { SUSPENDED } from '../../../src/providers/aws/autoscaling/processes.ts';
 import type { Stack } from '../../../src/providers/aws/cloudformation/stacks.ts';
-import { groupDifferences, mendGroup, type PoolGroup } from '../../../src/providers/aws/stacks/pool-groups.ts';
+import { correctGroup, groupDifferences, type PoolGroup } from '../../../src/providers/aws/stacks/pool-groups.ts';
 
 const { signal } = new AbortController();
 const stack = {} as Stack;
@@ -20,7 +20,7 @@ const differences = (group: PoolGroup, hasAgent: boolean, isAtRest = true) =>
 async function mended(group: PoolGroup, hasAgent: boolean): Promise<readonly unknown[]> {
   const asked: unknown[] = [];
   const send = async ({ input }: { readonly input: unknown }) => void asked.push(input);
-  expect(await mendGroup({ send } as unknown as AutoScalingClient, group, { stack, hasAgent }, signal)).toEqual({
+  expect(await correctGroup({ send } as unknown as AutoScalingClient, group, { stack, hasAgent }, signal)).toEqual({
     ok: true,
   });
   return asked;

@@ -1,6 +1,6 @@
 import { ConditionalCheckFailedException, InternalServerError, ThrottlingException } from '@aws-sdk/client-dynamodb';
 import { describe, expect, it } from 'vitest';
-import { answer, toProblem } from '../../../src/providers/aws/problems.ts';
+import { callAws, toProblem } from '../../../src/providers/aws/problems.ts';
 
 const $metadata = {};
 const named = (name: string) => Object.assign(new Error('as AWS says'), { name });
@@ -47,7 +47,7 @@ describe('errors of AWS', () => {
 
   it('rejects when the signal is aborted, whatever the SDK made of it', async () => {
     const stop = new AbortController();
-    const answered = answer('the item', stop.signal, async () => {
+    const answered = callAws('the item', stop.signal, async () => {
       stop.abort(new Error('shutdown'));
       throw named('AbortError');
     });

@@ -4,7 +4,7 @@ import { ok } from '../../../src/base/result.ts';
 import type { MachineId } from '../../../src/model/ids.ts';
 import type { Group } from '../../../src/providers/aws/autoscaling/groups.ts';
 import { removeInstance } from '../../../src/providers/aws/removal.ts';
-import type { Looks } from '../../../src/providers/aws/swarm/looks.ts';
+import type { AgentPoller } from '../../../src/providers/aws/swarm/agent-poller.ts';
 
 const MACHINE = 'i-0000000000000000a' as MachineId;
 
@@ -18,7 +18,7 @@ async function asked(
     send: async (command: object) => void said.push(command.constructor.name),
   } as unknown as AutoScalingClient;
   const engine = { swarm: word.swarm ?? 'active' };
-  const looks = { last: async () => ok({ ...word, report: { engine } }) } as unknown as Looks;
+  const looks = { last: async () => ok({ ...word, report: { engine } }) } as unknown as AgentPoller;
   const group = {
     name: 'g',
     instances: [],

@@ -6,8 +6,8 @@ import {
   historyOf,
   joinKey,
   leaseKey,
-  lookKey,
   orderKey,
+  pollKey,
   RECORDS,
   reportKey,
   requestKey,
@@ -26,7 +26,7 @@ export const OTHER = arnOf(NEIGHBOUR);
 
 /** Each kind of item, with what the roles of the cluster `one` may do to it. Every other verb is refused. */
 export const RIGHTS: readonly (readonly [partition: string, Readonly<Record<Role, string>>])[] = [
-  [lookKey(ONE).pk, { worker: 'BatchGetItem', manager: 'BatchGetItem', controller: 'BatchGetItem PutItem DeleteItem' }],
+  [pollKey(ONE).pk, { worker: 'BatchGetItem', manager: 'BatchGetItem', controller: 'BatchGetItem PutItem DeleteItem' }],
   [
     requestKey(ONE, MACHINE).pk,
     { worker: 'BatchGetItem', manager: 'BatchGetItem', controller: 'BatchGetItem PutItem DeleteItem' },
@@ -51,7 +51,7 @@ export const RIGHTS: readonly (readonly [partition: string, Readonly<Record<Role
   [folderOf('ours', 'intents'), { worker: '', manager: '', controller: 'BatchGetItem Query PutItem DeleteItem' }],
   [historyOf('ours'), { worker: '', manager: '', controller: 'Query PutItem' }],
   // Another cluster, whose nodes are in the same table.
-  [lookKey(TWO).pk, { worker: '', manager: '', controller: 'BatchGetItem PutItem DeleteItem' }],
+  [pollKey(TWO).pk, { worker: '', manager: '', controller: 'BatchGetItem PutItem DeleteItem' }],
   [foundingKey(TWO).pk, { worker: '', manager: '', controller: 'BatchGetItem PutItem DeleteItem' }],
   [joinKey(TWO, SWARM).pk, { worker: '', manager: '', controller: 'DeleteItem' }],
   [orderKey(TWO).pk, { worker: '', manager: '', controller: 'BatchGetItem PutItem DeleteItem' }],

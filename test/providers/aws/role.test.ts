@@ -4,7 +4,7 @@ import { text } from 'node:stream/consumers';
 import { DescribeStacksCommand } from '@aws-sdk/client-cloudformation';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { createCloudFormation } from '../../../src/providers/aws/cloudformation/client.ts';
-import { answer } from '../../../src/providers/aws/problems.ts';
+import { callAws } from '../../../src/providers/aws/problems.ts';
 import { credentialsOf, type Role } from '../../../src/providers/aws/role.ts';
 
 const { signal } = new AbortController();
@@ -50,7 +50,7 @@ async function look(role: Role | null, times = 1) {
   const client = createCloudFormation(role ? { credentials: credentialsOf(role) } : {});
   try {
     for (let i = 1; i < times; i++) await client.send(new DescribeStacksCommand({}));
-    return await answer('the stacks', signal, () => client.send(new DescribeStacksCommand({})));
+    return await callAws('the stacks', signal, () => client.send(new DescribeStacksCommand({})));
   } finally {
     client.destroy();
   }

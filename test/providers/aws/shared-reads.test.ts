@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import type { Key } from '../../../src/providers/aws/table/keys.ts';
 import type { Row } from '../../../src/providers/aws/table/row.ts';
-import { shareReads } from '../../../src/providers/aws/table/shared-reads.ts';
+import { withBatchedReads } from '../../../src/providers/aws/table/shared-reads.ts';
 import type { Table } from '../../../src/providers/aws/table/table.ts';
 import { createFakeClock } from '../../support/fake-clock.ts';
 import { allows, ME } from './policies.ts';
@@ -19,7 +19,7 @@ function made(fault?: Error) {
     if (fault) throw fault;
     return keys.map(({ pk }) => (pk === 'none' ? null : row(pk)));
   };
-  return { clock, asked, shared: shareReads({ read } as unknown as Table, clock) };
+  return { clock, asked, shared: withBatchedReads({ read } as unknown as Table, clock) };
 }
 
 it('what many ask for at one moment is one request, each item once; everybody gets what they asked for', async () => {

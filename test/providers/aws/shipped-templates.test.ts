@@ -2,15 +2,15 @@ import { describe, expect, it } from 'vitest';
 import { sha256 } from '../../../src/model/hash.ts';
 import type { ClusterName } from '../../../src/model/ids.ts';
 import {
+  BUILT_IN_TEMPLATES,
+  builtInTemplate,
   desiredBase,
   desiredPools,
-  SHIPPED,
-  shippedTemplate,
   type TemplateVersion,
 } from '../../../src/providers/aws/shipped/desired-stacks.ts';
 import { anAwsSpec } from '../../support/aws/an-aws-spec.ts';
 
-const versions = Object.keys(SHIPPED).map((version) => Number(version) as TemplateVersion);
+const versions = Object.keys(BUILT_IN_TEMPLATES).map((version) => Number(version) as TemplateVersion);
 
 /**
  * Version 1 is final. The hashes of version 2 follow its files until skep 0.5 is out. After that another template is another
@@ -31,7 +31,7 @@ describe('the templates that skep ships', () => {
   it.each(versions)(
     'of version %i are those that stacks were made from: another template is another version',
     (version) => {
-      const [base, pool] = [shippedTemplate(version, 'base'), shippedTemplate(version, 'pool')];
+      const [base, pool] = [builtInTemplate(version, 'base'), builtInTemplate(version, 'pool')];
       expect({ base: sha256(base), pool: sha256(pool) }).toEqual(MADE_OF[version]);
     },
   );
@@ -40,8 +40,8 @@ describe('the templates that skep ships', () => {
     for (const templateVersion of versions) {
       const ref = { cluster: 'one' as ClusterName, spec: anAwsSpec({ templateVersion }), path: 'one.yaml' };
       const options = { owner: 'me', table: 'skep', image: { id: 'ami-0123456789abcdef0', fault: null } };
-      expect(desiredBase(ref, options).template).toBe(shippedTemplate(templateVersion, 'base'));
-      expect(desiredPools(ref, {}, options)[0]?.template).toBe(shippedTemplate(templateVersion, 'pool'));
+      expect(desiredBase(ref, options).template).toBe(builtInTemplate(templateVersion, 'base'));
+      expect(desiredPools(ref, {}, options)[0]?.template).toBe(builtInTemplate(templateVersion, 'pool'));
     }
     // Documents and records of clusters that are there say nothing, and mean this one.
     expect(anAwsSpec().spec.aws?.templateVersion).toBe(1);

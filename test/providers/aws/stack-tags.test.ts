@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { ClusterName } from '../../../src/model/ids.ts';
 import { differencesFrom } from '../../../src/providers/aws/cloudformation/desired-stack.ts';
 import type { Stack } from '../../../src/providers/aws/cloudformation/stacks.ts';
-import { ownStack } from '../../../src/providers/aws/own-template/own-stack.ts';
+import { desiredCustomStack } from '../../../src/providers/aws/own-template/own-stack.ts';
 import { desiredBase, desiredPools } from '../../../src/providers/aws/shipped/desired-stacks.ts';
 import { anAwsSpec } from '../../support/aws/an-aws-spec.ts';
 
@@ -22,7 +22,10 @@ describe('the tags of a stack', () => {
     expect(desiredPools(at, {}, OPTIONS).map(({ tags }) => tags)).toEqual([SAID]);
     const pools = { managers: { group: 'ManagerAsg', countParameter: 'ManagerSize' } };
     const template = { url: 'https://s3.eu-west-3.amazonaws.com/ours/1.tmpl', pools };
-    const own = ownStack(ref({ 'cost-centre': '42' }, { template }), new Map(), NONE, { owner: 'me', specs: '/' });
+    const own = desiredCustomStack(ref({ 'cost-centre': '42' }, { template }), new Map(), NONE, {
+      owner: 'me',
+      specs: '/',
+    });
     expect(own.tags).toEqual({ ...SAID, 'skep:template': expect.any(String) });
   });
 

@@ -3,13 +3,19 @@ import { readNodeInbox } from '../../../src/agent/inbox.ts';
 import { seededRandom } from '../../../src/base/random.ts';
 import { ok } from '../../../src/base/result.ts';
 import type { ClusterName, MachineId, NodeId, SwarmId } from '../../../src/model/ids.ts';
-import { DOCKERS_OPTIONS } from '../../../src/model/swarm/swarm-view.ts';
-import { createLooks } from '../../../src/providers/aws/swarm/looks.ts';
+import { DEFAULT_SWARM_OPTIONS } from '../../../src/model/swarm/swarm-view.ts';
+import { createAgentPoller } from '../../../src/providers/aws/swarm/agent-poller.ts';
 import { TABLE_SWARM_TIMES } from '../../../src/providers/aws/swarm/swarm-options.ts';
 import { createTableSwarm } from '../../../src/providers/aws/swarm/table-swarm.ts';
 import { type Founding, publish, readFounding } from '../../../src/providers/aws/table/founding.ts';
-import { beginLook, readLook } from '../../../src/providers/aws/table/look.ts';
-import { claim, type Order, place, readOrder, settle } from '../../../src/providers/aws/table/order.ts';
+import {
+  claimOrder,
+  completeOrder,
+  type Order,
+  placeOrder,
+  readOrder,
+} from '../../../src/providers/aws/table/order.ts';
+import { readAgentPoll, startAgentPoll } from '../../../src/providers/aws/table/poll.ts';
 import { writeReport } from '../../../src/providers/aws/table/report.ts';
 import { readHead, writeView } from '../../../src/providers/aws/table/view.ts';
 import { kindOf, must, signal } from '../../conformance/subject.ts';
@@ -20,7 +26,7 @@ import { aReport } from './items.ts';
 
 const CLUSTER = 'demo' as ClusterName;
 const [ONE, TWO] = ['i-one' as MachineId, 'i-two' as MachineId];
-const OPTIONS = { ...DOCKERS_OPTIONS, addressPools: [], subnetSize: 24, dataPathPort: 4789 };
+const OPTIONS = { ...DEFAULT_SWARM_OPTIONS, addressPools: [], subnetSize: 24, dataPathPort: 4789 };
 const NODE = { id: 'n-1' as NodeId, version: 12 };
 const { beginMs, doMs, lookMs } = TABLE_SWARM_TIMES;
 
@@ -36,7 +42,7 @@ describe('the swarm in a table', () => {
   function open() {
     const arnOf = (_: string, id: MachineId): string => `arn/${id}`;
     const options = { table, arnOf, clock, random: seededRandom(1), times: TABLE_SWARM_TIMES };
-    const looks = createLooks(options);
+    const looks = createAgentPoller(options);
     return { looks, swarm: createTableSwarm(options, looks) };
   }
   /** Time that goes on whenever everybody waits. */
@@ -72,18 +78,18 @@ describe('the swarm in a table', () => {
       expect(clock.monotonic() - began).toBeGreaterThanOrEqual(beginMs + doMs);
       const left = await order();
       expect(left).toMatchObject({ state: 'given-up', claim: null });
-      expect(kindOf(await claim(table, CLUSTER, left, 'late', signal))).toBe('conflict');
+      expect(kindOf(await claimOrder(table, CLUSTER, left, 'late', signal))).toBe('conflict');
     });
 
     it('of an earlier controller are waited for, and then all is planned anew', async () => {
       const act = { verb: 'remove', node: NODE.id, force: false } as const;
-      must(await place(table, CLUSTER, null, { id: 'old', term: 3, act, limitMs: beginMs }, signal));
-      must(await claim(table, CLUSTER, await order(), 'agent', signal));
+      must(await placeOrder(table, CLUSTER, null, { id: 'old', term: 3, act, limitMs: beginMs }, signal));
+      must(await claimOrder(table, CLUSTER, await order(), 'agent', signal));
       const asked = open().swarm.promote(ref(4), ONE, NODE, signal);
       await clock.sleep(2_000);
       expect(await order()).toMatchObject({ id: 'old', state: 'claimed' });
       const answer = { problem: null, through: ONE, swarm: null, version: null };
-      must(await settle(table, CLUSTER, await order(), answer, signal));
+      must(await completeOrder(table, CLUSTER, await order(), answer, signal));
       expect(kindOf(await asked)).toBe('conflict');
       expect(await order()).toMatchObject({ id: 'old', state: 'done' });
     });
@@ -95,9 +101,9 @@ describe('the swarm in a table', () => {
           await clock.sleep(100);
           const now = must(await readOrder(table, CLUSTER, signal));
           if (now?.state !== 'open') continue;
-          must(await claim(table, CLUSTER, now, `c${done}`, signal));
+          must(await claimOrder(table, CLUSTER, now, `c${done}`, signal));
           const answer = { problem: null, through: ONE, swarm: null, version: null };
-          must(await settle(table, CLUSTER, await order(), answer, signal));
+          must(await completeOrder(table, CLUSTER, await order(), answer, signal));
           done += 1;
         }
       })();
@@ -165,7 +171,7 @@ describe('the swarm in a table', () => {
       const began = clock.monotonic();
       const asked = open().looks.reports(ref(4), [ONE, TWO, 'i-new' as MachineId], signal);
       await clock.sleep(1_000);
-      expect(must(await readLook(table, CLUSTER, signal))).toMatchObject({ look: 1, term: 4 });
+      expect(must(await readAgentPoll(table, CLUSTER, signal))).toMatchObject({ look: 1, term: 4 });
       await report(ONE, 1);
       const seen = must(await asked);
       expect(clock.monotonic() - began).toBeGreaterThanOrEqual(lookMs);
@@ -181,7 +187,7 @@ describe('the swarm in a table', () => {
         const began = clock.monotonic();
         const asked = looks.reports(ref(4), [ONE, TWO], signal);
         await clock.sleep(1_000);
-        const { look } = must(await readLook(table, CLUSTER, signal)) ?? { look: 0 };
+        const { look } = must(await readAgentPoll(table, CLUSTER, signal)) ?? { look: 0 };
         await report(ONE, look);
         if (isBack) await report(TWO, look);
         const isFresh = must(await asked).map((each) => each?.isFresh);
@@ -206,7 +212,7 @@ describe('the swarm in a table', () => {
       await report(ONE, 7);
       const seen = must(await open().looks.reports(ref(), [ONE], signal));
       expect(seen).toMatchObject([{ isFresh: false }]);
-      expect(must(await readLook(table, CLUSTER, signal))).toBeNull();
+      expect(must(await readAgentPoll(table, CLUSTER, signal))).toBeNull();
     });
 
     it('are answered by a view that was made after them, never by an older one', async () => {
@@ -214,7 +220,7 @@ describe('the swarm in a table', () => {
       const by = { look: 0, through: ONE, ring: null, parts: 'p0', now: clock.now() };
       must(await writeView(table, CLUSTER, null, by, ok(aSwarm()), signal));
       expect(kindOf(await swarm.observe(ref(4), [machine], signal))).toBe('unreachable');
-      const lookNow = async () => must(await readLook(table, CLUSTER, signal))?.look ?? 0;
+      const lookNow = async () => must(await readAgentPoll(table, CLUSTER, signal))?.look ?? 0;
       const before = await lookNow();
       const asked = swarm.observe(ref(4), [machine], signal);
       while ((await lookNow()) === before) await clock.sleep(10);
@@ -226,11 +232,11 @@ describe('the swarm in a table', () => {
 
     it('are not begun where there is no machine: a cluster that was cleared stays so', async () => {
       expect(must(await open().looks.reports(ref(4), [], signal))).toEqual([]);
-      expect(must(await readLook(table, CLUSTER, signal))).toBeNull();
+      expect(must(await readAgentPoll(table, CLUSTER, signal))).toBeNull();
     });
 
     it('of an older term fail', async () => {
-      must(await beginLook(table, CLUSTER, 5, signal));
+      must(await startAgentPoll(table, CLUSTER, 5, signal));
       expect(kindOf(await open().swarm.observe(ref(4), [machine], signal))).toBe('conflict');
     });
   });

@@ -1,7 +1,7 @@
 import { GetTemplateCommand } from '@aws-sdk/client-cloudformation';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import type { ClusterName } from '../../../src/model/ids.ts';
-import { shippedTemplate } from '../../../src/providers/aws/shipped/desired-stacks.ts';
+import { builtInTemplate } from '../../../src/providers/aws/shipped/desired-stacks.ts';
 import { type Aws, providerOn, refOf, see, settle, startAws, type Wish } from '../../support/aws/aws-provider.ts';
 import { startRegion } from '../../support/aws/region.ts';
 
@@ -16,7 +16,7 @@ afterAll(() => aws?.end());
 async function versionOf(StackName: string): Promise<number | undefined> {
   const { TemplateBody } = await aws.cloudformation.send(new GetTemplateCommand({ StackName }));
   const part = StackName.endsWith('-Base') ? 'base' : 'pool';
-  return ([1, 2] as const).find((version) => shippedTemplate(version, part) === TemplateBody);
+  return ([1, 2] as const).find((version) => builtInTemplate(version, part) === TemplateBody);
 }
 
 it('a cluster that is there stays as it is when its document names the newest templates, and later pools are of these', async () => {

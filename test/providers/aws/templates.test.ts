@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { MAX_INGRESS } from '../../../src/model/cluster-spec/aws-network.ts';
-import { USER_DATA_ROOM } from '../../../src/model/cluster-spec/aws-schema.ts';
+import { USER_DATA_BUDGET_BYTES } from '../../../src/model/cluster-spec/aws-schema.ts';
 import { readTemplate, templateText } from '../../support/aws/cloudformation-template.ts';
 
 const NAMES = ['account', 'base', 'pool'] as const;
@@ -166,7 +166,7 @@ describe('the shipped templates', () => {
     expect(script).toMatch(/^#!\/bin\/sh\n/);
     execFileSync('sh', ['-n'], { input: script.replaceAll(/\$\{(\w+)\}/g, 'x') });
     const longest: Readonly<Record<string, number>> = {
-      ...{ EngineConfig: USER_DATA_ROOM, UserDataBefore: 0, UserDataAfter: 0, AgentSource: 0 },
+      ...{ EngineConfig: USER_DATA_BUDGET_BYTES, UserDataBefore: 0, UserDataAfter: 0, AgentSource: 0 },
       ...{ ClusterName: 36, TableName: 255, AgentSha256: 64, EngineVersion: 20, RootDevice: 20 },
     };
     const filled = script.replaceAll(/\$\{(\w+)\}/g, (_, name: string) => 'x'.repeat(longest[name] ?? 16_384));

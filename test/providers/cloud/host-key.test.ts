@@ -3,7 +3,7 @@ import { mkdtempSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { hostKeyIn, newHostKey } from '../../../src/providers/cloud/host-key.ts';
+import { hostKeyFromTag, newHostKey } from '../../../src/providers/cloud/host-key.ts';
 import { removeFolder } from '../../support/remove-folder.ts';
 
 it('the tag of a machine holds the key that its sshd shows, and every cloud can keep that tag', () => {
@@ -15,11 +15,11 @@ it('the tag of a machine holds the key that its sshd shows, and every cloud can 
     writeFileSync(file, privateKey, { mode: 0o600 });
     expect(execFileSync('ssh-keygen', ['-y', '-f', file], { encoding: 'utf8' }).trim()).toBe(publicKey);
     expect(tag).toMatch(/^[a-z0-9-]{1,63}$/);
-    expect(hostKeyIn(tag)).toBe(publicKey);
+    expect(hostKeyFromTag(tag)).toBe(publicKey);
   }
 });
 
 it.each(['', 'a', 'A'.repeat(53), 'a'.repeat(53), '0'.repeat(53), `${newHostKey().tag}aaaaaaaa`])(
   'a tag that holds no key gives none: "%s"',
-  (tag) => expect(hostKeyIn(tag)).toBeNull(),
+  (tag) => expect(hostKeyFromTag(tag)).toBeNull(),
 );

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect, it, onTestFinished } from 'vitest';
 import { runProgram } from '../../../src/base/run-program.ts';
-import { HERE } from '../../../src/model/commands.ts';
+import { ON_CONTROLLER_HOST } from '../../../src/model/commands.ts';
 import { describeProblem } from '../../../src/model/problem.ts';
 import { createLoginKeys } from '../../../src/providers/cloud/login-keys.ts';
 import { obey } from '../../support/obey.ts';
@@ -20,7 +20,7 @@ it('whoever has no key for ssh is told how to make one, and new machines then le
   const env = { HOME: home, PATH: process.env.PATH ?? '' };
   const keys = () => createLoginKeys(runProgram, env)(SSH, new AbortController().signal);
   const before = await keys();
-  await obey(before.ok ? '' : describeProblem(before.problem), HERE.makeKey(), (line) =>
+  await obey(before.ok ? '' : describeProblem(before.problem), ON_CONTROLLER_HOST.makeKey(), (line) =>
     promisify(execFile)('sh', ['-c', line], { env }),
   );
   expect(await keys()).toEqual({ ok: true, value: [expect.stringMatching(/^ssh-ed25519 /)] });

@@ -11,7 +11,7 @@ import type { Cloud } from '../../../src/providers/cloud/cloud.ts';
 import { createMachines } from '../../../src/providers/cloud/machines.ts';
 import { tagsFor } from '../../../src/providers/cloud/tags.ts';
 import { createTracker } from '../../../src/providers/cloud/tracker.ts';
-import { textsIn } from '../../../src/providers/remote/host-store.ts';
+import { createDirectoryStore } from '../../../src/providers/remote/host-store.ts';
 import { createFakeClock } from '../../support/fake-clock.ts';
 import { removeFolder } from '../../support/remove-folder.ts';
 import { aCloudRef } from './a-cloud-ref.ts';
@@ -29,7 +29,7 @@ function listing(pools: readonly string[], act: Cloud['act'], clock = createFake
     return { id: `${i}`, name: `m${i}`, state: 'running', ...facts, tags } as const;
   });
   const cloud: Cloud = { list: async () => ok({ account: null, machines }), act, close: async () => {} };
-  const claimStore = createClaimStore(textsIn(folder));
+  const claimStore = createClaimStore(createDirectoryStore(folder));
   const common = { owner: 'me', cloud, claimStore, clock };
   return createMachines({
     ...common,

@@ -10,7 +10,7 @@ import type { ClusterName, MachineId } from '../../../src/model/ids.ts';
 import { detailOf } from '../../../src/model/problem.ts';
 import { createCloudProvider } from '../../../src/providers/cloud/provider.ts';
 import type { ClusterRef, Provider } from '../../../src/providers/provider.ts';
-import { textsIn } from '../../../src/providers/remote/host-store.ts';
+import { createDirectoryStore } from '../../../src/providers/remote/host-store.ts';
 import { kindOf, must, requestFor } from '../../conformance/subject.ts';
 import { createFakeClock, type FakeClock } from '../../support/fake-clock.ts';
 import { makeKey } from '../../support/hosts/sshd.ts';
@@ -30,7 +30,12 @@ const at = (...names: string[]): string => join(folder, ...names);
 
 const open = (owner = 'me', failpoint: Failpoint = noFailpoint): Provider =>
   createCloudProvider({
-    ...{ specs: '/', owner, notes: textsIn(at(owner, 'cloud')), orders: textsIn(at(owner, 'orders')) },
+    ...{
+      specs: '/',
+      owner,
+      notes: createDirectoryStore(at(owner, 'cloud')),
+      orders: createDirectoryStore(at(owner, 'orders')),
+    },
     env: {
       PATH: process.env.PATH,
       SKEP_PROGRAMS: at('programs'),

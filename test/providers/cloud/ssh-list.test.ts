@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { parsePlaces } from '../../../src/model/hosts/host-places.ts';
+import { parseSshMachines } from '../../../src/model/hosts/ssh-machines.ts';
 import type { MachineId } from '../../../src/model/ids.ts';
 import { newHostKey } from '../../../src/providers/cloud/host-key.ts';
 import { createSshList } from '../../../src/providers/cloud/ssh-list.ts';
@@ -36,7 +36,7 @@ it('a machine whose tags name no pool leaves notes that skep can read', () => {
   const { places, set } = createSshList('/');
   const { claim, listed } = aMachine('one');
   set(ref, [{ claim: { ...claim, pool: '' }, listed }]);
-  expect(parsePlaces(JSON.stringify(places.of(ref.cluster)))).toHaveLength(1);
+  expect(parseSshMachines(JSON.stringify(places.of(ref.cluster)))).toHaveLength(1);
 });
 
 it('a machine without an address cannot be reached, and one that the list lacks today keeps its last', () => {

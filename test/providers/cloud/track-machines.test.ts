@@ -1,14 +1,14 @@
 import { describe, expect, it } from 'vitest';
 import type { ClusterName, MachineId } from '../../../src/model/ids.ts';
-import { withAgain, withGoing, withHostKey, withId } from '../../../src/providers/cloud/claim-store.ts';
-import { isOver, type MachineClaim, type StoredClaims } from '../../../src/providers/cloud/machine-claim.ts';
+import { withDeleting, withHostKey, withId, withRetryTime } from '../../../src/providers/cloud/claim-store.ts';
+import { isDeletionSettled, type MachineClaim, type StoredClaims } from '../../../src/providers/cloud/machine-claim.ts';
 import type { ListedMachine } from '../../../src/providers/cloud/program/protocol.ts';
 import { tagsFor } from '../../../src/providers/cloud/tags.ts';
 import {
-  claimsAfter,
   deletable,
   type TrackingFacts,
   trackMachines,
+  updatedClaims,
 } from '../../../src/providers/cloud/track-machines.ts';
 
 const CLUSTER = 'prod' as ClusterName;
@@ -112,7 +112,7 @@ describe('the machines of a cluster', () => {
       const tracked = tracking({ stored, machines: twins.slice(0, 1) });
       expect([tracked.machines.map(({ listed: there }) => there), tracked.duplicates]).toEqual([[null], []]);
       const found = { tracked, account: null, isGone: none, isStaying: none };
-      expect(claimsAfter(stored, found, 9).claims).toEqual(stored.claims);
+      expect(updatedClaims(stored, found, 9).claims).toEqual(stored.claims);
     });
 
     it('has the other one go when the node was deleted', () => {
@@ -124,7 +124,7 @@ describe('the machines of a cluster', () => {
     it('notes neither while it is not sure', () => {
       const tracked = tracking({ machines: twins });
       const found = { tracked, account: null, isGone: none, isStaying: none };
-      expect(claimsAfter(null, found, 9).claims).toEqual([]);
+      expect(updatedClaims(null, found, 9).claims).toEqual([]);
     });
   });
 
@@ -147,7 +147,7 @@ describe('the machines of a cluster', () => {
     const { machines: kept, duplicates } = tracking({ machines });
     expect([kept.map((one) => one.listed?.id), duplicates]).toEqual([['1'], []]);
     const tracked = tracking({ machines: [listed('1', 'one')] });
-    const stored = claimsAfter(null, { tracked, account: null, isGone: none, isStaying: none }, 9);
+    const stored = updatedClaims(null, { tracked, account: null, isGone: none, isStaying: none }, 9);
     expect(tracking({ stored, machines }).duplicates).toEqual([]);
   });
 
@@ -194,10 +194,10 @@ describe('the machines of a cluster', () => {
   it('believes an empty list after the last machine that it had was deleted', () => {
     const stored = storedClaims([aClaim('one', { id: '1' }), aClaim('two', { id: '2' })]);
     const one = 'one' as MachineId;
-    expect(tracking({ stored: withGoing(stored, one) }).doubt).not.toBeNull();
-    expect(tracking({ stored: withGoing(stored, one, ['two' as MachineId]) }).doubt).toBeNull();
+    expect(tracking({ stored: withDeleting(stored, one) }).doubt).not.toBeNull();
+    expect(tracking({ stored: withDeleting(stored, one, ['two' as MachineId]) }).doubt).toBeNull();
     // The first list was of another account, and had nothing.
-    const wrong = withGoing({ ...stored, account: 'theirs' }, one, ['two' as MachineId], 'ours');
+    const wrong = withDeleting({ ...stored, account: 'theirs' }, one, ['two' as MachineId], 'ours');
     expect(tracking({ stored: wrong, listing: { account: 'ours', machines: [] } }).doubt).toBeNull();
   });
 
@@ -209,15 +209,15 @@ describe('the machines of a cluster', () => {
     const renamed = tracking(theirs([listed('1', 'one')]));
     expect(renamed.doubt).toBeNull();
     const found = { tracked: renamed, account: 'theirs', isGone: none, isStaying: none };
-    expect(claimsAfter(stored, found, 9)).toMatchObject({ account: 'theirs', claims: [{ id: '1' }] });
+    expect(updatedClaims(stored, found, 9)).toMatchObject({ account: 'theirs', claims: [{ id: '1' }] });
   });
 });
 
 it('a machine that was asked for twice may come once more after it was deleted, for a minute', () => {
   const claim = aClaim('one', { id: '1', isGoing: true });
-  expect(isOver(claim, 50_000)).toBe(true);
-  const again = withAgain(storedClaims([claim]), claim.name, 40_000)?.claims[0] ?? claim;
-  expect([isOver(again, 99_000), isOver(again, 100_000)]).toEqual([false, true]);
+  expect(isDeletionSettled(claim, 50_000)).toBe(true);
+  const again = withRetryTime(storedClaims([claim]), claim.name, 40_000)?.claims[0] ?? claim;
+  expect([isDeletionSettled(again, 99_000), isDeletionSettled(again, 100_000)]).toEqual([false, true]);
 });
 
 it('a late answer about a second machine does not make the first one, which may be a node, the duplicates', () => {
@@ -240,7 +240,7 @@ describe('the claims after a look', () => {
       machines: [listed('1', 'one'), listed('3', 'three')],
     });
     const now = storedClaims([aClaim('one'), aClaim('new')]);
-    const { claims, account } = claimsAfter(now, { tracked, account: 'ours', isGone: none, isStaying: none }, 9);
+    const { claims, account } = updatedClaims(now, { tracked, account: 'ours', isGone: none, isStaying: none }, 9);
     expect(claims.map(({ name, id }) => [name, id])).toEqual([
       ['one', '1'],
       ['new', undefined],
@@ -252,19 +252,19 @@ describe('the claims after a look', () => {
   it('loses what is gone, and nothing while the list is in doubt', () => {
     const stored = storedClaims([aClaim('one', { id: '1' })], { account: 'ours' });
     const gone = { account: 'ours', isGone: () => true, isStaying: none };
-    expect(claimsAfter(stored, { tracked: { ...tracking({ stored }), doubt: null }, ...gone }, 9).claims).toEqual([]);
-    expect(claimsAfter(stored, { tracked: tracking({ stored }), ...gone }, 9)).toEqual({
+    expect(updatedClaims(stored, { tracked: { ...tracking({ stored }), doubt: null }, ...gone }, 9).claims).toEqual([]);
+    expect(updatedClaims(stored, { tracked: tracking({ stored }), ...gone }, 9)).toEqual({
       ...stored,
       emptySince: 9,
     });
     const since = { ...stored, emptySince: 7 };
-    expect(claimsAfter(since, { tracked: tracking({ stored: since }), ...gone }, 9)).toEqual(since);
+    expect(updatedClaims(since, { tracked: tracking({ stored: since }), ...gone }, 9)).toEqual(since);
   });
   it('remembers that an operator agreed, as long as the list has none of the machines', () => {
     const stored = storedClaims([aClaim('one', { id: '1' })], { emptySince: 7 });
     const next = (machines: ListedMachine[]) => {
       const tracked = tracking({ stored, machines, retriedAt: 8 });
-      return claimsAfter(stored, { tracked, account: null, isGone: none, isStaying: none }, 9).emptySince;
+      return updatedClaims(stored, { tracked, account: null, isGone: none, isStaying: none }, 9).emptySince;
     };
     expect([next([]), next([listed('1', 'one')])]).toEqual([7, undefined]);
   });
@@ -273,7 +273,7 @@ describe('the claims after a look', () => {
     const stored = storedClaims([aClaim('one', { id: '1', isGoing: true }), aClaim('two', { isGoing: true })]);
     const tracked = tracking({ stored, machines: [listed('1', 'one')], now: 50_000 });
     const next = (isStaying: () => boolean, now: number) =>
-      claimsAfter(stored, { tracked, account: null, isGone: none, isStaying }, now).claims;
+      updatedClaims(stored, { tracked, account: null, isGone: none, isStaying }, now).claims;
     expect(next(none, 50_000).map(({ name, isGoing }) => [name, isGoing])).toEqual([
       ['one', true],
       ['two', true],

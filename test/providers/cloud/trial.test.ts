@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { Clock } from '../../../src/base/clock.ts';
-import type { TrialFinding } from '../../../src/model/program-trial.ts';
+import type { PluginTestFinding } from '../../../src/model/plugin-test.ts';
 import type { ListedMachine, ProgramAnswer } from '../../../src/providers/cloud/program/protocol.ts';
 import type { runProgram } from '../../../src/providers/cloud/program/run-program.ts';
 import { createTrial } from '../../../src/providers/cloud/trial/trial.ts';
@@ -131,7 +131,7 @@ async function tryWith(fault: Fault, names?: string) {
   const { machines, deleted, run } = aCloud(fault, clock);
   const request = { program: 'docker', settings: { size: 'small' }, zone: null, logsIn: names !== undefined };
   const trial = createTrial(request, { cwd: '/', env: { TOKEN, NAMES: names }, clock, run });
-  const findings: TrialFinding[] = [];
+  const findings: PluginTestFinding[] = [];
   await trial?.run((finding) => findings.push(finding), new AbortController().signal);
   const left = await trial?.clean(new AbortController().signal);
   const wrong = findings.filter(({ level }) => level === 'wrong').map(({ check, saw }) => `${check}: ${saw}`);

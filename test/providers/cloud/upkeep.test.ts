@@ -10,7 +10,7 @@ import type { Cloud } from '../../../src/providers/cloud/cloud.ts';
 import { tagsFor } from '../../../src/providers/cloud/tags.ts';
 import { createTracker } from '../../../src/providers/cloud/tracker.ts';
 import { createUpkeep } from '../../../src/providers/cloud/upkeep.ts';
-import { textsIn } from '../../../src/providers/remote/host-store.ts';
+import { createDirectoryStore } from '../../../src/providers/remote/host-store.ts';
 import { createFakeClock } from '../../support/fake-clock.ts';
 import { removeFolder } from '../../support/remove-folder.ts';
 import { aCloudRef } from './a-cloud-ref.ts';
@@ -35,7 +35,7 @@ it('the end of a cluster takes the second machine of a name too, though its node
     },
     close: async () => {},
   };
-  const claimStore = createClaimStore(textsIn(folder));
+  const claimStore = createClaimStore(createDirectoryStore(folder));
   const claim = (name: string, id: string) => ({
     ...made,
     name: name as MachineId,

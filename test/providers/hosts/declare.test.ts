@@ -3,8 +3,8 @@ import { homedir, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { createPlaces } from '../../../src/model/hosts/host-places.ts';
-import { IN_DOCUMENT } from '../../../src/model/hosts/inventory.ts';
+import { SPEC_INVENTORY_MESSAGES } from '../../../src/model/hosts/inventory.ts';
+import { createSshMachines } from '../../../src/model/hosts/ssh-machines.ts';
 import type { ClusterName, MachineId } from '../../../src/model/ids.ts';
 import { createDeclare } from '../../../src/providers/hosts/declare.ts';
 import { documentOf } from '../../support/release/formats.ts';
@@ -32,7 +32,7 @@ function configOf(config: string, cwd: string): string | null | undefined {
     '  managers: {count: 1}',
     `  hosts: {ssh: {config: "${config}", identityFile: "${config}"}, machines: [{name: m1, ssh: m1, pool: managers}]}`,
   ];
-  const places = createPlaces(IN_DOCUMENT);
+  const places = createSshMachines(SPEC_INVENTORY_MESSAGES);
   createDeclare(places, join(dir, 'specs'))({ spec: documentOf(text.join('\n')), path: 'team/demo.yaml' });
   const place = places.find('demo' as ClusterName, 'm1' as MachineId);
   expect(place?.ssh.identityFile).toBe(place?.ssh.config);

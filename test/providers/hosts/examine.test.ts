@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { createPlaces } from '../../../src/model/hosts/host-places.ts';
-import { IN_DOCUMENT } from '../../../src/model/hosts/inventory.ts';
+import { SPEC_INVENTORY_MESSAGES } from '../../../src/model/hosts/inventory.ts';
+import { createSshMachines } from '../../../src/model/hosts/ssh-machines.ts';
 import { createDeclare } from '../../../src/providers/hosts/declare.ts';
 import { createExamine, type ExamineOptions } from '../../../src/providers/hosts/examine.ts';
 import type { ClusterDocument } from '../../../src/providers/provider.ts';
@@ -13,7 +13,7 @@ const declaring = (version: string): ClusterDocument => ({
 
 it('28.5.10 is not the declared 28.5.1, though it begins with the same characters', async () => {
   const info = (Name: string) => ({ Name, ServerVersion: '28.5.10', Swarm: { NodeID: '' } });
-  const places = createPlaces(IN_DOCUMENT);
+  const places = createSshMachines(SPEC_INVENTORY_MESSAGES);
   const examine = createExamine({
     ...{ places, declare: createDeclare(places, '/') },
     connections: { to: (_: string, name: string) => ({ call: async () => info(name) }), tried: async () => {} },
@@ -28,7 +28,7 @@ it('28.5.10 is not the declared 28.5.1, though it begins with the same character
 });
 
 it('gives no tick to a server without Docker while the installation check is still running', async () => {
-  const places = createPlaces(IN_DOCUMENT);
+  const places = createSshMachines(SPEC_INVENTORY_MESSAGES);
   const examine = createExamine({
     ...{ places, declare: createDeclare(places, '/') },
     connections: { to: () => ({}), tried: async () => {} },

@@ -2,8 +2,8 @@ import { expect, it } from 'vitest';
 import { noFailpoint } from '../../../src/base/failpoint.ts';
 import type { EngineCall } from '../../../src/docker/engine.ts';
 import type { HostsBlock } from '../../../src/model/cluster-spec/hosts-schema.ts';
-import { createPlaces } from '../../../src/model/hosts/host-places.ts';
-import { IN_DOCUMENT } from '../../../src/model/hosts/inventory.ts';
+import { SPEC_INVENTORY_MESSAGES } from '../../../src/model/hosts/inventory.ts';
+import { createSshMachines } from '../../../src/model/hosts/ssh-machines.ts';
 import type { ClusterName, MachineId, NodeId } from '../../../src/model/ids.ts';
 import { createMachines } from '../../../src/providers/hosts/machines.ts';
 import type { Connections } from '../../../src/providers/remote/connections.ts';
@@ -17,7 +17,7 @@ const ref = { cluster: 'demo' as ClusterName, spec: aHostsSpec(), path: 'demo.ya
 
 /** Machines whose engines answer like this. */
 function machinesOn(call: (call: EngineCall) => Promise<unknown>) {
-  const places = createPlaces(IN_DOCUMENT);
+  const places = createSshMachines(SPEC_INVENTORY_MESSAGES);
   places.declare(ref.cluster, ref.spec.spec.hosts as HostsBlock);
   places.meet(ref.cluster, [aMachine('w1', { engine: { ...IN_NONE, nodeId: 'id-w1' as NodeId } })]);
   return createMachines({

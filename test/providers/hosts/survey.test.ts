@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { NotReached } from '../../../src/docker/not-reached.ts';
 import { sshSchema } from '../../../src/model/cluster-spec/ssh-schema.ts';
-import type { Silence } from '../../../src/model/hosts/silence.ts';
+import type { UnreachableCause } from '../../../src/model/hosts/unreachable-cause.ts';
 import { surveySwarm } from '../../../src/providers/hosts/survey.ts';
 import type { SshTarget } from '../../../src/providers/remote/ssh/ssh-args.ts';
 import type { Tunnels } from '../../../src/providers/remote/ssh/tunnels.ts';
@@ -10,7 +10,7 @@ import { createFakeClock } from '../../support/fake-clock.ts';
 it.each([
   ['connection-refused', 'names the ssh that has to work'],
   ['login-refused', 'leaves it to what ssh said'],
-] as const)('a first look that ends with %s %s', async (kind: Silence['kind'], _) => {
+] as const)('a first look that ends with %s %s', async (kind: UnreachableCause['kind'], _) => {
   const tunnels = {
     meet: async (way: SshTarget) => way,
     connect: () => Promise.reject(new NotReached('no', { kind })),

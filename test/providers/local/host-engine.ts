@@ -1,5 +1,5 @@
 import type { Engine, EngineCall } from '../../../src/docker/engine.ts';
-import type { ContainerRow, NetworkRow } from '../../../src/providers/local/world.ts';
+import type { ContainerRow, NetworkRow } from '../../../src/providers/local/resources.ts';
 
 /** Rows as an engine lists them; what a test is about is given. */
 export function aContainer(name: string, over: Partial<ContainerRow> = {}): ContainerRow {

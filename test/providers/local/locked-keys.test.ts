@@ -6,11 +6,11 @@ import { ok } from '../../../src/base/result.ts';
 import { EngineError } from '../../../src/docker/engine.ts';
 import { tarOf } from '../../../src/docker/tar.ts';
 import type { MachineId } from '../../../src/model/ids.ts';
-import { DOCKERS_SECURITY } from '../../../src/model/swarm/swarm-security.ts';
+import { DEFAULT_SWARM_SECURITY } from '../../../src/model/swarm/swarm-security.ts';
 import type { MachinesOptions } from '../../../src/providers/local/machines.ts';
 import { createSwarmStates } from '../../../src/providers/local/swarm-state.ts';
 import type { Swarm } from '../../../src/providers/provider.ts';
-import { withKeysKept } from '../../../src/providers/swarm/locked-keys.ts';
+import { withLockedKeysGuard } from '../../../src/providers/swarm/locked-keys.ts';
 import { aRef } from '../../support/planner/builders.ts';
 import { aHostEngine } from './host-engine.ts';
 
@@ -41,8 +41,10 @@ it.each([
     told.push(machine);
     return ok(undefined);
   };
-  const swarm = withKeysKept({ forceNew } as Swarm, hasLockedKeys);
+  const swarm = withLockedKeysGuard({ forceNew } as Swarm, hasLockedKeys);
   const { signal } = new AbortController();
-  expect(await swarm.forceNew({ ...aRef(), term: 1 }, SURVIVOR, DOCKERS_SECURITY, signal)).toMatchObject(expected);
+  expect(await swarm.forceNew({ ...aRef(), term: 1 }, SURVIVOR, DEFAULT_SWARM_SECURITY, signal)).toMatchObject(
+    expected,
+  );
   expect(told).toEqual('ok' in expected ? [SURVIVOR] : []);
 });

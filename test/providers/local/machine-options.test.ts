@@ -7,7 +7,7 @@ import { parseEvent } from '../../../src/providers/local/hints.ts';
 import { socketPath } from '../../../src/providers/local/host.ts';
 import { machineOptions, securityOptions } from '../../../src/providers/local/machine-options.ts';
 import { isMachineName, isOurs, labelsOf } from '../../../src/providers/local/names.ts';
-import { isYoung } from '../../../src/providers/local/readiness.ts';
+import { isRecentlyStarted } from '../../../src/providers/local/readiness.ts';
 import { aSpec } from '../../support/planner/builders.ts';
 
 const cluster = 'demo' as ClusterName;
@@ -79,7 +79,7 @@ describe('isMachineName', () => {
   });
 });
 
-describe('isYoung', () => {
+describe('isRecentlyStarted', () => {
   it.each([
     ['Up Less than a second', true],
     ['Up 1 second', true],
@@ -88,7 +88,7 @@ describe('isYoung', () => {
     ['Up 3 hours', false],
     ['Exited (0) 2 seconds ago', false],
   ])('%s: %s', (status, expected) => {
-    expect(isYoung(status)).toBe(expected);
+    expect(isRecentlyStarted(status)).toBe(expected);
   });
 });
 

@@ -10,7 +10,7 @@ import type { Images } from '../../../src/providers/local/images.ts';
 import { createMachines } from '../../../src/providers/local/machines.ts';
 import { labelsOf } from '../../../src/providers/local/names.ts';
 import { createObserve } from '../../../src/providers/local/observe.ts';
-import type { ContainerRow } from '../../../src/providers/local/world.ts';
+import type { ContainerRow } from '../../../src/providers/local/resources.ts';
 import { must, signal } from '../../conformance/subject.ts';
 import { aRef } from '../../support/planner/builders.ts';
 import { aContainer, aHostEngine } from './host-engine.ts';

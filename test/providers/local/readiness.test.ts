@@ -5,7 +5,7 @@ import type { Engine } from '../../../src/docker/engine.ts';
 import type { ClusterName, MachineId } from '../../../src/model/ids.ts';
 import { createConnections } from '../../../src/providers/local/connections.ts';
 import { createReadiness } from '../../../src/providers/local/readiness.ts';
-import type { ContainerRow } from '../../../src/providers/local/world.ts';
+import type { ContainerRow } from '../../../src/providers/local/resources.ts';
 import { createFakeClock } from '../../support/fake-clock.ts';
 
 const LISTENS = 'level=info msg="API listen on /var/run/docker.sock"\n';

@@ -1,5 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { breakAhead, type EngineFacts, parseFacts } from '../../../src/providers/remote/engine/breaks.ts';
+import {
+  type EngineFacts,
+  findIncompatibility,
+  parseFacts,
+} from '../../../src/providers/remote/engine/compatibility.ts';
 
 const NOW = 1_766_300_000_000;
 const WELL: EngineFacts = {
@@ -25,7 +29,7 @@ describe('what a host says before its engine is changed', () => {
 });
 
 describe('what would break', () => {
-  const said = (over: Partial<EngineFacts>): string | null => breakAhead({ ...WELL, ...over });
+  const said = (over: Partial<EngineFacts>): string | null => findIncompatibility({ ...WELL, ...over });
 
   it('nothing, mostly', () => {
     expect(said({})).toBeNull();

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import type { HostsBlock } from '../../../src/model/cluster-spec/hosts-schema.ts';
-import { createPlaces } from '../../../src/model/hosts/host-places.ts';
-import { IN_DOCUMENT } from '../../../src/model/hosts/inventory.ts';
+import { SPEC_INVENTORY_MESSAGES } from '../../../src/model/hosts/inventory.ts';
+import { createSshMachines } from '../../../src/model/hosts/ssh-machines.ts';
 import type { ClusterName, MachineId } from '../../../src/model/ids.ts';
 import { createConnections } from '../../../src/providers/remote/connections.ts';
 import { NoEngine } from '../../../src/providers/remote/ssh/open-tunnel.ts';
@@ -11,7 +11,7 @@ import { aHostsSpec } from '../../support/hosts/hosts-world.ts';
 
 it('a server without Docker is known as one, so that skep can found a swarm there', async () => {
   const cluster = 'demo' as ClusterName;
-  const places = createPlaces(IN_DOCUMENT);
+  const places = createSshMachines(SPEC_INVENTORY_MESSAGES);
   places.declare(cluster, aHostsSpec().spec.hosts as HostsBlock);
   const tunnels = { connect: () => Promise.reject(new NoEngine('bare', 'root')) } as unknown as Tunnels;
   const engine = createConnections(places, tunnels, createFakeClock()).to(cluster, 'w1' as MachineId);

@@ -3,10 +3,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import type { HostsBlock } from '../../../src/model/cluster-spec/hosts-schema.ts';
-import { createPlaces } from '../../../src/model/hosts/host-places.ts';
-import { IN_DOCUMENT } from '../../../src/model/hosts/inventory.ts';
+import { SPEC_INVENTORY_MESSAGES } from '../../../src/model/hosts/inventory.ts';
+import { createSshMachines } from '../../../src/model/hosts/ssh-machines.ts';
 import type { ClusterName, MachineId, NodeId } from '../../../src/model/ids.ts';
-import { createHostStore, textsIn } from '../../../src/providers/remote/host-store.ts';
+import { createDirectoryStore, createHostStore } from '../../../src/providers/remote/host-store.ts';
 import { IN_NONE } from '../../support/hosts/hosts-told.ts';
 import { aHostsSpec } from '../../support/hosts/hosts-world.ts';
 import { aMachine } from '../../support/planner/builders.ts';
@@ -18,9 +18,9 @@ it('the next skep knows which member a host was, though it read the document fir
   const directory = mkdtempSync(join(tmpdir(), 'skep-store-'));
   onTestFinished(() => removeFolder(directory));
   const open = () => {
-    const places = createPlaces(IN_DOCUMENT);
+    const places = createSshMachines(SPEC_INVENTORY_MESSAGES);
     places.declare(DEMO, aHostsSpec().spec.hosts as HostsBlock);
-    return { places, store: createHostStore(textsIn(directory), places) };
+    return { places, store: createHostStore(createDirectoryStore(directory), places) };
   };
   const [before, after] = [open(), open()];
   before.places.meet(DEMO, [aMachine('w1', { engine: { ...IN_NONE, nodeId: 'id-w1' as NodeId } })]);

@@ -3,7 +3,7 @@ import { type Engine, EngineError } from '../../../src/docker/engine.ts';
 import type { ClusterName, MachineId } from '../../../src/model/ids.ts';
 import type { ClusterRef } from '../../../src/providers/provider.ts';
 import { createImages } from '../../../src/providers/remote/care/images.ts';
-import { roomIn } from '../../../src/providers/remote/care/parse-signs.ts';
+import { parseDiskSpace } from '../../../src/providers/remote/care/parse-signs.ts';
 import { createFakeClock } from '../../support/fake-clock.ts';
 import { aHostsSpec } from '../../support/hosts/hosts-world.ts';
 
@@ -197,5 +197,5 @@ it('the disk of containerd counts where images lie there, and its volumes are on
 });
 
 it('a server that names no other place has its images with the rest of its data', () => {
-  expect(roomIn('disk 102400 20 80  \tnow 1766448000 \t')).toEqual({ total: 102_400, free: 20_480 });
+  expect(parseDiskSpace('disk 102400 20 80  \tnow 1766448000 \t')).toEqual({ total: 102_400, free: 20_480 });
 });

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { checkScript } from '../../../src/providers/remote/engine/check-script.ts';
 import { installScript } from '../../../src/providers/remote/engine/install-script.ts';
 import { parseFailure } from '../../../src/providers/remote/engine/upgrade-blockers.ts';
-import { BEGUN } from '../../../src/providers/remote/ssh/ssh-args.ts';
+import { INSTALL_MARKER } from '../../../src/providers/remote/ssh/ssh-args.ts';
 import { shellHost } from '../../support/hosts/shell-host.ts';
 
 const OLD = '5:20.10.24~3-0~debian-bookworm';
@@ -208,10 +208,10 @@ it('a new engine that does not start at first is started by the next attempt', (
   host.command('systemctl', SERVER.systemctl.replace('touch /run/on', '[ ! -e /run/stuck ] && touch /run/on'));
   host.write('run/stuck', '');
   expect(host.run(installScript('28.5.2', true)).out).toContain('its engine does not start');
-  expect(host.has(BEGUN)).toBe(true);
+  expect(host.has(INSTALL_MARKER)).toBe(true);
   rmSync(`${host.root}/run/stuck`);
   expect(host.run(installScript('28.5.2', true)).out).toBe('done');
-  expect(host.has(BEGUN)).toBe(false);
+  expect(host.has(INSTALL_MARKER)).toBe(false);
 });
 
 describe("Docker's own repository", () => {

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { createKeptLogins, type Login } from '../../../src/providers/remote/ssh/kept-logins.ts';
+import { createLoginCache, type Login } from '../../../src/providers/remote/ssh/login-cache.ts';
 import { createFakeClock } from '../../support/fake-clock.ts';
 
 const refused = (by: string) => Promise.reject(new Error(`${by}: Permission denied (publickey). Look at it`));
@@ -8,7 +8,7 @@ const login = (): Promise<Login> => Promise.resolve({ ended: new Promise(() => {
 /** Asks for logins every second, and tells when there were attempts, in seconds. */
 async function attempts(keys: readonly string[], seconds: number, open: (at: number) => Promise<Login>) {
   const clock = createFakeClock();
-  const kept = createKeptLogins(clock);
+  const kept = createLoginCache(clock);
   const tried: number[] = [];
   for (let at = 0; at < seconds; at++) {
     for (const key of keys) {

@@ -1,24 +1,24 @@
 import { expect, it } from 'vitest';
-import { createPlaces } from '../../../src/model/hosts/host-places.ts';
-import { IN_DOCUMENT } from '../../../src/model/hosts/inventory.ts';
+import { SPEC_INVENTORY_MESSAGES } from '../../../src/model/hosts/inventory.ts';
+import { createSshMachines } from '../../../src/model/hosts/ssh-machines.ts';
 import type { ClusterName, MachineId, SwarmId } from '../../../src/model/ids.ts';
-import { type GoneOn, judgeReturned } from '../../../src/model/returned-hosts.ts';
+import { classifyReturnedManager, type SurvivingSwarm } from '../../../src/model/returned-hosts.ts';
 import type { Swarm } from '../../../src/providers/provider.ts';
 import { createLostHosts } from '../../../src/providers/remote/lost.ts';
 import type { Info } from '../../../src/providers/swarm/engine-view.ts';
 import { createFakeClock } from '../../support/fake-clock.ts';
 
 const LOST = { machine: 'm2' as MachineId, swarm: 'swarm1' as SwarmId };
-const GONE_ON = { members: [{ id: 'id-m1' }], known: ['id-m1'] } as unknown as GoneOn;
+const GONE_ON = { members: [{ id: 'id-m1' }], known: ['id-m1'] } as unknown as SurvivingSwarm;
 const listed = (reachability: string) =>
-  ({ ...GONE_ON, members: [{ id: 'id-m2', manager: { reachability } }] }) as unknown as GoneOn;
+  ({ ...GONE_ON, members: [{ id: 'id-m2', manager: { reachability } }] }) as unknown as SurvivingSwarm;
 const saying = (over: Partial<Info['Swarm']>): Info => ({
   ServerVersion: '28.5.2',
   Swarm: { NodeID: 'id-m2', LocalNodeState: 'active', ControlAvailable: true, Error: '', ...over },
 });
 const peers = (...ids: readonly string[]) => ({ RemoteManagers: ids.map((NodeID) => ({ NodeID })) });
 
-it.each<[string, Partial<Info['Swarm']>, GoneOn, string]>([
+it.each<[string, Partial<Info['Swarm']>, SurvivingSwarm, string]>([
   ['believes in the old swarm, which has a leader again', { Cluster: { ID: 'swarm1' } }, GONE_ON, 'member'],
   ['has no leader, and knows the one that went on', peers('id-m1', 'id-m2', 'id-m3'), GONE_ON, 'member'],
   ['has no leader, while the swarm is silent', peers('id-m1', 'id-m2'), { members: null, known: ['id-m1'] }, 'member'],
@@ -28,12 +28,12 @@ it.each<[string, Partial<Info['Swarm']>, GoneOn, string]>([
   ['is in another swarm by now: nothing is ever done to it', { Cluster: { ID: 'swarm2' } }, GONE_ON, 'stranger'],
   ['is in another one that has no leader', peers('id-x', 'id-m2'), GONE_ON, 'stranger'],
 ])('a manager that was given up %s', (_, said, goneOn, is) => {
-  expect(judgeReturned(saying(said).Swarm, LOST, goneOn)).toBe(is);
+  expect(classifyReturnedManager(saying(said).Swarm, LOST, goneOn)).toBe(is);
 });
 
 it('a host that was moved to another swarm since the last look is not told to leave that', async () => {
   const call = async () => ({ Swarm: { NodeID: 'elsewhere' } });
-  const options = { places: createPlaces(IN_DOCUMENT), connections: { to: () => ({ call }) } };
+  const options = { places: createSshMachines(SPEC_INVENTORY_MESSAGES), connections: { to: () => ({ call }) } };
   const { left } = createLostHosts(options as unknown as Parameters<typeof createLostHosts>[0]);
   const told: string[] = [];
   const swarm = { leave: async (_: unknown, machine: string) => void told.push(machine) } as unknown as Swarm;
@@ -52,7 +52,7 @@ it('a manager that was given up and answers after the look has its cluster looke
       throw new Error('No route to host');
     };
     const lost = createLostHosts({
-      ...{ places: createPlaces(IN_DOCUMENT), connections: { to: () => ({ call }) }, clock },
+      ...{ places: createSshMachines(SPEC_INVENTORY_MESSAGES), connections: { to: () => ({ call }) }, clock },
       onAnswer: (cluster: string) => void hinted.push(cluster),
     } as unknown as Parameters<typeof createLostHosts>[0]);
     const looking = lost.back({ cluster: 'demo' as ClusterName, lost: [LOST] }, GONE_ON, new AbortController().signal);

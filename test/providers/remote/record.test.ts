@@ -7,15 +7,15 @@ import { systemRandom } from '../../../src/base/random.ts';
 import { createRecordsReader } from '../../../src/controller/records-reader.ts';
 import { type EngineCall, EngineError } from '../../../src/docker/engine.ts';
 import type { HostsBlock } from '../../../src/model/cluster-spec/hosts-schema.ts';
-import { createPlaces } from '../../../src/model/hosts/host-places.ts';
-import { IN_DOCUMENT } from '../../../src/model/hosts/inventory.ts';
+import { SPEC_INVENTORY_MESSAGES } from '../../../src/model/hosts/inventory.ts';
+import { createSshMachines } from '../../../src/model/hosts/ssh-machines.ts';
 import type { ClusterName, MachineId, SwarmId } from '../../../src/model/ids.ts';
 import { describeProblem } from '../../../src/model/problem.ts';
 import type { ClusterRecord } from '../../../src/model/record.ts';
 import { createDeclare } from '../../../src/providers/hosts/declare.ts';
 import type { Provider } from '../../../src/providers/provider.ts';
 import type { Connections } from '../../../src/providers/remote/connections.ts';
-import { createHostStore, textsIn } from '../../../src/providers/remote/host-store.ts';
+import { createDirectoryStore, createHostStore } from '../../../src/providers/remote/host-store.ts';
 import { createRecords } from '../../../src/providers/remote/record.ts';
 import { NoEngine } from '../../../src/providers/remote/ssh/open-tunnel.ts';
 import { createFakeClock } from '../../support/fake-clock.ts';
@@ -95,8 +95,13 @@ function answerOf(host: FakeHost, { method, path, query, body }: EngineCall): un
 }
 
 /** One program's own: another one knows what the state directory says. */
-function records(clusters = [CLUSTER], clock = createFakeClock(), notes = textsIn(directory), owner = 'me') {
-  const places = createPlaces(IN_DOCUMENT);
+function records(
+  clusters = [CLUSTER],
+  clock = createFakeClock(),
+  notes = createDirectoryStore(directory),
+  owner = 'me',
+) {
+  const places = createSshMachines(SPEC_INVENTORY_MESSAGES);
   for (const cluster of clusters) places.declare(cluster, aHostsSpec().spec.hosts as HostsBlock);
   const connections = {
     to: (cluster: ClusterName, machine: string) => ({
@@ -214,7 +219,7 @@ it('is nowhere while no manager ever had Docker, and may be somewhere as long as
 
 it('may be somewhere while the notes on its hosts cannot be read', async () => {
   const read = () => Promise.reject(new Error('the table does not answer'));
-  const own = records([], createFakeClock(), { ...textsIn(directory), read, clusters: read });
+  const own = records([], createFakeClock(), { ...createDirectoryStore(directory), read, clusters: read });
   const troubled = { ok: false, problem: { kind: 'unreachable', detail: 'the table does not answer' } };
   expect(await own.read(CLUSTER, signal)).toMatchObject(troubled);
   expect(await own.list(signal)).toMatchObject(troubled);
@@ -268,9 +273,9 @@ it('is listed though the hosts of another cluster say nothing, and nobody waits 
 
 it('is noted by whoever reads it on another computer, so that commands there find the hosts', async () => {
   await records().swap(CLUSTER, null, aNth(1), signal);
-  const there = textsIn(join(directory, 'there'));
+  const there = createDirectoryStore(join(directory, 'there'));
   await records([CLUSTER], createFakeClock(), there).read(CLUSTER, signal);
-  const places = createPlaces(IN_DOCUMENT);
+  const places = createSshMachines(SPEC_INVENTORY_MESSAGES);
   await createHostStore(there, places).recall(CLUSTER);
   expect(places.of(CLUSTER).map(({ line }) => line.name)).toContain(M1);
 });
@@ -287,7 +292,7 @@ it('that is not there yet does not make a swarm leaderless of which one manager 
 });
 
 describe('in a folder that was copied to another computer', () => {
-  const copied = () => records([CLUSTER], createFakeClock(), textsIn(directory), 'copy');
+  const copied = () => records([CLUSTER], createFakeClock(), createDirectoryStore(directory), 'copy');
   /** What skep tells when it reads the record there, and when it writes one. */
   async function told(): Promise<readonly string[]> {
     const read = await copied().read(CLUSTER, signal);
@@ -317,7 +322,7 @@ it('is in the way of another cluster, and is to be removed only from a server th
   await records().swap(CLUSTER, null, aNth(1), signal);
   const first = aNth(1, { owner: 'another', swarmId: null, firstReadyAt: null });
   const note = JSON.stringify({ hosts: [], record: { revision: 1, text: JSON.stringify(first) } });
-  const notes = { ...textsIn(directory), read: async () => note };
+  const notes = { ...createDirectoryStore(directory), read: async () => note };
   const writing = () => records([CLUSTER], createFakeClock(), notes, 'another').swap(CLUSTER, 1, aNth(2), signal);
   const refusal = (detail: unknown) => ({ problem: { kind: 'refused', detail } });
   const removal = expect.stringContaining('docker volume rm skep-record-1');

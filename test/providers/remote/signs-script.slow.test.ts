@@ -3,9 +3,9 @@ import { X509Certificate } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
 import { serverNotices } from '../../../src/controller/status/server-notices.ts';
 import { ON_SERVER } from '../../../src/model/commands.ts';
-import type { Sign } from '../../../src/model/hosts/signs.ts';
+import type { HostCondition } from '../../../src/model/hosts/host-conditions.ts';
 import { HOST_CHECKS } from '../../../src/model/hosts/skipped-check.ts';
-import { parseSigns, skippedIn } from '../../../src/providers/remote/care/parse-signs.ts';
+import { parseSigns, parseSkippedChecks } from '../../../src/providers/remote/care/parse-signs.ts';
 import { SIGNS_SCRIPT } from '../../../src/providers/remote/care/signs-script.ts';
 import { shellHost } from '../../support/hosts/shell-host.ts';
 import { obey } from '../../support/obey.ts';
@@ -83,7 +83,7 @@ function server(system: System) {
   host.write('boot/vmlinuz-0-rescue-3f2a', '');
   host.write('proc/mounts', '/dev/sda1 / ext4 rw,relatime 0 0\n');
   host.write('proc/meminfo', 'MemTotal:       16000000 kB\nMemFree:          200000 kB\nMemAvailable:    9000000 kB\n');
-  const look = (): readonly Sign[] => {
+  const look = (): readonly HostCondition[] => {
     const { out, err, status } = host.run(SIGNS_SCRIPT);
     expect([status, err]).toEqual([0, '']);
     return parseSigns(out, NOW);
@@ -340,7 +340,7 @@ esac`,
   });
 });
 
-function cureOf(signs: readonly Sign[]): string {
+function cureOf(signs: readonly HostCondition[]): string {
   const infrastructure = anInfrastructure([aMachine('w1', { signs })]);
   const notices = serverNotices(anObserved({ infrastructure: { ok: true, value: infrastructure } }));
   return notices.map(({ cure }) => cure).join('\n');
@@ -357,7 +357,7 @@ describe('a host check that cannot run', () => {
     change(host);
     const { out } = host.run(SIGNS_SCRIPT);
     expect(parseSigns(out, NOW)).toEqual([]);
-    return skippedIn(out).map(({ check, reason }) => `${check} ${reason}`);
+    return parseSkippedChecks(out).map(({ check, reason }) => `${check} ${reason}`);
   }
 
   it('is not reported on a healthy server', () => {

@@ -6,8 +6,8 @@ import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { expect, it, onTestFinished } from 'vitest';
 import { noFailpoint } from '../../../src/base/failpoint.ts';
-import { createPlaces } from '../../../src/model/hosts/host-places.ts';
-import { IN_DOCUMENT } from '../../../src/model/hosts/inventory.ts';
+import { SPEC_INVENTORY_MESSAGES } from '../../../src/model/hosts/inventory.ts';
+import { createSshMachines } from '../../../src/model/hosts/ssh-machines.ts';
 import type { ClusterName, MachineId } from '../../../src/model/ids.ts';
 import { createSwarmStates } from '../../../src/providers/remote/engine/swarm-state.ts';
 import type { Tunnels } from '../../../src/providers/remote/ssh/tunnels.ts';
@@ -36,7 +36,7 @@ it('a backup goes beside swarm state that was set aside, which may be the last o
       return out;
     },
   } as unknown as Tunnels;
-  const places = createPlaces(IN_DOCUMENT);
+  const places = createSshMachines(SPEC_INVENTORY_MESSAGES);
   const cluster = 'demo' as ClusterName;
   const spec = aHostsSpec();
   if (spec.spec.hosts) places.declare(cluster, spec.spec.hosts);

@@ -4,7 +4,12 @@ import { PassThrough } from 'node:stream';
 import { describe, expect, it } from 'vitest';
 import { systemClock } from '../../../src/base/clock.ts';
 import { openTunnel } from '../../../src/providers/remote/ssh/open-tunnel.ts';
-import { asTyped, greetingArgs, type SshSession, type SshTarget } from '../../../src/providers/remote/ssh/ssh-args.ts';
+import {
+  greetingArgs,
+  type SshSession,
+  type SshTarget,
+  sshCommandLine,
+} from '../../../src/providers/remote/ssh/ssh-args.ts';
 import { shellHost } from '../../support/hosts/shell-host.ts';
 
 const options = { user: 'ops', identityFile: null, config: null, jump: null };
@@ -62,7 +67,7 @@ describe('arguments of ssh', () => {
 
 it('an operator is told the ssh that skep uses', () => {
   const jump = { ...options, identityFile: 'key', jump: 'me@b' };
-  expect(asTyped({ ...way, ssh: 'w1:2222', options: jump })).toBe('ssh -i key -J me@b -p 2222 ops@w1');
+  expect(sshCommandLine({ ...way, ssh: 'w1:2222', options: jump })).toBe('ssh -i key -J me@b -p 2222 ops@w1');
 });
 
 describe('what a host says about its engine', () => {

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { SshTarget } from '../../../src/providers/remote/ssh/ssh-args.ts';
-import { whySilent } from '../../../src/providers/remote/ssh/why-silent.ts';
+import { parseSshError } from '../../../src/providers/remote/ssh/ssh-errors.ts';
 
 const options = { user: 'ops', identityFile: null, config: null, jump: null };
 const way: SshTarget = { ssh: 'w1', hostKey: null, options, name: 'w1' };
@@ -35,11 +35,11 @@ describe('what ssh says tells whether a server may be off', () => {
     ['Bad owner or permissions on /home/me/.ssh/config', 'ssh-not-started'],
     ['/home/me/.ssh/config: terminating, 1 bad configuration options', 'ssh-not-started'],
     ['', 'unclear'],
-  ])('%s', (said, kind) => expect(whySilent(said, way).silence).toEqual({ kind }));
+  ])('%s', (said, kind) => expect(parseSshError(said, way).silence).toEqual({ kind }));
 });
 
 describe('a changed host key', () => {
-  const said = (over: Partial<SshTarget>) => whySilent(CHANGED, { ...way, ...over }).message;
+  const said = (over: Partial<SshTarget>) => parseSshError(CHANGED, { ...way, ...over }).message;
 
   it('can be trusted by a command, as long as the document has a line into which it goes', () => {
     expect(said({})).toMatch(/If you know why: skep trust NAME w1$/);
@@ -55,14 +55,15 @@ describe('behind a bastion', () => {
     ['channel 0: open failed: administratively prohibited: open failed\nstdio forwarding failed'],
     [CHANGED],
   ])('nothing is known of the server when the bastion lets nobody through: %s', (said) => {
-    const { silence } = whySilent(`${said}\n${NO_WAY}`, behind);
+    const { silence } = parseSshError(`${said}\n${NO_WAY}`, behind);
     expect(silence).toEqual({ kind: 'no-way', through: 'ops@b' });
-    expect(whySilent(`${said}\n${NO_WAY}`, way).silence).toEqual({ kind: 'no-way' });
+    expect(parseSshError(`${said}\n${NO_WAY}`, way).silence).toEqual({ kind: 'no-way' });
   });
 
   it('a bastion that answers tells of the server', () => {
     const told = (why: string) =>
-      whySilent(`channel 0: open failed: connect failed: ${why}\nstdio forwarding failed\n${NO_WAY}`, behind).silence;
+      parseSshError(`channel 0: open failed: connect failed: ${why}\nstdio forwarding failed\n${NO_WAY}`, behind)
+        .silence;
     expect(told('No route to host')).toEqual({ kind: 'no-answer' });
     expect(told('Connection refused')).toEqual({ kind: 'connection-refused' });
     expect(told('Name or service not known')).toEqual({ kind: 'unclear' });
@@ -70,26 +71,26 @@ describe('behind a bastion', () => {
 
   it('a server that drops everything is told from a bastion that does, which says so earlier', () => {
     const late = 'Connection timed out during banner exchange\nConnection to UNKNOWN port 65535 timed out';
-    expect(whySilent(late, behind).silence).toEqual({ kind: 'no-answer' });
-    expect(whySilent(`ssh: connect to host b port 22: Connection timed out\n${late}`, behind).silence.kind).toBe(
+    expect(parseSshError(late, behind).silence).toEqual({ kind: 'no-answer' });
+    expect(parseSshError(`ssh: connect to host b port 22: Connection timed out\n${late}`, behind).silence.kind).toBe(
       'no-way',
     );
     // skep does not know what the operator's own configuration goes through.
-    expect(whySilent(late, way).silence).toEqual({ kind: 'no-way' });
+    expect(parseSshError(late, way).silence).toEqual({ kind: 'no-way' });
   });
 
   it.each([
     'ssh: connect to host b port 22: Connection timed out',
     'channel 0: open failed: connect failed: No route to host',
   ])('people read the line that says why: %s', (why) =>
-    expect(whySilent(`${why}\nstdio forwarding failed\n${NO_WAY}`, behind).message).toBe(why),
+    expect(parseSshError(`${why}\nstdio forwarding failed\n${NO_WAY}`, behind).message).toBe(why),
   );
 
   it('the login of the server itself is refused as anywhere', () =>
-    expect(whySilent('ops@w1: Permission denied (publickey).', behind).silence).toEqual({ kind: 'login-refused' }));
+    expect(parseSshError('ops@w1: Permission denied (publickey).', behind).silence).toEqual({ kind: 'login-refused' }));
 
   it('the changed key of a bastion is not taken for the key of the server', () =>
-    expect(whySilent(`${CHANGED}${NO_WAY}`, behind).message).toBe(
+    expect(parseSshError(`${CHANGED}${NO_WAY}`, behind).message).toBe(
       'ops@b: its host key is not the one in /home/me/.ssh/known_hosts:7: was ops@b reinstalled, or is this another server? If you know why, remove that line',
     ));
 });

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { seededRandom } from '../../../src/base/random.ts';
 import { MANAGERS, type MachineId } from '../../../src/model/ids.ts';
 import type { Machine } from '../../../src/model/observed.ts';
-import { createActs } from '../../../src/providers/simulated/acts.ts';
+import { createActs } from '../../../src/providers/simulated/actions.ts';
 import { noFaults } from '../../../src/providers/simulated/faults.ts';
 import { createSimulatedHosts } from '../../../src/providers/simulated/hosts/provider.ts';
 import { createWorldStore } from '../../../src/providers/simulated/world-store.ts';

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { MachineId, NodeId } from '../../../src/model/ids.ts';
 import type { ServiceView } from '../../../src/model/swarm/swarm-view.ts';
-import type { NewService } from '../../../src/providers/simulated/acts.ts';
+import type { NewService } from '../../../src/providers/simulated/actions.ts';
 import { must } from '../../conformance/subject.ts';
 import { type AWorld, aWorld, found, signal } from './a-world.ts';
 

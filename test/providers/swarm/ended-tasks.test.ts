@@ -5,11 +5,11 @@ import type { ClusterName } from '../../../src/model/ids.ts';
 import type { Machine } from '../../../src/model/observed.ts';
 import type { ApiService, ApiTask } from '../../../src/providers/swarm/api.ts';
 import {
-  createHealthOfEnded,
-  type EndHealth,
-  type HealthOfEnded,
-} from '../../../src/providers/swarm/health-of-ended.ts';
-import { stackFactsOf, troubled, unexplained } from '../../../src/providers/swarm/stack-facts.ts';
+  createExitHealthReader,
+  type ExitHealth,
+  type ExitHealthByTask,
+} from '../../../src/providers/swarm/exit-health.ts';
+import { degradedServiceIds, stackFactsOf, tasksWithUnknownHealth } from '../../../src/providers/swarm/stack-facts.ts';
 
 /** What an engine of 28.5 answered. Services that end are named for what they do, and all but `looping`, `never` and `hard` have `condition: on-failure`. */
 const { services, tasks } = JSON.parse(readFileSync(new URL('recorded/ended-tasks.json', import.meta.url), 'utf8')) as {
@@ -23,12 +23,12 @@ const endOf = (name: string) => ended.find(({ ServiceID }) => ServiceID === serv
 
 const SAID = 'cannot reach the database at db:5432';
 /** As the nodes' engines said it. */
-const HEALTH: HealthOfEnded = new Map<string, EndHealth>([
+const HEALTH: ExitHealthByTask = new Map<string, ExitHealth>([
   ...['later', 'sick', 'never', 'hard'].map((name) => [endOf(name).ID, { status: 'unhealthy', said: SAID }] as const),
   ...['ends', 'migrate', 'looping'].map((name) => [endOf(name).ID, { status: 'none', said: '' }] as const),
 ]);
 
-function factsOf(service: ApiService, health: HealthOfEnded | null) {
+function factsOf(service: ApiService, health: ExitHealthByTask | null) {
   const open = new Set(tasks.map(({ NodeID = '' }) => NodeID));
   const { done = 0, givenUp = 0, error } = stackFactsOf(service, wanted, ended, open, health) ?? {};
   return { done, givenUp, why: error?.why, isOfThis: error?.isOfThis };
@@ -46,12 +46,14 @@ describe('tasks that ended on a real engine', () => {
     ['hard', 'one that had to be killed for its health check', { why: sick }],
     ['looping', 'one whose program ends by itself again and again', { why: itself }],
   ])('%s: %s', (name, _, told) => {
-    expect(troubled(services, wanted)).toContain(serviceOf(name).ID);
+    expect(degradedServiceIds(services, wanted)).toContain(serviceOf(name).ID);
     expect(factsOf(serviceOf(name), HEALTH)).toEqual({ done: 0, givenUp: 0, isOfThis: true, ...told });
   });
 
   it('are asked about where only their nodes know more', () =>
-    expect(unexplained(services, ended).map(({ ID }) => ID)).toEqual(expect.arrayContaining([...HEALTH.keys()])));
+    expect(tasksWithUnknownHealth(services, ended).map(({ ID }) => ID)).toEqual(
+      expect.arrayContaining([...HEALTH.keys()]),
+    ));
 
   it('of a service with a health check are no work that is done either when no node can be asked', () => {
     expect(factsOf(serviceOf('sick'), null)).toMatchObject({
@@ -101,7 +103,7 @@ describe('the health of containers that ended', () => {
       if (answer instanceof Error) throw answer;
       return answer;
     };
-    const look = createHealthOfEnded({ engineOf: () => ({ call }) as unknown as Engine })(
+    const look = createExitHealthReader({ engineOf: () => ({ call }) as unknown as Engine })(
       'demo' as ClusterName,
       machines,
     );

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { inspect } from 'node:util';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { systemClock } from '../../../src/base/clock.ts';
-import { NoAnswerInTime } from '../../../src/base/limit.ts';
+import { RequestTimeoutError } from '../../../src/base/limit.ts';
 import { createEngine, type Engine, EngineError } from '../../../src/docker/engine.ts';
 
 const signal = new AbortController().signal;
@@ -113,7 +113,7 @@ describe('createEngine', () => {
   });
 
   it('does not wait longer than its limit, and works on afterwards', async () => {
-    await expect(get('/hangs', 50)).rejects.toBeInstanceOf(NoAnswerInTime);
+    await expect(get('/hangs', 50)).rejects.toBeInstanceOf(RequestTimeoutError);
     expect(await get('/info')).toEqual({ fine: true });
   });
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { NodeId } from '../../../src/model/ids.ts';
-import type { NetworkFindings, NetworkQuestion } from '../../../src/model/network.ts';
+import type { NetworkFindings, NetworkProbeRequest } from '../../../src/model/network.ts';
 import { examineNetworks } from '../../../src/providers/swarm/network/examine-networks.ts';
 import { createFakeClock } from '../../support/fake-clock.ts';
 import { INGRESS, idOf, someNetworks } from '../../support/network/networks.ts';
@@ -10,7 +10,7 @@ const HOUR = 3_600_000;
 
 /** Servers that answer by `say`. `round` begins at 1. */
 async function examined(
-  say: (from: NodeId, question: NetworkQuestion, round: number) => Partial<NetworkFindings> | null,
+  say: (from: NodeId, question: NetworkProbeRequest, round: number) => Partial<NetworkFindings> | null,
 ) {
   const clock = createFakeClock(HOUR);
   const rounds = new Map<NodeId, number>();
@@ -53,7 +53,7 @@ describe('examineNetworks', () => {
   it('forgets what a second look does not show', async () => {
     const lacking =
       (round: number) =>
-      (from: NodeId, { names }: NetworkQuestion, now: number) =>
+      (from: NodeId, { names }: NetworkProbeRequest, now: number) =>
         from === idOf('w1') && now >= round ? { names: names.map((name) => ({ ...name, found: 0 })) } : {};
     expect((await examined((...asked) => (asked[2] === 2 ? lacking(2)(...asked) : {}))).faults).toEqual([]);
     expect((await examined(lacking(3))).faults).toEqual([]);

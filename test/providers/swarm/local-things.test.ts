@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
-import type { LocalThing } from '../../../src/model/swarm/local-thing.ts';
+import type { LocalDataItem } from '../../../src/model/swarm/local-data-item.ts';
 import { localThings } from '../../../src/providers/swarm/local-things.ts';
 
 type Volume = Parameters<typeof localThings>[0][number];
 type Container = Parameters<typeof localThings>[1][number];
 
-const said = (things: readonly LocalThing[]): readonly string[] => things.map(({ kind, name }) => `${kind} ${name}`);
+const said = (things: readonly LocalDataItem[]): readonly string[] => things.map(({ kind, name }) => `${kind} ${name}`);
 const aVolume = (Name: string, over: Partial<Volume> = {}): Volume => ({
   Name,
   Driver: 'local',

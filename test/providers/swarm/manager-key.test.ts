@@ -1,7 +1,7 @@
 import { createPublicKey, generateKeyPairSync } from 'node:crypto';
 import nacl from 'tweetnacl';
 import { describe, expect, it } from 'vitest';
-import { unlocked } from '../../../src/providers/swarm/manager-key.ts';
+import { unlockKeyFile } from '../../../src/providers/swarm/manager-key.ts';
 
 /** That real engines take what comes out is shown by test/long/recover.test.ts. */
 describe('the key file of a manager', () => {
@@ -26,7 +26,7 @@ describe('the key file of a manager', () => {
   );
 
   it('is opened by the unlock key, with the keys of the raft state in its head', () => {
-    const plain = unlocked(locked, unlockKey) ?? '';
+    const plain = unlockKeyFile(locked, unlockKey) ?? '';
     expect(plain).toMatch(/^-----BEGIN PRIVATE KEY-----\nkek-version: 0\nraft-dek: .+\n\n/);
     expect(plain).toContain(`raft-dek: ${record([0x12, DEK])}\n`);
     const bare = plain.replace(/\n[\s\S]*?\n\n/, '\n');
@@ -34,14 +34,14 @@ describe('the key file of a manager', () => {
   });
 
   it('stays as it is without a lock', () => {
-    const plain = unlocked(locked, unlockKey) ?? '';
-    expect(unlocked(plain, unlockKey)).toBe(plain);
+    const plain = unlockKeyFile(locked, unlockKey) ?? '';
+    expect(unlockKeyFile(plain, unlockKey)).toBe(plain);
   });
 
   it.each([
     ['another key', `SWMKEY-1-${Buffer.alloc(32, 8).toString('base64')}`],
     ['half a key', unlockKey.slice(0, 30)],
   ])('is not opened by %s', (_, other) => {
-    expect(unlocked(locked, other)).toBe(null);
+    expect(unlockKeyFile(locked, other)).toBe(null);
   });
 });

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { NETWORK_CHECKS } from '../../../src/model/hosts/skipped-check.ts';
-import { type NetworkQuestion, noFindings } from '../../../src/model/network.ts';
+import { type NetworkProbeRequest, noFindings } from '../../../src/model/network.ts';
 import { dnsQuestions, QUESTION_BYTES } from '../../../src/providers/swarm/network/dns-questions.ts';
 import { networkScript } from '../../../src/providers/swarm/network/network-script.ts';
 import { parseFindings } from '../../../src/providers/swarm/network/parse-findings.ts';
@@ -12,7 +12,7 @@ const SHOP = 'ktymd5hh4f0quqchpkqad6b2r';
 const NAMESPACES = ['ingress_sbox', '1-8wzhn4lqq7', 'lb_ktymd5hh4', '1-ktymd5hh4f', '3c337fd2db8d'];
 
 const entry = (host: number, via: string) => ({ network: SHOP, address: `10.0.1.${host}`, server: idOf('w1'), via });
-const QUESTION: NetworkQuestion = {
+const QUESTION: NetworkProbeRequest = {
   networks: [{ id: INGRESS, isIngress: true }, { id: SHOP }],
   ways: [
     { to: idOf('w1'), network: INGRESS, address: '10.0.0.3' },

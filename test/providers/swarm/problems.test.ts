@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { NoAnswerInTime } from '../../../src/base/limit.ts';
+import { RequestTimeoutError } from '../../../src/base/limit.ts';
 import { EngineError } from '../../../src/docker/engine.ts';
-import { answer, oneLine, toProblem } from '../../../src/docker/problems.ts';
+import { oneLine, toProblem, tryEngineCall } from '../../../src/docker/problems.ts';
 import { describeProblem } from '../../../src/model/problem.ts';
 
 describe('toProblem', () => {
@@ -22,7 +22,7 @@ describe('toProblem', () => {
   });
 
   it('calls silence and lost connections unreachable', () => {
-    expect(toProblem(new NoAnswerInTime(3_000), 'it')).toMatchObject({
+    expect(toProblem(new RequestTimeoutError(3_000), 'it')).toMatchObject({
       kind: 'unreachable',
       detail: 'no answer within 3 s',
     });
@@ -61,18 +61,18 @@ describe('answer', () => {
 
   it('throws on when this program is wrong', async () => {
     await expect(
-      answer('it', signal, () => Promise.reject(new TypeError('undefined is not a function'))),
+      tryEngineCall('it', signal, () => Promise.reject(new TypeError('undefined is not a function'))),
     ).rejects.toThrow();
   });
 
   it('rejects when the signal is aborted, whatever the engine said', async () => {
     const failing = (): Promise<never> => Promise.reject(new EngineError(404, 'x'));
-    await expect(answer('it', AbortSignal.abort(new Error('shutdown')), failing)).rejects.toThrow('shutdown');
+    await expect(tryEngineCall('it', AbortSignal.abort(new Error('shutdown')), failing)).rejects.toThrow('shutdown');
   });
 
   it('lets the caller name what it knows better', async () => {
     const failing = (): Promise<never> => Promise.reject(new EngineError(500, 'port is already allocated'));
-    const result = await answer('it', signal, failing, () => ({ kind: 'conflict', what: 'port' }));
+    const result = await tryEngineCall('it', signal, failing, () => ({ kind: 'conflict', what: 'port' }));
     expect(result).toEqual({ ok: false, problem: { kind: 'conflict', what: 'port' } });
   });
 });

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { ApiService, ApiServiceSpec, ApiTask, ApiTaskSpec } from '../../../src/providers/swarm/api.ts';
-import { stackFactsOf, troubled } from '../../../src/providers/swarm/stack-facts.ts';
+import { degradedServiceIds, stackFactsOf } from '../../../src/providers/swarm/stack-facts.ts';
 
 const AT = '2026-11-21T10:00:00Z';
 const service = (
@@ -32,7 +32,7 @@ const LIMITED = { Condition: 'on-failure', MaxAttempts: 1 };
 const GLOBAL = { Global: {} };
 
 function facts(one: ApiService, ended: readonly ApiTask[], wanted: readonly ApiTask[] = []) {
-  expect(troubled([one], wanted), 'its ended tasks are asked for').toEqual(['s']);
+  expect(degradedServiceIds([one], wanted), 'its ended tasks are asked for').toEqual(['s']);
   const { done = 0, givenUp = 0, error } = stackFactsOf(one, wanted, ended, new Set(['n1'])) ?? {};
   return { done, givenUp, why: error?.why };
 }
@@ -86,7 +86,7 @@ describe('what Docker says of the ended tasks of a stack', () => {
     const next = { ...again, DesiredState: 'complete' };
     expect(facts(job, [failed], [next])).toEqual({ done: 0, givenUp: 0, why: 'exit 1' });
     const over = [{ ...next, Status: { State: 'complete', Timestamp: AT } }];
-    expect(troubled([job], over)).toEqual([]);
+    expect(degradedServiceIds([job], over)).toEqual([]);
     expect(stackFactsOf(job, over, [failed], new Set())?.error).toBeUndefined();
   });
 });

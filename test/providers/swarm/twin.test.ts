@@ -3,7 +3,7 @@ import { systemClock } from '../../../src/base/clock.ts';
 import type { Engine, EngineCall } from '../../../src/docker/engine.ts';
 import type { MachineId } from '../../../src/model/ids.ts';
 import { commandOf, isolatedMount, twinSpec } from '../../../src/providers/swarm/data/twin-spec.ts';
-import { lookThrough } from '../../../src/providers/swarm/swarm.ts';
+import { observeViaManager } from '../../../src/providers/swarm/swarm.ts';
 
 const IMAGE = { Entrypoint: ['docker-entrypoint.sh'], Cmd: ['postgres'] };
 
@@ -45,7 +45,7 @@ describe('the twin of a database service', () => {
       '/tasks': tasks,
     };
     const engine = { call: async ({ path }: EngineCall) => responses[path] ?? [] } as unknown as Engine;
-    const seen = await lookThrough(systemClock, engine, 'm1' as MachineId, new AbortController().signal, 100_000);
+    const seen = await observeViaManager(systemClock, engine, 'm1' as MachineId, new AbortController().signal, 100_000);
     expect(seen).toMatchObject({ value: { services: [{ name: 'shop_db' }], tasks: [{ serviceId: 'db' }] } });
   });
 });

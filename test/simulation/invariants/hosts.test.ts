@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { SshMachine } from '../../../src/model/hosts/host-places.ts';
+import type { SshMachine } from '../../../src/model/hosts/ssh-machines.ts';
 import type { SwarmId } from '../../../src/model/ids.ts';
 import type { World } from '../../../src/providers/simulated/world.ts';
 import { INVARIANTS } from '../../../src/simulation/invariants/all.ts';

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { NOWHERE } from '../../../src/model/policy/home.ts';
-import type { World, WorldThing } from '../../../src/providers/simulated/world.ts';
+import { NOWHERE } from '../../../src/model/policy/pinned-node.ts';
+import type { World, WorldLocalResource } from '../../../src/providers/simulated/world.ts';
 import { INVARIANTS } from '../../../src/simulation/invariants/all.ts';
 import { START } from '../../support/planner/builders.ts';
 import { anEffect, aTrace, aWorld, machineIn, runTask, swarmIn } from '../support/a-trace.ts';
@@ -23,7 +23,7 @@ describe('S29: a service that gets another home', () => {
     runTask(world, 'web-1', ['data']);
     setHome(from)(world);
     if (!runs) Object.assign(swarmIn(world).tasks[0] ?? {}, { state: 'shutdown', desired: 'shutdown' });
-    const volume: WorldThing = { kind: 'volume', name: 'data', at: START - 60_000 };
+    const volume: WorldLocalResource = { kind: 'volume', name: 'data', at: START - 60_000 };
     Object.assign(machineIn(world, 'web-1'), { things: [{ ...volume, wroteAt: START }] });
     if (hasUntil !== undefined) Object.assign(machineIn(world, 'web-2'), { things: [{ ...volume, hasUntil }] });
     const trace = aTrace([anEffect('place-service', world, setHome(to))]);

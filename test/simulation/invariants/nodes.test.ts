@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { World, WorldThing } from '../../../src/providers/simulated/world.ts';
+import type { World, WorldLocalResource } from '../../../src/providers/simulated/world.ts';
 import { INVARIANTS } from '../../../src/simulation/invariants/all.ts';
 import type { Change } from '../../../src/simulation/trace.ts';
 import { type SpecWish, START } from '../../support/planner/builders.ts';
@@ -92,13 +92,13 @@ describe('S16: data that no other node has', () => {
     change(world);
     return anEffect('remove-machine', world, removeWeb);
   }
-  const LEFT: readonly WorldThing[] = [{ kind: 'volume', name: 'data', at: START - LONG }];
+  const LEFT: readonly WorldLocalResource[] = [{ kind: 'volume', name: 'data', at: START - LONG }];
   const labelled = (labels: Record<string, string>) => (world: World) =>
     void Object.assign(swarmIn(world).services[0] ?? {}, { labels });
 
   it('goes with its node, though no task there uses it', () => {
     expect(judged('S16', removal(WEB))).toEqual(['demo: volume data is lost with web-1']);
-    const container: WorldThing = { kind: 'container', name: 'mydb', at: START - LONG };
+    const container: WorldLocalResource = { kind: 'container', name: 'mydb', at: START - LONG };
     expect(judged('S16', removal(WEB, undefined, [container]))).toEqual(['demo: container mydb is lost with web-1']);
     expect(judged('S13', removal(WEB))).toEqual([]);
   });
@@ -110,7 +110,7 @@ describe('S16: data that no other node has', () => {
   ])('may go when %s says so', (_, change) => expect(judged('S16', change)).toEqual([]));
 
   it('may go when its service took it along to another node', () => {
-    const old = [{ ...(LEFT[0] as WorldThing), wroteAt: START - 500 }];
+    const old = [{ ...(LEFT[0] as WorldLocalResource), wroteAt: START - 500 }];
     const copied = (hasUntil: number) => (world: World) =>
       void Object.assign(machineIn(world, 'web-2'), { things: [{ ...LEFT[0], hasUntil }] });
     expect(judged('S16', removal(WEB, copied(START), old))).toEqual([]);
@@ -118,7 +118,7 @@ describe('S16: data that no other node has', () => {
   });
 
   it('nobody could know of what came after its engine was last heard', () => {
-    const late = [{ ...(LEFT[0] as WorldThing), at: START - 1_000 }];
+    const late = [{ ...(LEFT[0] as WorldLocalResource), at: START - 1_000 }];
     expect(judged('S16', removal(WEB, undefined, late))).toEqual([]);
   });
 });
@@ -265,9 +265,9 @@ describe('S14: nothing is replaced that was made of the same', () => {
 
 describe('S24: a server that was there before skep is drained, and comes back', () => {
   const drain = (world: World) => void Object.assign(memberIn(world, 'web-1'), { availability: 'drain' });
-  const data: WorldThing = { kind: 'volume', name: 'data', at: 0 };
+  const data: WorldLocalResource = { kind: 'volume', name: 'data', at: 0 };
   /** The only task of a service has its volume on the server. */
-  function judgedFor(edit: (world: World) => void, things: readonly WorldThing[] = [data]): readonly string[] {
+  function judgedFor(edit: (world: World) => void, things: readonly WorldLocalResource[] = [data]): readonly string[] {
     const world = aWorld(WEB);
     runTask(world, 'web-1', ['data']);
     edit(world);

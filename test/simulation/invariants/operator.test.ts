@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { Intent } from '../../../src/model/record.ts';
 import type { World } from '../../../src/providers/simulated/world.ts';
 import { INVARIANTS } from '../../../src/simulation/invariants/all.ts';
-import type { Entry, Files, Followed, Look } from '../../../src/simulation/trace.ts';
+import type { Entry, Files, FollowedAdvice, ReconcileEntry } from '../../../src/simulation/trace.ts';
 import { START } from '../../support/planner/builders.ts';
 import { aLook, anEffect, aTrace, aWorld, CLUSTER, swarmIn } from '../support/a-trace.ts';
 
@@ -76,7 +76,7 @@ describe('S9: the end of a pause', () => {
     ({ kind: 'files', at, names, removed: [], vanished: false }) as unknown as Files;
   /** Deletes a minute after the beginning a cluster whose document has been gone for 50 s. */
   const deletionAfter = (...intents: readonly Partial<Intent>[]): readonly string[] => deletionWith(intents);
-  function deletionWith(intents: readonly Partial<Intent>[], ...looks: readonly Look[]): readonly string[] {
+  function deletionWith(intents: readonly Partial<Intent>[], ...looks: readonly ReconcileEntry[]): readonly string[] {
     const at = 60_000;
     const world = { ...aWorld({ ...WEB, spec: { deletionPolicy: 'Delete' } }), at: START + at };
     if (world.record) world.record = { ...world.record, intents: intents as readonly Intent[] };
@@ -126,7 +126,7 @@ describe('S9: a form that was opened before things changed', () => {
 
 describe('L5: advice that is refused', () => {
   let at = 0;
-  const typed = (refusal: string | null, goesOn = false, afterMs = 60_000): Followed => {
+  const typed = (refusal: string | null, goesOn = false, afterMs = 60_000): FollowedAdvice => {
     at += afterMs;
     return { ...{ kind: 'followed', at, command: 'skep adopt', refusal, goesOn } };
   };
@@ -136,7 +136,7 @@ describe('L5: advice that is refused', () => {
       'skep adopt is advised and refused, and nothing else is offered: no',
     ]));
   it('unless the status may be from before', () => {
-    const soon = (): Followed => typed('no', false, 5_000);
+    const soon = (): FollowedAdvice => typed('no', false, 5_000);
     expect(judged('L5', soon(), soon(), soon(), soon())).toEqual([]);
   });
   it('or it names something else, or works in the end', () => {

@@ -1,12 +1,12 @@
 import { expect, it } from 'vitest';
-import type { Ran } from '../../../src/simulation/run-schedule.ts';
-import type { EventKind, Story } from '../../../src/simulation/story.ts';
-import { looksOf } from '../../../src/simulation/trace.ts';
+import type { ScenarioResult } from '../../../src/simulation/run-schedule.ts';
+import type { EventKind, Scenario } from '../../../src/simulation/scenario.ts';
+import { reconcileEntriesOf } from '../../../src/simulation/trace.ts';
 import { drawOperatorStory } from '../search/operator/draw-story.ts';
 import { runStory } from '../search/run-schedule.ts';
 
 /** The first drawn schedule with this trouble, without everything that is not needed for it. */
-function storyWith(kind: EventKind['kind'], needs: readonly EventKind['kind'][] = []): Story {
+function storyWith(kind: EventKind['kind'], needs: readonly EventKind['kind'][] = []): Scenario {
   for (let seed = 1; seed < 500; seed += 1) {
     const story = drawOperatorStory(seed);
     if (!story.events.some(({ what }) => what.kind === kind)) continue;
@@ -16,7 +16,8 @@ function storyWith(kind: EventKind['kind'], needs: readonly EventKind['kind'][] 
   throw new Error(`no schedule has ${kind}`);
 }
 
-const phaseIn = ({ trace: { end } }: Ran): string | undefined => [...(end?.statuses.values() ?? [])][0]?.status.phase;
+const phaseIn = ({ trace: { end } }: ScenarioResult): string | undefined =>
+  [...(end?.statuses.values() ?? [])][0]?.status.phase;
 
 it.each([
   ['', null],
@@ -74,7 +75,7 @@ it.each(['empty', 'elsewhere'] as const)(
       operator: { at: 'terminal', everyMs: 20_000 },
     });
     expect(ran.broken).toEqual([]);
-    const looks = looksOf(ran.trace).filter((look) => look.at >= at);
+    const looks = reconcileEntriesOf(ran.trace).filter((look) => look.at >= at);
     expect(looks.flatMap(({ plan }) => plan.holds.map(({ reason }) => reason))).toContain('StackNeedsHuman');
     expect(ran.trace.entries).toContainEqual(
       expect.objectContaining({ kind: 'followed', command: 'skep retry alpha', refusal: null }),

@@ -2,12 +2,12 @@ import { describe, expect, it } from 'vitest';
 import { planCluster } from '../../../src/controller/plan/plan-cluster.ts';
 import type { ClusterSpec } from '../../../src/model/cluster-spec/schema.ts';
 import { rehearse } from '../../../src/simulation/rehearsal/rehearse.ts';
-import type { Decide } from '../../../src/simulation/simulation.ts';
+import type { PlannerFunction } from '../../../src/simulation/simulation.ts';
 import { anAwsSpec } from '../../support/aws/an-aws-spec.ts';
 import { aSpec } from '../../support/planner/builders.ts';
 
 const signal = new AbortController().signal;
-const run = (versions: readonly ClusterSpec[], schedules = 2, plan?: Decide, seed = 1) =>
+const run = (versions: readonly ClusterSpec[], schedules = 2, plan?: PlannerFunction, seed = 1) =>
   rehearse({ versions, schedules, seed }, () => {}, signal, plan);
 const edge = (spec: Record<string, unknown> = {}) =>
   aSpec({ name: 'edge', managers: 1, workers: { web: 2 }, spec: { rollout: { settle: '5s' }, ...spec } });
@@ -88,7 +88,7 @@ describe('a rehearsal', () => {
   });
 
   it('finds a planner that takes a manager away while it is in raft, and prints the trace', async () => {
-    const mistaken: Decide = (declared, observed, known) => {
+    const mistaken: PlannerFunction = (declared, observed, known) => {
       const plan = planCluster(declared, observed, known);
       const machines = observed.infrastructure.ok ? observed.infrastructure.value.machines : [];
       const victim = machines.find((m) => m.engine?.isManager);

@@ -1,8 +1,10 @@
-import type { Ran } from '../../../src/simulation/run-schedule.ts';
+import type { ScenarioResult } from '../../../src/simulation/run-schedule.ts';
 import { type Counts as AllCounts, addCounts as addAll, addRan as addOne, noCounts as none } from './counters.ts';
 
 /** The events that a search is about, and in how many of a thousand schedules each must happen. */
-export type About = Readonly<Record<string, { readonly least: number; readonly isIn: (ran: Ran) => boolean }>>;
+export type About = Readonly<
+  Record<string, { readonly least: number; readonly isIn: (ran: ScenarioResult) => boolean }>
+>;
 
 /** What happened in many schedules, as plain numbers that can be added up and sent between processes. */
 interface Counts {
@@ -45,7 +47,7 @@ export function countersOf(about: About, where: string) {
     noCounts,
     addCounts,
     shortfalls,
-    addRan(counts: Counts, ran: Ran): void {
+    addRan(counts: Counts, ran: ScenarioResult): void {
       const all = none();
       addOne(all, ran);
       const met = Object.entries(about).map(([name, { isIn }]) => [name, isIn(ran) ? 1 : 0]);

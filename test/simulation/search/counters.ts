@@ -1,6 +1,6 @@
-import { HOLD_REASONS, isOfSwarm } from '../../../src/model/hold.ts';
-import type { Ran } from '../../../src/simulation/run-schedule.ts';
-import { looksOf } from '../../../src/simulation/trace.ts';
+import { HOLD_REASONS, isSwarmWideHold } from '../../../src/model/hold.ts';
+import type { ScenarioResult } from '../../../src/simulation/run-schedule.ts';
+import { reconcileEntriesOf } from '../../../src/simulation/trace.ts';
 import { type Met, PAIRS, shortfalls } from './coverage.ts';
 
 /**
@@ -40,7 +40,7 @@ export function noCounts(): Counts {
   };
 }
 
-export function addRan(counts: Counts, ran: Ran): void {
+export function addRan(counts: Counts, ran: ScenarioResult): void {
   const { story, trace, broken, met } = ran;
   counts.schedules += 1;
   for (const guard of guardsMet(ran)) counts.guards[guard] = (counts.guards[guard] ?? 0) + 1;
@@ -64,9 +64,9 @@ export function addCounts(sum: Counts, more: Counts): void {
   sum.broken.push(...more.broken);
 }
 
-function guardsMet({ trace }: Ran): ReadonlySet<string> {
+function guardsMet({ trace }: ScenarioResult): ReadonlySet<string> {
   const met = new Set<string>();
-  for (const { plan } of looksOf(trace)) {
+  for (const { plan } of reconcileEntriesOf(trace)) {
     for (const { reason } of plan.holds) met.add(reason);
     for (const { what } of plan.waits) {
       for (const [name, pattern] of Object.entries(WAITING_GUARDS)) if (pattern.test(what)) met.add(name);
@@ -103,10 +103,10 @@ const ASKS_IN_WORDS =
   /dataPathPort|"localData":\[|"replace":false|"windows"|"job":true|"constraints"|"maxReplicas|"hostPorts"|"reservations"/;
 
 /** Whether a schedule should reach Ready: nothing in its specs or acts asks for a hold, and a quorum is left. */
-function isEligible({ story, trace }: Ran): boolean {
+function isEligible({ story, trace }: ScenarioResult): boolean {
   const texts = [...Object.values(story.files), ...story.events.map(({ what }) => JSON.stringify(what))];
   const asks = texts.some((text) => ASKS_IN_WORDS.test(text));
-  const isLost = [...(trace.end?.statuses.values() ?? [])].some(({ status }) => status.holds.some(isOfSwarm));
+  const isLost = [...(trace.end?.statuses.values() ?? [])].some(({ status }) => status.holds.some(isSwarmWideHold));
   return !asks && !isLost && !story.events.some(({ what }) => ASKS_FOR_HOLD.has(what.kind));
 }
 

@@ -1,5 +1,5 @@
 import { HOLD_REASONS, holdKind } from '../../../src/model/hold.ts';
-import { FAULT_KINDS } from '../../../src/simulation/story.ts';
+import { FAULT_KINDS } from '../../../src/simulation/scenario.ts';
 import { AIMED_CALLS } from './draw-aimed.ts';
 
 /**

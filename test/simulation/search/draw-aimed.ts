@@ -1,5 +1,5 @@
 import type { Dice } from '../../../src/simulation/dice.ts';
-import type { EventKind, FaultKind } from '../../../src/simulation/story.ts';
+import type { EventKind, FaultKind } from '../../../src/simulation/scenario.ts';
 import { type Arc, STANDS_MS } from './draw-arc.ts';
 import type { Written } from './draw-spec.ts';
 import { edit, withManagers, withNewMachines, withRollout, withSpec, withWorkers } from './drawn-documents.ts';

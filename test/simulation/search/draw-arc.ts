@@ -1,6 +1,6 @@
-import type { NewService } from '../../../src/providers/simulated/acts.ts';
+import type { NewService } from '../../../src/providers/simulated/actions.ts';
 import type { Dice } from '../../../src/simulation/dice.ts';
-import type { EventKind } from '../../../src/simulation/story.ts';
+import type { EventKind } from '../../../src/simulation/scenario.ts';
 import type { Written } from './draw-spec.ts';
 import { edit, withManagers, withNewMachines, withRollout, withSpec, withWorkers } from './drawn-documents.ts';
 

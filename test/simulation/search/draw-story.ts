@@ -1,9 +1,15 @@
 import { seededRandom } from '../../../src/base/random.ts';
 import type { Availability } from '../../../src/model/swarm/swarm-view.ts';
-import type { NewService } from '../../../src/providers/simulated/acts.ts';
+import type { NewService } from '../../../src/providers/simulated/actions.ts';
 import { type Dice, diceOf } from '../../../src/simulation/dice.ts';
-import { CONTROLLER, type Draw, FAULTS, NATURE, VICTIMS } from '../../../src/simulation/draw-deeds.ts';
-import type { EventKind, Story, StoryEvent, TimedEvent } from '../../../src/simulation/story.ts';
+import {
+  CONTROLLER_FAILURES,
+  type EventGenerator,
+  FAULTS,
+  MACHINE_FAILURES,
+  VICTIMS,
+} from '../../../src/simulation/random-events.ts';
+import type { EventKind, Scenario, ScenarioEvent, TimedEvent } from '../../../src/simulation/scenario.ts';
 import { drawAimed } from './draw-aimed.ts';
 import { type Arc, drawArc, STANDS_MS } from './draw-arc.ts';
 import { changeSpec, drawSpec, type Written } from './draw-spec.ts';
@@ -17,7 +23,7 @@ const RECHECKS_MS = [0, 2_000, 5_000, 5_000, 10_000];
 const NAMES = ['alpha', 'beta'] as const;
 
 /** Draws one schedule. All of it depends on its seed only. */
-export function drawStory(seed: number): Story {
+export function drawStory(seed: number): Scenario {
   const dice = diceOf(seededRandom(seed));
   const { chance, pick, between } = dice;
   const clusters = chance(0.04) ? 2 : 1;
@@ -27,7 +33,7 @@ export function drawStory(seed: number): Story {
   const drawnQuietAt = between(60_000, pick([90_000, 90_000, 2 * MINUTE, 4 * MINUTE]));
   const quietAt = Math.max(drawnQuietAt, ...arcs.map(({ leastMs }) => leastMs));
   const events: TimedEvent[] = [];
-  const happen = (at: number, what: StoryEvent): void => void events.push({ at: Math.round(at), what });
+  const happen = (at: number, what: ScenarioEvent): void => void events.push({ at: Math.round(at), what });
   for (let cluster = 0; cluster < clusters; cluster += 1) {
     // Most clusters stand before anything happens to them.
     const bornAt = chance(0.8) ? STANDS_MS : 0;
@@ -74,7 +80,7 @@ function drawAnnouncements({ chance, pick, roll }: Dice): readonly EventKind[] {
 
 const drawContainer = (dice: Dice): EventKind => ({ kind: 'run-container', roll: dice.roll(), undoMs: undoing(dice) });
 
-const PEOPLE: readonly Draw[] = [
+const PEOPLE: readonly EventGenerator[] = [
   (dice) => ({
     kind: 'availability',
     roll: dice.roll(),
@@ -103,7 +109,7 @@ const PEOPLE: readonly Draw[] = [
       : { kind: 'clone', roll: dice.roll(), undoMs: undoing(dice) },
 ];
 
-const FILES: readonly Draw[] = [
+const FILES: readonly EventGenerator[] = [
   (dice) => ({ kind: 'delete-file', undoMs: undoing(dice) }),
   (dice) => ({ kind: dice.pick(['rename', 'break', 'duplicate'] as const), undoMs: undoing(dice) }),
   ({ pick, between }) => ({
@@ -122,15 +128,15 @@ const FILES: readonly Draw[] = [
 ];
 
 /** Draws only few kinds of deeds for one cluster, so that these kinds often meet each other. */
-function drawTemper({ chance }: Dice): readonly Draw[] {
+function drawTemper({ chance }: Dice): readonly EventGenerator[] {
   const kinds = [
-    ...(chance(0.6) ? NATURE : []),
+    ...(chance(0.6) ? MACHINE_FAILURES : []),
     ...(chance(0.4) ? PEOPLE : []),
     ...(chance(0.2) ? FILES : []),
-    ...(chance(0.4) ? CONTROLLER : []),
+    ...(chance(0.4) ? CONTROLLER_FAILURES : []),
     ...(chance(0.6) ? FAULTS : []),
   ];
-  return kinds.length > 0 ? kinds : [...NATURE, ...CONTROLLER, ...FAULTS];
+  return kinds.length > 0 ? kinds : [...MACHINE_FAILURES, ...CONTROLLER_FAILURES, ...FAULTS];
 }
 
 function drawEdit({ chance, between }: Dice, text: string): EventKind {

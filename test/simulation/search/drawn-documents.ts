@@ -1,4 +1,4 @@
-import type { EventKind } from '../../../src/simulation/story.ts';
+import type { EventKind } from '../../../src/simulation/scenario.ts';
 import type { Written } from './draw-spec.ts';
 
 /** Changes drawn documents where a story needs certain values; the rest stays as it was drawn. */

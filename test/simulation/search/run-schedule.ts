@@ -1,17 +1,17 @@
-import { type Ran, runStory as runSimulated } from '../../../src/simulation/run-schedule.ts';
-import type { Decide } from '../../../src/simulation/simulation.ts';
-import type { Story } from '../../../src/simulation/story.ts';
+import { runStory as runSimulated, type ScenarioResult } from '../../../src/simulation/run-schedule.ts';
+import type { Scenario } from '../../../src/simulation/scenario.ts';
+import type { PlannerFunction } from '../../../src/simulation/simulation.ts';
 import { drawStory } from './draw-story.ts';
 import { createPeople } from './people/people.ts';
 
 /** Runs the schedule of a seed. */
-export const runSchedule = (seed: number): Promise<Ran> => runStory(drawStory(seed));
+export const runSchedule = (seed: number): Promise<ScenarioResult> => runStory(drawStory(seed));
 
 /**
  * Runs a story with the people around its clusters.
  * @param plan the planner, e.g. one with a planted mistake
  */
-export async function runStory(story: Story, plan?: Decide): Promise<Ran> {
+export async function runStory(story: Scenario, plan?: PlannerFunction): Promise<ScenarioResult> {
   let people: ReturnType<typeof createPeople> | undefined;
   const ran = await runSimulated(story, plan, undefined, (stage) => {
     people = createPeople(stage);

@@ -1,6 +1,6 @@
-import type { Decide } from '../../../src/simulation/simulation.ts';
-import type { Story, TimedEvent } from '../../../src/simulation/story.ts';
-import type { Broken } from '../../../src/simulation/trace.ts';
+import type { Scenario, TimedEvent } from '../../../src/simulation/scenario.ts';
+import type { PlannerFunction } from '../../../src/simulation/simulation.ts';
+import type { Violation } from '../../../src/simulation/trace.ts';
 import { runStory } from './run-schedule.ts';
 
 /** How many runs one shrinking may take. Each takes some hundred ms. Our choice. */
@@ -10,9 +10,9 @@ const MAX_LIVES = 400;
  * Returns the shortest story found that still breaks the same invariant. It leaves out halves of the events, then
  * quarters, down to single ones (delta debugging). Then it lets the quiet time begin as early as possible.
  */
-export async function shrink(story: Story, broken: Broken, plan?: Decide): Promise<Story> {
+export async function shrink(story: Scenario, broken: Violation, plan?: PlannerFunction): Promise<Scenario> {
   let lives = 0;
-  async function stillFails(candidate: Story): Promise<boolean> {
+  async function stillFails(candidate: Scenario): Promise<boolean> {
     lives += 1;
     if (lives > MAX_LIVES) return false;
     const ran = await runStory(candidate, plan);

@@ -5,7 +5,7 @@ import type { StepKind } from '../../../src/model/step.ts';
 import { worldService } from '../../../src/providers/simulated/workload.ts';
 import type { World, WorldMachine, WorldMember, WorldSwarm } from '../../../src/providers/simulated/world.ts';
 import { snapshotOf } from '../../../src/simulation/snapshot.ts';
-import type { Change, Entry, Look, Trace } from '../../../src/simulation/trace.ts';
+import type { Change, Entry, ReconcileEntry, Trace } from '../../../src/simulation/trace.ts';
 import { aRecord, aSpec, SOURCE, type SpecWish, START } from '../../support/planner/builders.ts';
 
 /** Hand-made traces: a whole cluster, one effect on it, and what the pass saw that began the effect. */
@@ -135,7 +135,7 @@ export function runTask(world: World, machine: string, localData: readonly strin
   });
 }
 
-export function aLook(world: World, over: Partial<Look> = {}): Look {
+export function aLook(world: World, over: Partial<ReconcileEntry> = {}): ReconcileEntry {
   const { machines, swarm, record } = snapshotOf(world);
   const desired = expand(world.record?.spec ?? aSpec({ name: CLUSTER }), SOURCE);
   return {
@@ -172,7 +172,7 @@ export function anEffect(
   cause: StepKind,
   before: World,
   edit: (world: World) => void,
-  { saw = before, look = aLook(saw), at = 1_000 }: { saw?: World; look?: Look; at?: number } = {},
+  { saw = before, look = aLook(saw), at = 1_000 }: { saw?: World; look?: ReconcileEntry; at?: number } = {},
 ): Change {
   const after = structuredClone(before);
   edit(after);

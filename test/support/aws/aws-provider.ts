@@ -12,12 +12,12 @@ import { listStacks } from '../../../src/providers/aws/cloudformation/stacks.ts'
 import type { AwsInfrastructureOptions } from '../../../src/providers/aws/infrastructure.ts';
 import { createAwsInfrastructure } from '../../../src/providers/aws/infrastructure.ts';
 import { isPoolStack } from '../../../src/providers/aws/names.ts';
-import { answer } from '../../../src/providers/aws/problems.ts';
+import { callAws } from '../../../src/providers/aws/problems.ts';
 import { createStoredTemplates } from '../../../src/providers/aws/s3/stored-templates.ts';
-import { createLooks } from '../../../src/providers/aws/swarm/looks.ts';
+import { createAgentPoller } from '../../../src/providers/aws/swarm/agent-poller.ts';
 import { readBootFailures } from '../../../src/providers/aws/table/boot.ts';
-import { takeDigestKey } from '../../../src/providers/aws/table/digest-key.ts';
-import { clearRemains, readRemains } from '../../../src/providers/aws/table/remains.ts';
+import { getOrCreateDigestKey } from '../../../src/providers/aws/table/digest-key.ts';
+import { deleteLeftoverItems, listLeftoverItems } from '../../../src/providers/aws/table/leftovers.ts';
 import { writeReport } from '../../../src/providers/aws/table/report.ts';
 import type { ClusterRef } from '../../../src/providers/provider.ts';
 import { createMemoryTable } from '../table/memory-table.ts';
@@ -97,10 +97,10 @@ function partsOn({ cloudformation, autoscaling }: Pick<Aws, 'cloudformation' | '
   const left: string[] = [];
   const times = { pollMs: 10, lookMs: 30, beginMs: 30, doMs: 30 };
   const arnOf = (_: string, machine: MachineId) => `arn:aws:ec2:us-east-1:123456789012:instance/${machine}`;
-  const looks = createLooks({ table, arnOf, clock: systemClock, random: systemRandom, times });
+  const looks = createAgentPoller({ table, arnOf, clock: systemClock, random: systemRandom, times });
   // Without the pauses of the shipped sweeps.
   const sweep = (stop: AbortSignal) =>
-    answer('AWS', stop, async () => {
+    callAws('AWS', stop, async () => {
       const stacks = await listStacks(cloudformation, stop);
       return { stacks, groups: await listGroups(autoscaling, [...stacks.keys()].filter(isPoolStack), stop) };
     });
@@ -119,14 +119,15 @@ function partsOn({ cloudformation, autoscaling }: Pick<Aws, 'cloudformation' | '
         stop,
       ),
     async remains(name: ClusterName, stop: AbortSignal) {
-      const keys = await readRemains({ table, arnOf }, name, stop);
+      const keys = await listLeftoverItems({ table, arnOf }, name, stop);
       return keys.ok ? ok(keys.value.length) : keys;
     },
-    clear: (at: Parameters<typeof clearRemains>[1], stop: AbortSignal) => clearRemains({ table, arnOf }, at, stop),
+    clear: (at: Parameters<typeof deleteLeftoverItems>[1], stop: AbortSignal) =>
+      deleteLeftoverItems({ table, arnOf }, at, stop),
     images: { named: async (what: string) => fail({ kind: 'gone', what }) },
     ...{ specs: '/', variable: () => undefined },
     digestKey: (at: { readonly cluster: ClusterName; readonly term: number }, stop: AbortSignal) =>
-      takeDigestKey(table, at.cluster, { key: 'a key of theirs', term: at.term }, stop),
+      getOrCreateDigestKey(table, at.cluster, { key: 'a key of theirs', term: at.term }, stop),
     templates: createStoredTemplates({ credentials: async () => credentials }),
   } satisfies AwsInfrastructureOptions;
   return { options, table, left, arnOf };

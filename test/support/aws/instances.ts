@@ -11,7 +11,7 @@ import type { MachineId } from '../../../src/model/ids.ts';
 import { LABEL } from '../../../src/model/swarm/labels.ts';
 import { createDial } from '../../../src/providers/local/dial.ts';
 import { createHostEngine } from '../../../src/providers/local/host.ts';
-import { listContainers, nameOf } from '../../../src/providers/local/world.ts';
+import { listContainers, nameOf } from '../../../src/providers/local/resources.ts';
 import { type RealEngine, SERVICE_IMAGE } from '../engine/real-engine.ts';
 import { removeFolder } from '../remove-folder.ts';
 import { type InstanceMetadata, startInstanceMetadata } from './instance-metadata.ts';

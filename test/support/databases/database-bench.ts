@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { expect } from 'vitest';
 import { systemClock } from '../../../src/base/clock.ts';
 import { createEngine } from '../../../src/docker/engine.ts';
-import type { DataAct, DataHelper, DataResult, Stage } from '../../../src/model/data/data-work.ts';
+import type { DataAction, DataHelper, DataResult, Stage } from '../../../src/model/data/data-work.ts';
 import type { Snapshot } from '../../../src/model/data/snapshot.ts';
 import type { ClusterName, MachineId } from '../../../src/model/ids.ts';
 import type { ServiceData } from '../../../src/providers/provider.ts';
@@ -27,10 +27,10 @@ export interface Version {
 export interface DatabaseBench extends SwarmNode {
   /** Continues with a new provider, as after a restart of the controller. */
   replaceProvider(version?: Version): void;
-  begin(service: string, act: DataAct): Promise<void>;
+  begin(service: string, act: DataAction): Promise<void>;
   look(): Promise<DataHelper | null>;
   ended(): Promise<DataResult>;
-  work(service: string, act: DataAct): Promise<DataResult>;
+  work(service: string, act: DataAction): Promise<DataResult>;
   end(): Promise<void>;
   backup(database: Database): Promise<Snapshot>;
   /** Stores the output of a shell command as a dump of the service. */

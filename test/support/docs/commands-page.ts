@@ -1,7 +1,7 @@
 import type { Argument, Command, Option } from 'commander';
 import type { CliContext } from '../../../src/cli/context.ts';
 import { GROUPS } from '../../../src/cli/help.ts';
-import { programOf } from '../../../src/cli/run-cli.ts';
+import { buildProgram } from '../../../src/cli/run-cli.ts';
 import { prose } from './reference.ts';
 
 /** Nearly every command has some of them, so none names them. */
@@ -23,7 +23,7 @@ const VARIABLES: Readonly<Record<string, string>> = {
 
 /** docs/reference/commands.md */
 export function commandsReference(): string {
-  const program = programOf({ env: {}, stdout: {}, stderr: {}, version: '0' } as CliContext, () => async () => {});
+  const program = buildProgram({ env: {}, stdout: {}, stderr: {}, version: '0' } as CliContext, () => async () => {});
   const common = commonTo(program.commands);
   const named = Object.values(GROUPS).flatMap((group) => Object.keys(group));
   const rest = program.commands.map((command) => command.name()).filter((name) => !named.includes(name));

@@ -1,6 +1,10 @@
 import { EVENTS, type EventCode } from '../../../src/base/events.ts';
 import { clusterSpecJsonSchema } from '../../../src/model/cluster-spec/json-schema.ts';
-import { answerTo, STACK_ANSWERS, type StackAnswer } from '../../../src/providers/aws/cloudformation/stack-status.ts';
+import {
+  actionForStatus,
+  STACK_ACTIONS,
+  type StackAction,
+} from '../../../src/providers/aws/cloudformation/stack-status.ts';
 
 /** Pages that are written from the program itself. Pure: the tests compare them with the files in docs/. */
 
@@ -145,9 +149,10 @@ ${rows.join('\n')}
 
 /** In which states of a stack skep does more than to make it, to change it or to wait, for docs/reference/aws-reference.md. */
 export function stackStates(): string {
-  const all = Object.keys(STACK_ANSWERS) as (keyof typeof STACK_ANSWERS)[];
-  const inStates = (answer: StackAnswer): string => all.filter((status) => answerTo(status) === answer).join(', ');
-  const kept = all.filter((status) => answerTo(status, true) !== answerTo(status)).join(', ');
+  const all = Object.keys(STACK_ACTIONS) as (keyof typeof STACK_ACTIONS)[];
+  const inStates = (answer: StackAction): string =>
+    all.filter((status) => actionForStatus(status) === answer).join(', ');
+  const kept = all.filter((status) => actionForStatus(status, true) !== actionForStatus(status)).join(', ');
   return `- ${inStates('recreate')}: skep says what failed first, deletes the stack and makes it again. It was never complete and has no machine. With \`onStackFailure: Keep\` one in ${kept} stays, for you to look at.
 - ${inStates('person')}: skep does nothing, and the hold [\`StackNeedsHuman\`](../holds.md#stackneedshuman) says what you can do.`;
 }

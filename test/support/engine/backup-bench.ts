@@ -4,9 +4,9 @@ import { fileURLToPath } from 'node:url';
 import { expect } from 'vitest';
 import { systemClock } from '../../../src/base/clock.ts';
 import { createEngine, type Engine, type EngineCall, EngineError } from '../../../src/docker/engine.ts';
-import type { DataAct, DataResult } from '../../../src/model/data/data-work.ts';
+import type { DataAction, DataResult } from '../../../src/model/data/data-work.ts';
 import type { ClusterName, MachineId } from '../../../src/model/ids.ts';
-import type { BackupStore, DataRef, ServiceData } from '../../../src/providers/provider.ts';
+import type { BackupRepository, DataRef, ServiceData } from '../../../src/providers/provider.ts';
 import type { Mount } from '../../../src/providers/swarm/data/job.ts';
 import { createServiceData } from '../../../src/providers/swarm/data/service-data.ts';
 import type { ServiceMount } from '../../../src/providers/swarm/data/service-mounts.ts';
@@ -26,16 +26,16 @@ export interface BackupBench {
     readonly data: ServiceData;
     readonly ref: DataRef;
     readonly machine: MachineId;
-    readonly store: BackupStore;
+    readonly store: BackupRepository;
     readonly signal: AbortSignal;
   };
   /** Sets the mounts in a service's spec. The engine is in no swarm, so a stub serves the specs. */
   declare(service: string, ...mounts: readonly ServiceMount[]): void;
-  begin(service: string, act: DataAct, store?: Partial<BackupStore>): Promise<void>;
+  begin(service: string, act: DataAction, store?: Partial<BackupRepository>): Promise<void>;
   /** Starts a standby container for the next work. */
-  prepare(service: string, act: DataAct): void;
+  prepare(service: string, act: DataAction): void;
   ended(): Promise<DataResult>;
-  work(service: string, act: DataAct, store?: Partial<BackupStore>): Promise<DataResult>;
+  work(service: string, act: DataAction, store?: Partial<BackupRepository>): Promise<DataResult>;
   look(): ReturnType<ServiceData['look']>;
   /** Ends the work and removes what it needed. */
   end(): Promise<void>;

@@ -6,9 +6,9 @@ import type { MachineId } from '../../../src/model/ids.ts';
 import type { InfrastructureView, Machine } from '../../../src/model/observed.ts';
 import type { Problem } from '../../../src/model/problem.ts';
 import { LABEL } from '../../../src/model/swarm/labels.ts';
-import { heardOf } from '../../../src/providers/aws/machines.ts';
-import { followViews } from '../../../src/providers/aws/swarm/hints.ts';
-import { createLooks } from '../../../src/providers/aws/swarm/looks.ts';
+import { usableReportOf } from '../../../src/providers/aws/machines.ts';
+import { createAgentPoller } from '../../../src/providers/aws/swarm/agent-poller.ts';
+import { watchViews } from '../../../src/providers/aws/swarm/hints.ts';
 import { TABLE_SWARM_TIMES, type TableSwarmTimes } from '../../../src/providers/aws/swarm/swarm-options.ts';
 import { createTableSwarm } from '../../../src/providers/aws/swarm/table-swarm.ts';
 import { createTableRecords } from '../../../src/providers/aws/table/records.ts';
@@ -16,7 +16,7 @@ import type { Table } from '../../../src/providers/aws/table/table.ts';
 import { createHostEngine } from '../../../src/providers/local/host.ts';
 import { labelsOf } from '../../../src/providers/local/names.ts';
 import { createLocalProvider } from '../../../src/providers/local/provider.ts';
-import { type ContainerRow, listContainers, listNetworks, nameOf } from '../../../src/providers/local/world.ts';
+import { type ContainerRow, listContainers, listNetworks, nameOf } from '../../../src/providers/local/resources.ts';
 import type { ClusterRef, Provider } from '../../../src/providers/provider.ts';
 import { arnOf } from '../aws/instances.ts';
 
@@ -30,7 +30,7 @@ export function createContainerGroup(dockerHost: string, owner: string, table: T
   const host = createHostEngine(dockerHost, systemClock);
   const needs = { clock: systemClock, random: systemRandom };
   const options = { table, arnOf, ...needs, times: TIMES };
-  const looks = createLooks(options);
+  const looks = createAgentPoller(options);
   const local = createLocalProvider({ owner, dockerHost, failpoint: noFailpoint, ...needs });
 
   const records = createTableRecords(table, owner);
@@ -51,7 +51,7 @@ export function createContainerGroup(dockerHost: string, owner: string, table: T
     if (!reports.ok) return reports;
     const machines = there.map((row): Machine => {
       const seen = reports.value[up.indexOf(row)] ?? null;
-      return machineOf(row, heardOf(seen)?.engine ?? null);
+      return machineOf(row, usableReportOf(seen)?.engine ?? null);
     });
     const state = networks.length > 0 ? 'ready' : 'absent';
     const shared = { state, differences: [], forwardTo: null, leftovers: networks.length, images: {} } as const;
@@ -65,7 +65,7 @@ export function createContainerGroup(dockerHost: string, owner: string, table: T
       observe,
       hints(onHint, signal) {
         local.infrastructure.hints(onHint, signal);
-        followViews(options, clusters, onHint, signal).catch(() => {}); // aborted
+        watchViews(options, clusters, onHint, signal).catch(() => {}); // aborted
       },
     },
     swarm: createTableSwarm(options, looks),

@@ -1,7 +1,7 @@
 import type { MachineId } from '../../../src/model/ids.ts';
 import type { Member } from '../../../src/model/swarm/swarm-view.ts';
-import { createActOn } from '../../../src/providers/simulated/act-on.ts';
-import { beginUpdate } from '../../../src/providers/simulated/updates.ts';
+import { createActionHelpers } from '../../../src/providers/simulated/action-helpers.ts';
+import { startServiceUpdate } from '../../../src/providers/simulated/updates.ts';
 import type { WorldService } from '../../../src/providers/simulated/workload.ts';
 import { UNLOCK_KEY } from '../../../src/providers/simulated/world.ts';
 import { aSpec, SOURCE } from '../planner/builders.ts';
@@ -47,11 +47,11 @@ async function onManager(keeper: Keeper, words: readonly string[]): Promise<stri
   };
   const onService = async (change: (service: WorldService) => void): Promise<string> =>
     done(
-      await createActOn(keeper.worlds, signal).onSwarm(cluster, (swarm) => {
+      await createActionHelpers(keeper.worlds, signal).onSwarm(cluster, (swarm) => {
         const service = swarm.services.find(({ name }) => name === subject);
         if (!service) throw new Error(`there is no service ${subject}`);
         change(service);
-        beginUpdate(swarm, service);
+        startServiceUpdate(swarm, service);
         return { ok: true, value: undefined };
       }),
     );

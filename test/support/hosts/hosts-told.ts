@@ -3,11 +3,11 @@ import { planCluster } from '../../../src/controller/plan/plan-cluster.ts';
 import { makeStatus } from '../../../src/controller/status/status.ts';
 import type { ClusterSpec } from '../../../src/model/cluster-spec/schema.ts';
 import { expand } from '../../../src/model/desired.ts';
-import type { SshMachine } from '../../../src/model/hosts/host-places.ts';
+import { classifyHosts } from '../../../src/model/hosts/host-ownership.ts';
 import { viewHosts } from '../../../src/model/hosts/host-view.ts';
-import { IN_DOCUMENT } from '../../../src/model/hosts/inventory.ts';
-import type { Claim, SeenHost } from '../../../src/model/hosts/seen-host.ts';
-import { whoseHosts } from '../../../src/model/hosts/whose-host.ts';
+import { SPEC_INVENTORY_MESSAGES } from '../../../src/model/hosts/inventory.ts';
+import type { Claim, ObservedHost } from '../../../src/model/hosts/observed-host.ts';
+import type { SshMachine } from '../../../src/model/hosts/ssh-machines.ts';
 import type { ClusterName, MachineId, SwarmId } from '../../../src/model/ids.ts';
 import type { EngineView, Observed } from '../../../src/model/observed.ts';
 import { describeStep } from '../../../src/model/step.ts';
@@ -31,7 +31,7 @@ export const IN_NONE: EngineView = {
 
 /** How a host differs from a member that answers. */
 interface HostOver
-  extends Partial<Pick<SeenHost, 'engine' | 'detail' | 'swarm' | 'hostname' | 'managers' | 'containers'>> {
+  extends Partial<Pick<ObservedHost, 'engine' | 'detail' | 'swarm' | 'hostname' | 'managers' | 'containers'>> {
   readonly claim?: Claim;
   readonly benchedAt?: number;
 }
@@ -72,7 +72,7 @@ export function worldOf({ spec = aHostsSpec(), hosts = {}, members = {}, bad = [
     return over === null ? [] : [{ ...m, address: addressOf(m.hostname), ...over }];
   });
   const lines = spec.spec.hosts?.machines ?? [];
-  const visited = lines.map((line): SeenHost => {
+  const visited = lines.map((line): ObservedHost => {
     const { benchedAt, claim: _, ...over } = hosts[line.name] ?? {};
     const isIn = JOINED.includes(line.name);
     const place: SshMachine = { line, ssh: spec.spec.hosts?.ssh as SshMachine['ssh'], isDeclared: true };
@@ -98,9 +98,9 @@ export function worldOf({ spec = aHostsSpec(), hosts = {}, members = {}, bad = [
     owner: 'me',
     cluster: 'demo' as ClusterName,
     spec,
-    words: IN_DOCUMENT,
+    words: SPEC_INVENTORY_MESSAGES,
   };
-  const whose = whoseHosts(view);
+  const whose = classifyHosts(view);
   const observed: Observed = {
     ...seen,
     record: { ok: true, value: isTheirs ? null : record },

@@ -15,7 +15,7 @@ import type { NetworkView } from '../../../src/model/network/watch.ts';
 import type { Plan } from '../../../src/model/plan.ts';
 import type { ClusterRecord } from '../../../src/model/record.ts';
 import { createHostsProvider } from '../../../src/providers/hosts/provider.ts';
-import { textsIn } from '../../../src/providers/remote/host-store.ts';
+import { createDirectoryStore } from '../../../src/providers/remote/host-store.ts';
 import { eventually } from '../engine/docker-oracle.ts';
 import { NODE_IMAGES, type RealEngine, SERVICE_IMAGE } from '../engine/real-engine.ts';
 import { aDesired } from '../planner/builders.ts';
@@ -99,7 +99,7 @@ export async function watchNetworks(engine: RealEngine, care: object): Promise<W
   };
   const notes = mkdtempSync(join(tmpdir(), 'skep-networks-'));
   const common = { clock, random: systemRandom, failpoint: noFailpoint };
-  const provider = createHostsProvider({ specs: '/', owner: 'me', notes: textsIn(notes), ...common });
+  const provider = createHostsProvider({ specs: '/', owner: 'me', notes: createDirectoryStore(notes), ...common });
   const ended = new AbortController();
   provider.infrastructure.hints(() => {}, ended.signal);
   const machines = SERVERS.map((name) => {

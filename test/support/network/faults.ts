@@ -1,6 +1,6 @@
 import { planCluster } from '../../../src/controller/plan/plan-cluster.ts';
 import type { NodeId } from '../../../src/model/ids.ts';
-import type { NetworkView, SeenFault } from '../../../src/model/network/watch.ts';
+import type { NetworkView, TrackedFault } from '../../../src/model/network/watch.ts';
 import type { Observed } from '../../../src/model/observed.ts';
 import type { Plan } from '../../../src/model/plan.ts';
 import { anInfrastructure, START } from '../planner/builders.ts';
@@ -21,7 +21,11 @@ export function threeServers(spec: object = {}): Situation {
 }
 
 /** It has lasted for a minute. */
-export const aFault = (kind: SeenFault['kind'], on: readonly string[], over: Partial<SeenFault> = {}): SeenFault => ({
+export const aFault = (
+  kind: TrackedFault['kind'],
+  on: readonly string[],
+  over: Partial<TrackedFault> = {},
+): TrackedFault => ({
   kind,
   key: [kind, ...on].join(' '),
   servers: on.map(nodeOf),
@@ -35,7 +39,7 @@ export const aFault = (kind: SeenFault['kind'], on: readonly string[], over: Par
 /** One look has shown it. */
 export const YOUNG = { since: START, looks: 1 } as const;
 
-export const lostName = (name: string, over: Partial<SeenFault> = {}): SeenFault =>
+export const lostName = (name: string, over: Partial<TrackedFault> = {}): TrackedFault =>
   aFault('NameLost', [W1], { key: `NameLost ${name}`, service: { id: `service-${name}`, name }, ...over });
 
 /** All servers were asked, unless `network` says otherwise. */

@@ -1,5 +1,5 @@
 import type { NodeId } from '../../../src/model/ids.ts';
-import type { NetworkFindings, SwarmNetworks, WayFound } from '../../../src/model/network.ts';
+import type { NetworkFindings, PathProbeResult, SwarmNetworks } from '../../../src/model/network.ts';
 
 export const INGRESS = 'ingress0';
 export const SHOP = 'shop0';
@@ -44,7 +44,7 @@ export function someNetworks(names: readonly string[], on: readonly string[] = n
 /** All servers ask all others. `say` changes what they find. */
 export function askedAll(
   names: readonly string[],
-  say: (from: string, to: string, network: string) => Partial<WayFound> = () => ({}),
+  say: (from: string, to: string, network: string) => Partial<PathProbeResult> = () => ({}),
   more: Readonly<Record<string, Partial<NetworkFindings>>> = {},
 ): ReadonlyMap<NodeId, NetworkFindings> {
   return new Map(
@@ -53,7 +53,7 @@ export function askedAll(
         .filter((to) => to !== from)
         .flatMap((to) =>
           [INGRESS, SECRET].map(
-            (network): WayFound => ({ to: idOf(to), network, is: 'open', ...say(from, to, network) }),
+            (network): PathProbeResult => ({ to: idOf(to), network, is: 'open', ...say(from, to, network) }),
           ),
         );
       return [idOf(from), { addresses: {}, ways, names: [], entries: [], ...more[from] }];

@@ -6,7 +6,7 @@ import { labelKeys } from '../../../src/model/read-record.ts';
 import type { ClusterRecord } from '../../../src/model/record.ts';
 import type { MachineRequest } from '../../../src/model/step.ts';
 import {
-  DOCKERS_OPTIONS,
+  DEFAULT_SWARM_OPTIONS,
   type Member,
   PLAIN_SERVICE,
   type ServiceView,
@@ -147,7 +147,7 @@ export function aSwarm(over: Partial<SwarmView> = {}): SwarmView {
     tasks: [],
     rootRotationInProgress: false,
     init: { addressPools: ['10.200.0.0/16'], subnetSize: 24, dataPathPort: 4789 },
-    options: DOCKERS_OPTIONS,
+    options: DEFAULT_SWARM_OPTIONS,
     ...over,
   };
 }

@@ -213,7 +213,7 @@ export const GUARDS: readonly Guard[] = [
   guard(
     'S21',
     'a deployment is judged by what was seen after it',
-    'controller/look.test.ts',
+    'controller/gather-inputs.test.ts',
     'a look takes no deployment for done that ended after the services were seen',
   ),
   guard(
@@ -273,7 +273,7 @@ export const GUARDS: readonly Guard[] = [
   guard(
     'L1',
     'holds are looked at again',
-    'controller/next-visit.test.ts',
+    'controller/next-reconcile.test.ts',
     'comes within seconds where a task may end or a person put something right',
   ),
   guard(

@@ -12,7 +12,7 @@ import { type ClusterName, perKind } from '../../../src/model/ids.ts';
 import type { Intent } from '../../../src/model/record.ts';
 import { type StatusFile, statusFileSchema } from '../../../src/model/status/status.ts';
 import type { Provider } from '../../../src/providers/provider.ts';
-import { createActs } from '../../../src/providers/simulated/acts.ts';
+import { createActs } from '../../../src/providers/simulated/actions.ts';
 import { type Faults, noFaults } from '../../../src/providers/simulated/faults.ts';
 import type { SimulatedHostsOptions } from '../../../src/providers/simulated/hosts/provider.ts';
 import { createSimulatedProvider } from '../../../src/providers/simulated/provider.ts';

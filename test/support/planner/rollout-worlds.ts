@@ -1,5 +1,5 @@
 import { type Node, nodesOf } from '../../../src/controller/plan/nodes.ts';
-import { type PoolNow, poolsNow } from '../../../src/controller/plan/rollout/pools-now.ts';
+import { type PoolSnapshot, poolSnapshotsOf } from '../../../src/controller/plan/rollout/pool-snapshots.ts';
 import {
   type LiveSituation,
   type Situation as PlannersView,
@@ -30,11 +30,11 @@ export function plannersView(at: Situation, over: Partial<PlannersView> = {}): L
 }
 
 /** @param nodes further nodes of the test; a node is recognised by being the same object */
-export function poolsIn(at: Situation, nodes = nodesIn(at)): readonly PoolNow[] {
-  return poolsNow(plannersView(at), nodes);
+export function poolsIn(at: Situation, nodes = nodesIn(at)): readonly PoolSnapshot[] {
+  return poolSnapshotsOf(plannersView(at), nodes);
 }
 
-export function poolIn(at: Situation, name: string): PoolNow {
+export function poolIn(at: Situation, name: string): PoolSnapshot {
   const found = poolsIn(at).find((p) => p.pool.name === name);
   if (!found) throw new Error(`no pool ${name}`);
   return found;

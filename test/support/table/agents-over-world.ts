@@ -5,11 +5,11 @@ import type { Random } from '../../../src/base/random.ts';
 import { ok } from '../../../src/base/result.ts';
 import type { VirtualClock } from '../../../src/base/virtual-clock.ts';
 import type { MachineId } from '../../../src/model/ids.ts';
-import { heardOf } from '../../../src/providers/aws/machines.ts';
-import { createLooks } from '../../../src/providers/aws/swarm/looks.ts';
+import { usableReportOf } from '../../../src/providers/aws/machines.ts';
+import { createAgentPoller } from '../../../src/providers/aws/swarm/agent-poller.ts';
 import { TABLE_SWARM_TIMES } from '../../../src/providers/aws/swarm/swarm-options.ts';
 import { createTableSwarm } from '../../../src/providers/aws/swarm/table-swarm.ts';
-import { clearRemains, readRemains } from '../../../src/providers/aws/table/remains.ts';
+import { deleteLeftoverItems, listLeftoverItems } from '../../../src/providers/aws/table/leftovers.ts';
 import type { Table } from '../../../src/providers/aws/table/table.ts';
 import type { ClusterRef, Infrastructure, Provider } from '../../../src/providers/provider.ts';
 import { createSimulatedNode } from './simulated-node.ts';
@@ -43,7 +43,7 @@ export function createAgentsOverWorld({
 }: Needs): AgentsOverWorld {
   const arnOf = (_: string, machine: MachineId): string => `arn/${machine}`;
   const options = { table, arnOf, clock, random, times: TABLE_SWARM_TIMES };
-  const looks = createLooks(options);
+  const looks = createAgentPoller(options);
   const agents = new Map<MachineId, { readonly stop: AbortController; readonly end: Promise<void> }>();
 
   const ended: Promise<void>[] = [];
@@ -74,7 +74,7 @@ export function createAgentsOverWorld({
     const running = machines.filter(({ state }) => state === 'running').map(({ id }) => id);
     const reports = await looks.reports(ref, running, signal);
     if (!reports.ok) return reports;
-    const remains = machines.length > 0 ? ok([]) : await readRemains(options, ref.cluster, signal);
+    const remains = machines.length > 0 ? ok([]) : await listLeftoverItems(options, ref.cluster, signal);
     if (!remains.ok) return remains;
     const leftovers = shared.leftovers + remains.value.length;
     return ok({
@@ -83,7 +83,7 @@ export function createAgentsOverWorld({
       machines: machines.map(({ things: _, ...machine }) => {
         const answer = reports.value[running.indexOf(machine.id)] ?? null;
         const things = answer === null ? null : answer.report.things;
-        return { ...machine, engine: heardOf(answer)?.engine ?? null, ...(things !== undefined && { things }) };
+        return { ...machine, engine: usableReportOf(answer)?.engine ?? null, ...(things !== undefined && { things }) };
       }),
     });
   };
@@ -91,7 +91,7 @@ export function createAgentsOverWorld({
   const destroy: Infrastructure['destroy'] = async (ref, signal) => {
     const destroyed = await world.infrastructure.destroy(ref, signal);
     if (!destroyed.ok) return destroyed;
-    return clearRemains(options, { cluster: ref.cluster, term: ref.term ?? 0 }, signal);
+    return deleteLeftoverItems(options, { cluster: ref.cluster, term: ref.term ?? 0 }, signal);
   };
 
   return {

@@ -7,8 +7,8 @@ import type { PendingIntent } from '../../../src/controller/store/inbox.ts';
 import { indexRowOf } from '../../../src/model/status/index-row.ts';
 import type { StatusFile } from '../../../src/model/status/status.ts';
 import { createApp } from '../../../src/web/app.ts';
-import type { LoggedEvent, WebNeeds } from '../../../src/web/needs.ts';
-import type { OtherEnd } from '../../../src/web/other-end.ts';
+import type { LoggedEvent, WebDependencies } from '../../../src/web/dependencies.ts';
+import type { PeerProcess } from '../../../src/web/peer-process.ts';
 import { NOW } from '../../cli/support/cli-context.ts';
 import { put, putController, putStatus } from '../../cli/support/status-builder.ts';
 import { createFakeClock, type FakeClock } from '../../support/fake-clock.ts';
@@ -24,7 +24,7 @@ interface Wish {
   /** Of the protocol. */
   readonly httpVersion?: string;
   /** The program at the other end, where that is on this host. */
-  readonly through?: OtherEnd;
+  readonly through?: PeerProcess;
   readonly headers?: Readonly<Record<string, string>>;
   /** Sends a form. */
   readonly form?: Readonly<Record<string, string>>;
@@ -34,7 +34,7 @@ interface Wish {
 export interface WebBench {
   readonly dir: string;
   readonly clock: FakeClock;
-  readonly needs: WebNeeds;
+  readonly needs: WebDependencies;
   readonly left: PendingIntent[];
   readonly told: EventCode[];
   readonly events: LoggedEvent[];
@@ -44,14 +44,14 @@ export interface WebBench {
   text(path: string, wish?: Wish): Promise<string>;
 }
 
-export async function createWebBench(over: Partial<WebNeeds> = {}): Promise<WebBench> {
+export async function createWebBench(over: Partial<WebDependencies> = {}): Promise<WebBench> {
   const dir = await mkdtemp(join(tmpdir(), 'skep-web-'));
   onTestFinished(() => removeFolder(dir));
   const clock = createFakeClock(NOW);
   const left: PendingIntent[] = [];
   const told: EventCode[] = [];
   const events: LoggedEvent[] = [];
-  const needs: WebNeeds = {
+  const needs: WebDependencies = {
     paths: { specs: join(dir, 'clusters'), status: join(dir, 'status'), state: dir },
     clock,
     version: '0.5.0',
@@ -64,7 +64,7 @@ export async function createWebBench(over: Partial<WebNeeds> = {}): Promise<WebB
   };
   await put(dir, 'web-token', FILE);
   await putController(dir);
-  const ends = new WeakMap<object, OtherEnd>();
+  const ends = new WeakMap<object, PeerProcess>();
   const app = createApp(needs, async (socket) => ends.get(socket) ?? { who: 'curl', isForOthers: false });
   async function ask(path: string, wish: Wish = {}): Promise<Response> {
     const { as, from = '127.0.0.1', httpVersion = '1.1', through, headers, form, json } = wish;

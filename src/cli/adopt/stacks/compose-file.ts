@@ -1,7 +1,7 @@
 import { STACK_LABEL } from '../../../model/stack.ts';
 import { composeService } from './compose-service.ts';
-import { createDeclarations, type Fields, filled, present } from './declarations.ts';
-import type { LivingService, LivingSwarm } from './living.ts';
+import { createDeclarations, type Fields, nonEmpty, omitUndefined } from './declarations.ts';
+import type { LiveService, LiveSwarm } from './live-swarm.ts';
 
 /** A compose file before serialization. Values are literal: `$` is not escaped yet. */
 export interface ComposeFile {
@@ -13,17 +13,17 @@ export interface ComposeFile {
 }
 
 /** Running services that go into one compose file. */
-export interface LivingStack {
+export interface LiveStack {
   readonly name: string;
   /** False for a standalone service, which gets a stack of its own. */
   readonly isStack: boolean;
-  readonly services: readonly LivingService[];
+  readonly services: readonly LiveService[];
 }
 
 /** Groups the running services by stack. */
-export function stacksIn({ services }: LivingSwarm): readonly LivingStack[] {
-  const stacks = new Map<string, LivingService[]>();
-  const alone: LivingStack[] = [];
+export function stacksIn({ services }: LiveSwarm): readonly LiveStack[] {
+  const stacks = new Map<string, LiveService[]>();
+  const alone: LiveStack[] = [];
   for (const service of services) {
     const name = service.Spec.Labels?.[STACK_LABEL];
     if (name) stacks.set(name, [...(stacks.get(name) ?? []), service]);
@@ -34,7 +34,7 @@ export function stacksIn({ services }: LivingSwarm): readonly LivingStack[] {
 }
 
 /** Builds the compose file of a running stack. Secrets and configs are referenced as external, not exported. Pure. */
-export function composeFile({ name, isStack, services }: LivingStack, swarm: LivingSwarm): ComposeFile {
+export function composeFile({ name, isStack, services }: LiveStack, swarm: LiveSwarm): ComposeFile {
   const names = createDeclarations(name, swarm);
   const written = services
     .map(({ Spec }): readonly [string, Fields] => {
@@ -47,8 +47,8 @@ export function composeFile({ name, isStack, services }: LivingStack, swarm: Liv
   const { default: own = null, ...rest } = networks;
   return {
     services: Object.fromEntries(written),
-    ...present({ networks: filled(own ? { default: own, ...rest } : rest) }),
-    ...present(Object.fromEntries(Object.entries(others).map(([kind, all]) => [kind, filled(all)]))),
+    ...omitUndefined({ networks: nonEmpty(own ? { default: own, ...rest } : rest) }),
+    ...omitUndefined(Object.fromEntries(Object.entries(others).map(([kind, all]) => [kind, nonEmpty(all)]))),
   };
 }
 
@@ -58,7 +58,7 @@ export function composeFile({ name, isStack, services }: LivingStack, swarm: Liv
  */
 function withoutEmpty(value: unknown): unknown {
   if (typeof value !== 'object' || value === null || Array.isArray(value)) return value;
-  return filled(
-    present(Object.fromEntries(Object.entries(value).map(([name, one]) => [name, withoutEmpty(one)] as const))),
+  return nonEmpty(
+    omitUndefined(Object.fromEntries(Object.entries(value).map(([name, one]) => [name, withoutEmpty(one)] as const))),
   );
 }

@@ -1,12 +1,12 @@
 import { imageOf as partsOf } from '../../../controller/stacks/registry/images.ts';
 import { isScheduled } from '../../../model/jobs/schedule.ts';
-import { withoutHome } from '../../../model/policy/home.ts';
-import { keptOff, withSurge } from '../../../model/policy/surge.ts';
+import { withoutPinnedNode } from '../../../model/policy/pinned-node.ts';
+import { excludedNodesOf, withSurge } from '../../../model/policy/surge.ts';
 import { isSameJson } from '../../../model/same-json.ts';
 import { STACK_IMAGE_LABEL } from '../../../model/stack.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
-import { type Declarations, type Fields, filled, present, withoutStack } from './declarations.ts';
-import type { FileReference, MountSpec, PortSpec, ServiceSpec, UpdateSpec } from './living.ts';
+import { type Declarations, type Fields, nonEmpty, omitUndefined, withoutStackLabel } from './declarations.ts';
+import type { FileReference, MountSpec, PortSpec, ServiceSpec, UpdateSpec } from './live-swarm.ts';
 
 /**
  * Converts a running service to a compose service, omitting Docker's defaults and whatever skep added. The conversion
@@ -18,22 +18,22 @@ export function composeService(key: string, spec: ServiceSpec, names: Declaratio
   const { Healthcheck: health, DNSConfig: dns, Privileges } = container;
   const [configs, secrets] = [container.Configs ?? [], container.Secrets ?? []];
   const credentials = Privileges?.CredentialSpec;
-  return present({
+  return omitUndefined({
     image: imageOf(spec),
-    entrypoint: filled(container.Command),
-    command: filled(container.Args),
+    entrypoint: nonEmpty(container.Command),
+    command: nonEmpty(container.Args),
     hostname: container.Hostname || undefined,
     user: container.User || undefined,
     working_dir: container.Dir || undefined,
-    environment: filled(Object.fromEntries((container.Env ?? []).map(variable))),
-    labels: filled(withoutStack(container.Labels)),
-    ports: filled((spec.EndpointSpec?.Ports ?? []).map(portOf)),
-    volumes: filled((container.Mounts ?? []).map((mount) => mountOf(mount, names))),
+    environment: nonEmpty(Object.fromEntries((container.Env ?? []).map(parseEnvEntry))),
+    labels: nonEmpty(withoutStackLabel(container.Labels)),
+    ports: nonEmpty((spec.EndpointSpec?.Ports ?? []).map(portOf)),
+    volumes: nonEmpty((container.Mounts ?? []).map((mount) => mountOf(mount, names))),
     networks: networksOf(key, spec, names),
-    configs: filled(configs.flatMap((one) => (one.File ? fileOf(one, names.config(one)) : []))),
-    secrets: filled(secrets.map((one) => fileOf(one, names.secret(one)))),
+    configs: nonEmpty(configs.flatMap((one) => (one.File ? fileOf(one, names.config(one)) : []))),
+    secrets: nonEmpty(secrets.map((one) => fileOf(one, names.secret(one)))),
     credential_spec: credentials
-      ? present({
+      ? omitUndefined({
           config: credentials.Config && names.config({ ConfigID: credentials.Config }),
           file: credentials.File || undefined,
           registry: credentials.Registry || undefined,
@@ -43,25 +43,25 @@ export function composeService(key: string, spec: ServiceSpec, names: Declaratio
       ? undefined
       : health.Test?.join() === 'NONE'
         ? { disable: true }
-        : present({
-            test: filled(health.Test),
-            interval: timeOf(health.Interval || undefined),
-            timeout: timeOf(health.Timeout || undefined),
+        : omitUndefined({
+            test: nonEmpty(health.Test),
+            interval: formatNanoseconds(health.Interval || undefined),
+            timeout: formatNanoseconds(health.Timeout || undefined),
             retries: health.Retries || undefined,
-            start_period: timeOf(health.StartPeriod || undefined),
-            start_interval: timeOf(health.StartInterval || undefined),
+            start_period: formatNanoseconds(health.StartPeriod || undefined),
+            start_interval: formatNanoseconds(health.StartInterval || undefined),
           }),
     init: container.Init ?? undefined,
     tty: container.TTY || undefined,
     stdin_open: container.OpenStdin || undefined,
     read_only: container.ReadOnly || undefined,
     stop_signal: container.StopSignal || undefined,
-    stop_grace_period: timeOf(container.StopGracePeriod),
+    stop_grace_period: formatNanoseconds(container.StopGracePeriod),
     isolation: container.Isolation === 'default' ? undefined : container.Isolation || undefined,
-    cap_add: filled(container.CapabilityAdd),
-    cap_drop: filled(container.CapabilityDrop),
-    sysctls: filled(container.Sysctls),
-    ulimits: filled(
+    cap_add: nonEmpty(container.CapabilityAdd),
+    cap_drop: nonEmpty(container.CapabilityDrop),
+    sysctls: nonEmpty(container.Sysctls),
+    ulimits: nonEmpty(
       Object.fromEntries(
         (container.Ulimits ?? []).map(({ Name, Soft = 0, Hard = 0 }) => [
           Name,
@@ -70,16 +70,16 @@ export function composeService(key: string, spec: ServiceSpec, names: Declaratio
       ),
     ),
     oom_score_adj: container.OomScoreAdj || undefined,
-    extra_hosts: filled((container.Hosts ?? []).map((line) => line.replace(/^(\S+)\s+(.*)$/, '$2:$1'))),
-    dns: filled(dns?.Nameservers),
-    dns_search: filled(dns?.Search),
-    logging: LogDriver && present({ driver: LogDriver.Name || undefined, options: filled(LogDriver.Options) }),
-    deploy: filled(deployOf(spec)),
+    extra_hosts: nonEmpty((container.Hosts ?? []).map((line) => line.replace(/^(\S+)\s+(.*)$/, '$2:$1'))),
+    dns: nonEmpty(dns?.Nameservers),
+    dns_search: nonEmpty(dns?.Search),
+    logging: LogDriver && omitUndefined({ driver: LogDriver.Name || undefined, options: nonEmpty(LogDriver.Options) }),
+    deploy: nonEmpty(deployOf(spec)),
   });
 }
 
 /** Parses `NAME=value`, or `NAME` for a variable that gets its value from the image. */
-function variable(line: string): readonly [string, string | null] {
+function parseEnvEntry(line: string): readonly [string, string | null] {
   const at = line.indexOf('=');
   return at < 0 ? [line, null] : [line.slice(0, at), line.slice(at + 1)];
 }
@@ -107,9 +107,9 @@ function deployOf({
   TaskTemplate,
 }: ServiceSpec): Fields {
   const { Resources: { Limits, Reservations } = {}, RestartPolicy: restart, Placement: placement = {} } = TaskTemplate;
-  const own = declared(Labels ?? {}, placement.Constraints ?? []);
+  const own = userLabelsAndConstraints(Labels ?? {}, placement.Constraints ?? []);
   const replicas = isScheduled(Labels ?? {})
-    ? replicasOfRun(Labels ?? {})
+    ? scheduledReplicas(Labels ?? {})
     : (Mode.Replicated?.Replicas ?? Mode.ReplicatedJob?.TotalCompletions);
   const mode = Mode.Global
     ? 'global'
@@ -121,32 +121,34 @@ function deployOf({
   const devices = (Reservations?.GenericResources ?? []).map(({ DiscreteResourceSpec: one }) => ({
     discrete_resource_spec: { kind: one?.Kind, value: one?.Value },
   }));
-  return present({
+  return omitUndefined({
     mode,
     replicas: replicas === 1 && !mode ? undefined : replicas,
-    labels: filled(own.labels),
+    labels: nonEmpty(own.labels),
     endpoint_mode: EndpointSpec?.Mode === 'vip' ? undefined : EndpointSpec?.Mode || undefined,
     update_config: UpdateConfig ? updateOf(UpdateConfig) : undefined,
     rollback_config: RollbackConfig ? updateOf(RollbackConfig) : undefined,
     restart_policy:
       restart &&
-      present({
+      omitUndefined({
         condition: restart.Condition || undefined,
-        delay: timeOf(restart.Delay),
+        delay: formatNanoseconds(restart.Delay),
         max_attempts: restart.MaxAttempts || undefined,
-        window: timeOf(restart.Window),
+        window: formatNanoseconds(restart.Window),
       }),
-    placement: filled(
-      present({
-        constraints: filled(own.constraints),
-        preferences: filled((placement.Preferences ?? []).map(({ Spread }) => ({ spread: Spread?.SpreadDescriptor }))),
+    placement: nonEmpty(
+      omitUndefined({
+        constraints: nonEmpty(own.constraints),
+        preferences: nonEmpty(
+          (placement.Preferences ?? []).map(({ Spread }) => ({ spread: Spread?.SpreadDescriptor })),
+        ),
         max_replicas_per_node: placement.MaxReplicas || undefined,
       }),
     ),
-    resources: filled(
-      present({
-        limits: Limits && present({ ...sizesOf(Limits), pids: Limits.Pids || undefined }),
-        reservations: Reservations && present({ ...sizesOf(Reservations), generic_resources: filled(devices) }),
+    resources: nonEmpty(
+      omitUndefined({
+        limits: Limits && omitUndefined({ ...sizesOf(Limits), pids: Limits.Pids || undefined }),
+        reservations: Reservations && omitUndefined({ ...sizesOf(Reservations), generic_resources: nonEmpty(devices) }),
       }),
     ),
   });
@@ -155,11 +157,11 @@ function deployOf({
 /**
  * The declared replica count of a scheduled job. The live count differs during a run, and after a run by swarm-cronjob.
  */
-const replicasOfRun = (labels: Placing['labels']): number =>
+const scheduledReplicas = (labels: LabelsAndConstraints['labels']): number =>
   labels[LABEL.schedule] === undefined ? 0 : Number(labels[LABEL.runReplicas] ?? 1);
 
 /** Labels that hold skep's own state. User settings such as `skep.data` belong in the compose file. */
-const SKEPS_NOTES: readonly string[] = [
+const STATE_LABELS: readonly string[] = [
   LABEL.deployed,
   LABEL.fields,
   LABEL.image,
@@ -168,31 +170,34 @@ const SKEPS_NOTES: readonly string[] = [
   STACK_IMAGE_LABEL,
 ];
 
-interface Placing {
+interface LabelsAndConstraints {
   readonly labels: Readonly<Record<string, string>>;
   readonly constraints: readonly string[];
 }
 
 /** The labels and constraints of a running service, excluding those that skep and Docker added. */
-export function declared(labels: Placing['labels'], constraints: Placing['constraints']): Placing {
-  const here = keptOff(labels).reduce<Placing>(
+export function userLabelsAndConstraints(
+  labels: LabelsAndConstraints['labels'],
+  constraints: LabelsAndConstraints['constraints'],
+): LabelsAndConstraints {
+  const here = excludedNodesOf(labels).reduce<LabelsAndConstraints>(
     (rest, node) => withSurge(rest, node, false),
-    withoutHome({ labels, constraints }),
+    withoutPinnedNode({ labels, constraints }),
   );
-  const kept = Object.entries(withoutStack(here.labels)).filter(([name]) => !SKEPS_NOTES.includes(name));
+  const kept = Object.entries(withoutStackLabel(here.labels)).filter(([name]) => !STATE_LABELS.includes(name));
   return { labels: Object.fromEntries(kept), constraints: here.constraints };
 }
 
 const updateOf = ({ Parallelism, Delay, FailureAction, Monitor, MaxFailureRatio, Order }: UpdateSpec): Fields => {
-  const fields = present({
+  const fields = omitUndefined({
     parallelism: Parallelism === 1 ? undefined : (Parallelism ?? 0),
-    delay: timeOf(Delay || undefined),
+    delay: formatNanoseconds(Delay || undefined),
     order: Order === 'stop-first' ? undefined : Order || undefined,
     failure_action: FailureAction === 'pause' ? undefined : FailureAction || undefined,
-    monitor: timeOf(Monitor || undefined),
+    monitor: formatNanoseconds(Monitor || undefined),
     max_failure_ratio: MaxFailureRatio || undefined,
   });
-  return filled(fields) ?? { parallelism: 1 };
+  return nonEmpty(fields) ?? { parallelism: 1 };
 };
 
 const sizesOf = ({
@@ -222,7 +227,7 @@ const UNITS = [
 ] as const;
 
 /** Formats nanoseconds as a duration such as `1m30s`. */
-function timeOf(time: number | undefined): string | undefined {
+function formatNanoseconds(time: number | undefined): string | undefined {
   if (time === undefined) return undefined;
   let rest = time;
   const parts = UNITS.map(([unit, size]) => {
@@ -235,7 +240,12 @@ function timeOf(time: number | undefined): string | undefined {
 
 function portOf({ Protocol = 'tcp', TargetPort, PublishedPort, PublishMode }: PortSpec): string | Fields {
   if (PublishMode === 'host')
-    return present({ target: TargetPort, published: PublishedPort || undefined, protocol: Protocol, mode: 'host' });
+    return omitUndefined({
+      target: TargetPort,
+      published: PublishedPort || undefined,
+      protocol: Protocol,
+      mode: 'host',
+    });
   const suffix = Protocol === 'tcp' ? '' : `/${Protocol}`;
   return `${PublishedPort ? `${PublishedPort}:` : ''}${TargetPort}${suffix}`;
 }
@@ -254,16 +264,16 @@ function mountOf(mount: MountSpec, names: Declarations): string | Fields {
     return [source, Target, ...(options.length > 0 ? [options.join(',')] : [])].join(':');
   }
   if (isPlain && Type === 'volume' && !ReadOnly && !VolumeOptions) return Target;
-  return present({
+  return omitUndefined({
     type: Type,
     source: source || undefined,
     target: Target,
     read_only: ReadOnly || undefined,
     consistency: mount.Consistency || undefined,
     bind: propagation && { propagation },
-    volume: filled(present({ nocopy: nocopy || undefined, subpath: subpath || undefined })),
-    tmpfs: TmpfsOptions && filled(present({ size: TmpfsOptions.SizeBytes || undefined })),
-    image: ImageOptions && filled(present({ subpath: ImageOptions.Subpath || undefined })),
+    volume: nonEmpty(omitUndefined({ nocopy: nocopy || undefined, subpath: subpath || undefined })),
+    tmpfs: TmpfsOptions && nonEmpty(omitUndefined({ size: TmpfsOptions.SizeBytes || undefined })),
+    image: ImageOptions && nonEmpty(omitUndefined({ subpath: ImageOptions.Subpath || undefined })),
   });
 }
 
@@ -273,23 +283,26 @@ function networksOf(key: string, { TaskTemplate }: ServiceSpec, names: Declarati
     const { key: name, hasAliases } = names.network(Target);
     // Docker appends the service name to the aliases.
     const aliases = hasAliases && Aliases?.at(-1) === key ? Aliases.slice(0, -1) : (Aliases ?? []);
-    return [name, filled(present({ aliases: filled(aliases), driver_opts: filled(DriverOpts) })) ?? null] as const;
+    return [
+      name,
+      nonEmpty(omitUndefined({ aliases: nonEmpty(aliases), driver_opts: nonEmpty(DriverOpts) })) ?? null,
+    ] as const;
   });
   if (all.some(([, how]) => how !== null)) return Object.fromEntries(all);
   const keys = all.map(([name]) => name);
-  return keys.join() === 'default' ? undefined : filled(keys);
+  return keys.join() === 'default' ? undefined : nonEmpty(keys);
 }
 
-const READABLE = 0o444;
+const DEFAULT_FILE_MODE = 0o444;
 
 /** A secret or config reference. Uses the short syntax if all other fields have Docker's defaults. */
 function fileOf({ File }: FileReference, source: string): string | Fields {
-  const { Name = source, UID = '0', GID = '0', Mode = READABLE } = File ?? {};
-  const more = present({
+  const { Name = source, UID = '0', GID = '0', Mode = DEFAULT_FILE_MODE } = File ?? {};
+  const more = omitUndefined({
     target: Name === source ? undefined : Name,
     uid: UID === '0' ? undefined : UID,
     gid: GID === '0' ? undefined : GID,
-    mode: Mode === READABLE ? undefined : Mode,
+    mode: Mode === DEFAULT_FILE_MODE ? undefined : Mode,
   });
-  return filled(more) ? { source, ...more } : source;
+  return nonEmpty(more) ? { source, ...more } : source;
 }

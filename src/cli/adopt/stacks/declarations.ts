@@ -1,5 +1,5 @@
 import { STACK_LABEL } from '../../../model/stack.ts';
-import type { FileReference, LivingNetwork, LivingSwarm, MountSpec } from './living.ts';
+import type { FileReference, LiveNetwork, LiveSwarm, MountSpec } from './live-swarm.ts';
 
 /** An entry of a compose file. Undefined fields are omitted. */
 export type Fields = Readonly<Record<string, unknown>>;
@@ -20,7 +20,7 @@ export interface Declarations {
 /** False for the predefined networks of every engine, which do not support service aliases. */
 export const isUserDefined = (network: string): boolean => !['host', 'bridge', 'none', 'nat'].includes(network);
 
-export function createDeclarations(stack: string, { networks, configs }: LivingSwarm): Declarations {
+export function createDeclarations(stack: string, { networks, configs }: LiveSwarm): Declarations {
   const sections = {
     networks: createSection(),
     volumes: createSection(),
@@ -32,7 +32,7 @@ export function createDeclarations(stack: string, { networks, configs }: LivingS
 
   /** Prefers the target file name as the key, since that is often the key in the original compose file. */
   const file = (section: Section, name: string, path = ''): string =>
-    section.add(name, /^[\w.-]+$/.test(path) ? path : short(name).replace(SKEPS_DIGEST, ''), (key) =>
+    section.add(name, /^[\w.-]+$/.test(path) ? path : short(name).replace(DIGEST_SUFFIX, ''), (key) =>
       outside(name, key),
     );
 
@@ -42,7 +42,7 @@ export function createDeclarations(stack: string, { networks, configs }: LivingS
       const name = network?.Name ?? target;
       const isOwn = network?.Labels?.[STACK_LABEL] === stack;
       const key = isOwn
-        ? sections.networks.add(name, short(name), (own) => madeBy(stack, own, network))
+        ? sections.networks.add(name, short(name), (own) => networkDefinition(stack, own, network))
         : sections.networks.add(name, name, (own) => outside(name, own));
       return { key, hasAliases: isUserDefined(name) };
     },
@@ -53,8 +53,8 @@ export function createDeclarations(stack: string, { networks, configs }: LivingS
           ? {
               name: Source === `${stack}_${key}` ? undefined : Source,
               driver: DriverConfig?.Name || undefined,
-              driver_opts: filled(DriverConfig?.Options),
-              labels: filled(withoutStack(Labels)),
+              driver_opts: nonEmpty(DriverConfig?.Options),
+              labels: nonEmpty(withoutStackLabel(Labels)),
             }
           : outside(Source, key),
       );
@@ -72,7 +72,7 @@ export function createDeclarations(stack: string, { networks, configs }: LivingS
 }
 
 /** The suffix that skep appends to the names of configs and secrets created from files. */
-const SKEPS_DIGEST = /-[0-9a-f]{10}$/;
+const DIGEST_SUFFIX = /-[0-9a-f]{10}$/;
 
 type Section = ReturnType<typeof createSection>;
 
@@ -88,7 +88,7 @@ function createSection() {
       let key = wanted.replace(/[^\w.-]+/g, '-');
       for (let count = 2; entries.has(key); count += 1) key = `${wanted}-${count}`;
       keys.set(identity, key);
-      const fields = present(describe(key));
+      const fields = omitUndefined(describe(key));
       entries.set(key, Object.keys(fields).length > 0 ? fields : null);
       return key;
     },
@@ -98,22 +98,22 @@ function createSection() {
 }
 
 /** The definition from which the stack would create the network if it did not exist. */
-function madeBy(
+function networkDefinition(
   stack: string,
   key: string,
-  { Name, Driver, Internal, Attachable, Options, Labels, IPAM }: LivingNetwork,
+  { Name, Driver, Internal, Attachable, Options, Labels, IPAM }: LiveNetwork,
 ): Fields {
   const options = Object.entries(Options ?? {}).filter(([name]) => !name.endsWith('.vxlanid_list'));
   const subnets = (IPAM?.Config ?? []).flatMap(({ Subnet }) =>
-    Subnet && !isDockersChoice(Subnet) ? { subnet: Subnet } : [],
+    Subnet && !isAutoAllocated(Subnet) ? { subnet: Subnet } : [],
   );
   return {
     name: Name === `${stack}_${key}` ? undefined : Name,
     driver: Driver === 'overlay' ? undefined : Driver,
-    driver_opts: filled(Object.fromEntries(options)),
+    driver_opts: nonEmpty(Object.fromEntries(options)),
     internal: Internal || undefined,
     attachable: Attachable || undefined,
-    labels: filled(withoutStack(Labels)),
+    labels: nonEmpty(withoutStackLabel(Labels)),
     ipam: subnets.length > 0 ? { config: subnets } : undefined,
   };
 }
@@ -122,17 +122,17 @@ function madeBy(
  * Guesses whether Docker allocated the subnet: it allocates from the start of 10.0.0.0/8 and does not record that it
  * did. Only user-chosen subnets belong in the file, since the others may be in use in another swarm.
  */
-const isDockersChoice = (subnet: string): boolean => /^10\.0\.\d+\.0\/24$/.test(subnet);
+const isAutoAllocated = (subnet: string): boolean => /^10\.0\.\d+\.0\/24$/.test(subnet);
 
-export const withoutStack = (
+export const withoutStackLabel = (
   labels: Readonly<Record<string, string>> | null | undefined,
 ): Readonly<Record<string, string>> =>
   Object.fromEntries(Object.entries(labels ?? {}).filter(([name]) => name !== STACK_LABEL));
 
 /** Returns undefined for an empty value. */
-export const filled = <T extends object>(value: T | null | undefined): T | undefined =>
+export const nonEmpty = <T extends object>(value: T | null | undefined): T | undefined =>
   value && Object.keys(value).length > 0 ? value : undefined;
 
 /** Drops undefined fields. */
-export const present = (fields: Fields): Fields =>
+export const omitUndefined = (fields: Fields): Fields =>
   Object.fromEntries(Object.entries(fields).filter(([, value]) => value !== undefined));

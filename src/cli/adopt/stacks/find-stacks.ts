@@ -5,15 +5,15 @@ import { takeoverDigest } from '../../../model/policy/takeover.ts';
 import { STACK_LABEL } from '../../../model/stack.ts';
 import type { ClusterRef } from '../../../providers/provider.ts';
 import { Refusal } from '../../exit.ts';
-import { composeFile, type LivingStack, stacksIn } from './compose-file.ts';
+import { composeFile, type LiveStack, stacksIn } from './compose-file.ts';
 import { composeText } from './compose-text.ts';
 import { isUserDefined } from './declarations.ts';
+import { dryRunDeploy, type StackTexts } from './dry-run.ts';
 import { envText } from './env-text.ts';
-import { hideValues } from './hide-values.ts';
+import { extractSecrets } from './extract-secrets.ts';
 import { type KnownSecret, knownSecretsIn, passwordsLeftIn } from './known-secrets.ts';
-import type { LivingSwarm, ServiceSpec } from './living.ts';
+import type { LiveSwarm, ServiceSpec } from './live-swarm.ts';
 import { looksPlain } from './may-be-secret.ts';
-import { rehearse, type StackTexts } from './rehearse.ts';
 import { specDifferences } from './spec-differences.ts';
 
 /** The generated files of a running stack, verified to match its services. */
@@ -36,14 +36,14 @@ interface FoundStacks {
   readonly left: readonly string[];
 }
 
-const AT_ONCE = 4;
+const MAX_CONCURRENCY = 4;
 
 /**
  * Generates files for everything that runs in a swarm, except the stacks that the cluster spec already declares.
  * Read-only.
  */
 export async function findStacks(
-  swarm: LivingSwarm,
+  swarm: LiveSwarm,
   ref: ClusterRef,
   run: RunProgram,
   signal: AbortSignal,
@@ -52,11 +52,11 @@ export async function findStacks(
   const known = namesIn(swarm);
   // From all stacks: a client in one stack often has the password of a database in another.
   const secrets = stacksIn(swarm).flatMap((stack) =>
-    knownSecretsIn(hideValues(composeFile(stack, swarm), known).values),
+    knownSecretsIn(extractSecrets(composeFile(stack, swarm), known).values),
   );
   const found = await mapLimit(
     stacksIn(swarm).filter(({ name, isStack }) => !isStack || !has.has(name)),
-    AT_ONCE,
+    MAX_CONCURRENCY,
     (stack) => describeStack(stack, swarm, { known, secrets }, ref, run, signal),
   );
   return {
@@ -66,15 +66,15 @@ export async function findStacks(
 }
 
 async function describeStack(
-  stack: LivingStack,
-  swarm: LivingSwarm,
+  stack: LiveStack,
+  swarm: LiveSwarm,
   { known, secrets }: { readonly known: ReadonlySet<string>; readonly secrets: readonly KnownSecret[] },
   ref: ClusterRef,
   run: RunProgram,
   signal: AbortSignal,
 ): Promise<FoundStack | string> {
   const { name, isStack, services } = stack;
-  const { file, values } = hideValues(composeFile(stack, swarm), known, secrets);
+  const { file, values } = extractSecrets(composeFile(stack, swarm), known, secrets);
   // A name, image or path cannot become a variable: changing the password would then change the volume or the image.
   const exposed = passwordsLeftIn(file, secrets);
   const leak = exposed.find(({ value }) => !looksPlain(value));
@@ -84,10 +84,10 @@ async function describeStack(
       `the password in ${variable} is a plain word that compose.yaml also uses as a name. Change that password`,
   );
   const env = Object.keys(values).length > 0 ? envText(values) : null;
-  const texts = { compose: composeText(file, headOf(stack, env !== null)), env };
+  const texts = { compose: composeText(file, headerComment(stack, env !== null)), env };
   // A standalone service will have been removed by the time its stack is deployed.
   const there = isStack ? swarm : { ...swarm, services: swarm.services.filter((one) => !services.includes(one)) };
-  const rehearsed = await rehearse(name, texts, there, ref, run, signal);
+  const rehearsed = await dryRunDeploy(name, texts, there, ref, run, signal);
   if (!rehearsed.ok && rehearsed.problem === NO_CLIENT) throw new Refusal(`To write stacks, ${NO_CLIENT}`);
   if (!rehearsed.ok) return `${name}: ${rehearsed.problem}`;
   const differences = services.flatMap(({ Spec }) => {
@@ -95,7 +95,7 @@ async function describeStack(
     if (!next) return [{ service: Spec.Name, field: 'Name', isForm: false }];
     const found = isStack
       ? specDifferences(Spec, next, swarm.networks)
-      : specDifferences(inStack(Spec, next, swarm), next, swarm.networks, true);
+      : specDifferences(asStackService(Spec, next, swarm), next, swarm.networks, true);
     return found.map((one) => ({ ...one, service: Spec.Name }));
   });
   const unsaid = [
@@ -110,7 +110,7 @@ async function describeStack(
         `when skep takes it over, the tasks of ${service} start anew: ${field} says the same in another form`,
     );
   const jobs = services
-    .filter(({ Spec }) => runsAgain(Spec))
+    .filter(({ Spec }) => rerunsOnUpdate(Spec))
     .map(
       ({ Spec }) => `when skep takes it over, the job ${Spec.Name} runs once more: Docker does that at each deployment`,
     );
@@ -124,11 +124,11 @@ async function describeStack(
  * Any update reruns a job, even a label-only update (swarmkit, controlapi, UpdateService). A scheduled job has no tasks
  * at that point.
  */
-const runsAgain = ({ Mode, Labels }: ServiceSpec): boolean =>
+const rerunsOnUpdate = ({ Mode, Labels }: ServiceSpec): boolean =>
   Boolean(Mode?.GlobalJob) || (Boolean(Mode?.ReplicatedJob) && !isScheduled(Labels ?? {}));
 
 /** Gives a standalone service the name, label and network that Docker gives every service of a stack. */
-function inStack(spec: ServiceSpec, next: ServiceSpec, swarm: LivingSwarm): ServiceSpec {
+function asStackService(spec: ServiceSpec, next: ServiceSpec, swarm: LiveSwarm): ServiceSpec {
   const { TaskTemplate: task, Name } = spec;
   const hasAliases = (target: string): boolean =>
     isUserDefined(swarm.networks.find(({ Id }) => Id === target)?.Name ?? target);
@@ -147,7 +147,7 @@ function inStack(spec: ServiceSpec, next: ServiceSpec, swarm: LivingSwarm): Serv
   };
 }
 
-const headOf = ({ name, isStack }: LivingStack, hasValues: boolean): readonly string[] => [
+const headerComment = ({ name, isStack }: LiveStack, hasValues: boolean): readonly string[] => [
   ...(isStack
     ? [`The stack ${name}, as it ran when skep adopt wrote this.`]
     : [
@@ -161,7 +161,7 @@ const headOf = ({ name, isStack }: LivingStack, hasValues: boolean): readonly st
  * The names of the swarm's resources, and their parts. These are not secret, since the compose files contain them
  * anyway.
  */
-function namesIn({ services, networks, secrets, configs }: LivingSwarm): ReadonlySet<string> {
+function namesIn({ services, networks, secrets, configs }: LiveSwarm): ReadonlySet<string> {
   const names = [
     ...[...services, ...secrets, ...configs].map(({ Spec }) => Spec.Name),
     ...networks.map(({ Name }) => Name),

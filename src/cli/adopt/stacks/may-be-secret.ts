@@ -4,11 +4,11 @@
  */
 
 /** Keywords in the names of secrets. Some also occur in harmless names. */
-const TELLS =
+const SECRET_KEYWORDS =
   'pass|pwd|pw(?![a-z])|secret|token|key|auth|cred|login|user|salt|hash|cert(?!resolver)|private|sign|session|cookie|dsn|licen[cs]e|seed|hook|jwt|sas(?![a-z])|otp|(?<![a-z])pins?(?![a-z])|phrase|bearer|access';
-const TELLING = new RegExp(TELLS, 'i');
+const SECRET_NAME = new RegExp(SECRET_KEYWORDS, 'i');
 /** Matches `--password x` and `token=x` inside a string, unless the value is a variable or a path. */
-const TOLD = new RegExp(`(${TELLS})[\\w-]*["']?\\s*[=:\\s]\\s*["']?[^\\s$/"']`, 'i');
+const INLINE_SECRET = new RegExp(`(${SECRET_KEYWORDS})[\\w-]*["']?\\s*[=:\\s]\\s*["']?[^\\s$/"']`, 'i');
 
 /** Words that mark a secret in any segment of a dotted name, or in the next argument of a command. */
 const SECRET_WORD = /^(pass(word|wd)?|secret|token|credential)s?$/i;
@@ -27,20 +27,20 @@ const HARMLESS_VALUE =
   /^(true|false|yes|no|on|off|none|null|auto|default|trace|debug|info|notice|warn|warning|error|fatal|prod|production|staging|dev|development|test|local|localhost|utc|https?|tcp|udp|json|text|[-+]?\d{1,5}(\.\d{1,4})?([kmgt]i?b?|b|ms|s|m|h|d|%)?|[a-z]{2}_[A-Z]{2}(\.UTF-?8)?|(Africa|America|Antarctica|Asia|Atlantic|Australia|Europe|Indian|Pacific|Etc)\/[\w+/-]+)$/i;
 
 /** Values that are never secret, whatever their name. Braces are Docker templates. */
-const NO_SECRET = /^(true|false|yes|no|on|off|none|\d|\/run\/secrets\/[\w.-]+|(\{\{\.[\w.]+\}\}|[-.])+)?$/i;
+const NEVER_SECRET = /^(true|false|yes|no|on|off|none|\d|\/run\/secrets\/[\w.-]+|(\{\{\.[\w.]+\}\}|[-.])+)?$/i;
 const PATH = /^(\/[a-z][\w.-]{0,30})+\/?$/i;
 const HOST = /^([a-z\d-]+\.)+[a-z]{2,}$/i;
 
 /** Labels for auth middleware, custom headers and plugin options, which can hold anything. */
-const OPEN_LABEL = /(basic|digest|forward)auth\.|headers\.custom|plugin\./i;
+const FREEFORM_LABEL = /(basic|digest|forward)auth\.|headers\.custom|plugin\./i;
 
 /** @param known the names of the swarm's resources, which the compose files contain anyway */
 export const isSecretVariable = (name: string, value: string, known: ReadonlySet<string>): boolean =>
   isSecret(name, value, known) ||
   !(
-    NO_SECRET.test(value) ||
+    NEVER_SECRET.test(value) ||
     HARMLESS_VALUE.test(value) ||
-    isOfWords(value, known) ||
+    hasOnlyKnownWords(value, known) ||
     HARMLESS_NAME.test(name) ||
     isPlainPath(value)
   );
@@ -50,9 +50,9 @@ export const isSecretVariable = (name: string, value: string, known: ReadonlySet
  * `$` is literal.
  */
 export const isSecretLabel = (name: string, value: string, known: ReadonlySet<string>): boolean =>
-  (OPEN_LABEL.test(name) && !NO_SECRET.test(value)) ||
-  TOLD.test(value.replaceAll('$', 'S')) ||
-  isSecret(tellingWord(name), value, known);
+  (FREEFORM_LABEL.test(name) && !NEVER_SECRET.test(value)) ||
+  INLINE_SECRET.test(value.replaceAll('$', 'S')) ||
+  isSecret(significantSegment(name), value, known);
 
 /**
  * For each argument of a command, whether it may be a secret. Considers `--name=value`, the value after an option, and
@@ -61,13 +61,13 @@ export const isSecretLabel = (name: string, value: string, known: ReadonlySet<st
 export function secretArguments(parts: readonly string[], known: ReadonlySet<string>): readonly boolean[] {
   return parts.map((part, i) => {
     const before = parts[i - 1] ?? '';
-    const begin = beginOf(part, before);
-    if (begin !== '') return isSecret(tellingWord(begin.slice(0, -1)), part.slice(begin.length), known);
+    const begin = optionPrefixOf(part, before);
+    if (begin !== '') return isSecret(significantSegment(begin.slice(0, -1)), part.slice(begin.length), known);
     if (SHORT_LOGIN.test(part)) return true;
-    if (isToldBy(before, part)) return isSecret(tellingWord(before), part, known);
+    if (followsSecretOption(before, part)) return isSecret(significantSegment(before), part, known);
     const isValue = before.startsWith('-') && !before.includes('=') && !part.startsWith('-');
     if (isValue && /^-[pauPwk]$/.test(before)) return !(HARMLESS_VALUE.test(part) || isPlainPath(part));
-    return isSecret(isValue ? tellingWord(before) : '', part, known);
+    return isSecret(isValue ? significantSegment(before) : '', part, known);
   });
 }
 
@@ -75,17 +75,20 @@ export function secretArguments(parts: readonly string[], known: ReadonlySet<str
  * The `--token=` of `--token=word`. Empty if the argument has no name, since the text before a `=` may then be part of
  * a password.
  */
-export function beginOf(part: string, before: string): string {
+export function optionPrefixOf(part: string, before: string): string {
   const [begin = '', name = ''] = /^(-{0,2}[\w.-]+)=(?!=)/.exec(part) ?? [];
-  const isName = name.startsWith('--') || (name.split(/[^a-z\d]+/i).every(isWord) && !isToldBy(before, part));
+  const isName =
+    name.startsWith('--') || (name.split(/[^a-z\d]+/i).every(isWord) && !followsSecretOption(before, part));
   return isName ? begin : '';
 }
 
 /** Whether the previous argument marks this one as a secret: `--password x`, `auth x`. */
-const isToldBy = (before: string, part: string): boolean =>
+const followsSecretOption = (before: string, part: string): boolean =>
   !part.startsWith('--') &&
   !before.includes('=') &&
-  (before.startsWith('-') ? TELLING.test(tellingWord(before)) : SECRET_WORD.test(before) || /^auth$/i.test(before));
+  (before.startsWith('-')
+    ? SECRET_NAME.test(significantSegment(before))
+    : SECRET_WORD.test(before) || /^auth$/i.test(before));
 
 /** `mysql -psecret`, `redis-cli -asecret`. */
 const SHORT_LOGIN = /^-[pau][^/$-]/;
@@ -94,29 +97,29 @@ const SHORT_LOGIN = /^-[pau][^/$-]/;
  * The segment of a dotted name to evaluate: a secret keyword if there is one, otherwise the last. Earlier segments are
  * often user-chosen, such as a router named `auth`.
  */
-function tellingWord(name: string): string {
+function significantSegment(name: string): string {
   const words = name.replace(/^-+/, '').split('.');
   return words.find((word) => SECRET_WORD.test(word)) ?? words.at(-1) ?? '';
 }
 
 function isSecret(name: string, value: string, known: ReadonlySet<string>): boolean {
-  if (NO_SECRET.test(value)) return false;
+  if (NEVER_SECRET.test(value)) return false;
   // A location is not a secret: `TLS_KEY_FILE: /certs/key.pem`, `AUTH_HOST: login.example.com`.
   if (/(file|path|dir|cert|key)$/i.test(name) && isPlainPath(value)) return false;
   if (/(host|domain)$/i.test(name) && HOST.test(value) && looksPlain(value)) return false;
-  return TELLING.test(name) || !(isOfWords(value, known) || looksPlain(value));
+  return SECRET_NAME.test(name) || !(hasOnlyKnownWords(value, known) || looksPlain(value));
 }
 
 const isPlainPath = (value: string): boolean => PATH.test(value) && looksPlain(value);
 
-const isOfWords = (value: string, known: ReadonlySet<string>): boolean =>
+const hasOnlyKnownWords = (value: string, known: ReadonlySet<string>): boolean =>
   value.split(/[\s:/,]+/).every((word) => word === '' || known.has(word) || HARMLESS_VALUE.test(word));
 
 /** True if the value has no credentials, webhook URL or password option, and consists only of ordinary words. */
 export const looksPlain = (value: string): boolean =>
   !LOGIN.test(value) &&
   !/:\/\/\S*(hook|token|secret)|[?&]\w+=|(^|\s)-[pauPw]\s*["']?\w/.test(value) &&
-  !TOLD.test(value) &&
+  !INLINE_SECRET.test(value) &&
   value.split(/[^a-z\d]+/i).every(isWord);
 
 /** `web2`, `Xmx512m`, `8080`, `customRequestHeaders`, but neither `hG7kq0` nor `8f14e45f`. */

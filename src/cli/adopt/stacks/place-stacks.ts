@@ -30,7 +30,7 @@ export async function placeStack(
   for (const folder of [`stacks/${stack.name}`, `stacks/${cluster}/${stack.name}`]) {
     if (taken.includes(folder)) continue;
     const files = filesOf(document, { ...stack, folder });
-    const there = await Promise.all(files.map(({ path }) => textOf(path)));
+    const there = await Promise.all(files.map(({ path }) => readIfExists(path)));
     // Identical files are left over from an interrupted run.
     if (files.every(({ text }, i) => there[i] === null || there[i] === text))
       return { ...stack, folder, isThere: !there.includes(null) };
@@ -58,21 +58,21 @@ export const describeFiles = ({ folder, services, env }: PlacedStack): string =>
 
 /** Updates `.gitignore` before writing any secrets. */
 export async function writeStacks(document: string, stacks: readonly PlacedStack[]): Promise<void> {
-  if (stacks.some(({ env }) => env !== null)) await ignore(join(dirname(document), 'stacks', '.gitignore'));
+  if (stacks.some(({ env }) => env !== null)) await addToGitignore(join(dirname(document), 'stacks', '.gitignore'));
   for (const { path, text, mode } of stacks.flatMap((stack) => filesOf(document, stack)))
     await createFile(path, text, mode).catch(async (error: NodeJS.ErrnoException) => {
-      if (error.code !== 'EEXIST' || (await textOf(path)) !== text) throw error;
+      if (error.code !== 'EEXIST' || (await readIfExists(path)) !== text) throw error;
     });
 }
 
-async function ignore(path: string): Promise<void> {
-  const text = (await textOf(path)) ?? '';
+async function addToGitignore(path: string): Promise<void> {
+  const text = (await readIfExists(path)) ?? '';
   if (text.split(/\r?\n/).includes(ENV)) return;
   await replaceFile(path, `${text}${text === '' || text.endsWith('\n') ? '' : '\n'}${ENV}\n`);
 }
 
 /** Null if the file does not exist. */
-const textOf = (path: string): Promise<string | null> =>
+const readIfExists = (path: string): Promise<string | null> =>
   readFile(path, 'utf8').catch((error: NodeJS.ErrnoException) => {
     if (error.code === 'ENOENT') return null;
     throw error;

@@ -1,7 +1,7 @@
 import { isScheduled } from '../../../model/jobs/schedule.ts';
 import { STACK_IMAGE_LABEL } from '../../../model/stack.ts';
-import { declared } from './compose-service.ts';
-import type { LivingNetwork, ServiceSpec } from './living.ts';
+import { userLabelsAndConstraints } from './compose-service.ts';
+import type { LiveNetwork, ServiceSpec } from './live-swarm.ts';
 
 /** Computes which fields of a service would change if its compose file were deployed. Pure. */
 
@@ -25,7 +25,7 @@ const DEFAULTS: Readonly<Record<string, unknown>> = {
   Replicas: 1,
 };
 /** Fields where a zero value differs from unset: Docker would restart the tasks. */
-const ZERO_COUNTS = ['Init', 'Delay', 'Window', 'StopGracePeriod', 'Replicas'];
+const ZERO_IS_SIGNIFICANT = ['Init', 'Delay', 'Window', 'StopGracePeriod', 'Replicas'];
 /** Fields where an empty object equals unset. For other fields, Docker distinguishes the two. */
 const MAPS = ['Labels', 'Options', 'Sysctls', 'DriverOpts'];
 
@@ -37,7 +37,7 @@ const MAPS = ['Labels', 'Options', 'Sysctls', 'DriverOpts'];
 export function specDifferences(
   living: ServiceSpec,
   next: ServiceSpec,
-  networks: readonly LivingNetwork[],
+  networks: readonly LiveNetwork[],
   isNew = false,
 ): readonly Difference[] {
   const [before, after] = [living, next].map((spec) => comparable(spec, networks, isNew));
@@ -45,12 +45,12 @@ export function specDifferences(
 }
 
 /** Normalizes equivalent notations, and removes what skep and the registry add. */
-function comparable(spec: ServiceSpec, networks: readonly LivingNetwork[], isNew: boolean): unknown {
+function comparable(spec: ServiceSpec, networks: readonly LiveNetwork[], isNew: boolean): unknown {
   const { TaskTemplate: task, EndpointSpec } = spec;
   const { [STACK_IMAGE_LABEL]: _, ...labels } = spec.Labels ?? {};
-  const own = declared(labels, task.Placement?.Constraints ?? []);
+  const own = userLabelsAndConstraints(labels, task.Placement?.Constraints ?? []);
   const idOf = (target: string): string => networks.find(({ Name }) => Name === target)?.Id ?? target;
-  return reduced(isNew, '', {
+  return stripDefaults(isNew, '', {
     ...spec,
     Mode: isScheduled(labels) ? { ...spec.Mode, Replicated: {} } : spec.Mode,
     Labels: own.labels,
@@ -64,12 +64,13 @@ function comparable(spec: ServiceSpec, networks: readonly LivingNetwork[], isNew
 }
 
 /** Strips default and empty values. Undefined if nothing remains. */
-function reduced(isNew: boolean, name: string, value: unknown): unknown {
+function stripDefaults(isNew: boolean, name: string, value: unknown): unknown {
   if (value === null || value === undefined || value === DEFAULTS[name]) return undefined;
-  if (Array.isArray(value)) return value.length > 0 ? value.map((one) => reduced(isNew, '', one) ?? one) : undefined;
-  if (typeof value !== 'object') return value || ZERO_COUNTS.includes(name) ? value : undefined;
+  if (Array.isArray(value))
+    return value.length > 0 ? value.map((one) => stripDefaults(isNew, '', one) ?? one) : undefined;
+  if (typeof value !== 'object') return value || ZERO_IS_SIGNIFICANT.includes(name) ? value : undefined;
   const entries = Object.entries(value).flatMap(([key, one]) => {
-    const rest = reduced(isNew, key, one);
+    const rest = stripDefaults(isNew, key, one);
     return rest === undefined ? [] : [[key, rest] as const];
   });
   return entries.length === 0 && (isNew || MAPS.includes(name)) ? undefined : Object.fromEntries(entries);
@@ -84,15 +85,15 @@ function* differences(before: unknown, after: unknown, field: string): Generator
       yield* differences(before[key], after[key], field === '' ? key : `${field}.${key}`);
     return;
   }
-  if (textOf(before) === textOf(after)) return;
+  if (canonicalJson(before) === canonicalJson(after)) return;
   const [left, right] = [before, after].map((value) => {
-    const said = reduced(true, '', value);
-    return Array.isArray(said) ? said.map(textOf).sort().join() : textOf(said);
+    const said = stripDefaults(true, '', value);
+    return Array.isArray(said) ? said.map(canonicalJson).sort().join() : canonicalJson(said);
   });
   yield { field, isForm: left === right };
 }
 
-const textOf = (value: unknown): string | undefined => JSON.stringify(value, sortedKeys);
+const canonicalJson = (value: unknown): string | undefined => JSON.stringify(value, sortedKeys);
 
 const sortedKeys = (_: string, value: unknown): unknown =>
   isFields(value) ? Object.fromEntries(Object.entries(value).sort(([a], [b]) => (a < b ? -1 : 1))) : value;

@@ -8,15 +8,15 @@ import { printable } from '../../../report/printable.ts';
 import { nameList } from '../../../report/words.ts';
 import { print, say } from '../../command.ts';
 import type { CliContext } from '../../context.ts';
-import { appendTo } from '../../edit/change-document.ts';
-import { askController } from '../../intents/ask-controller.ts';
-import { warnIfNobodyActs } from '../../wait/wait-for.ts';
+import { appendTo } from '../../edit/change-spec.ts';
+import { submitIntent } from '../../intents/submit-intent.ts';
+import { warnIfNoController } from '../../wait/wait-for.ts';
 import { findStacks } from './find-stacks.ts';
-import { lookAtLiving } from './living.ts';
+import { fetchLiveSwarm } from './live-swarm.ts';
 import { declarationOf, describeFiles, type PlacedStack, placeStack } from './place-stacks.ts';
 
 /** A cluster spec and its source file. */
-interface AdoptedDocument {
+interface AdoptedSpec {
   readonly name: string;
   readonly spec: ClusterSpec;
   /** Absolute. */
@@ -34,13 +34,13 @@ export interface WithStacks {
 
 /** Discovers the running stacks and adds them to the text of the cluster spec. Writes nothing. */
 export async function withStacks(
-  { name, spec, path, text }: AdoptedDocument,
+  { name, spec, path, text }: AdoptedSpec,
   provider: Pick<Provider, 'dial' | 'learn'>,
   { clock, signal }: CliContext,
 ): Promise<WithStacks> {
   const cluster = name as ClusterName;
   provider.learn?.({ spec, path });
-  const living = await lookAtLiving(cluster, provider, clock, signal);
+  const living = await fetchLiveSwarm(cluster, provider, clock, signal);
   const found = await findStacks(living, { cluster, spec, path }, runProgram, signal);
   const stacks: PlacedStack[] = [];
   const left = [...found.left];
@@ -60,7 +60,7 @@ export async function withStacks(
 }
 
 /** Reports the stacks that get no files, and the warnings for the others. */
-export function sayStacks({ stacks, left }: WithStacks, context: CliContext): void {
+export function printStackWarnings({ stacks, left }: WithStacks, context: CliContext): void {
   if (left.length > 0) say(context, 'These get no files, since deploying them would change what runs:');
   for (const line of left) say(context, printable(`  ${line}`));
   for (const { name, notes } of stacks) for (const note of notes) say(context, printable(`${name}: ${note}`));
@@ -93,14 +93,14 @@ export async function confirmTakeovers(
   context: CliContext,
 ): Promise<void> {
   const takeovers = stacks.flatMap(({ takeover }) => takeover ?? []);
-  if (takeovers.length === 0) return warnIfNobodyActs(paths.status, context);
+  if (takeovers.length === 0) return warnIfNoController(paths.status, context);
   const reason = `take over ${namesOf(withoutRestart(stacks))}`;
   const until = context.clock.now() + CONSENT_MS;
-  await askController(name, { kind: 'confirm-change', reason, until, takeovers }, paths, context);
+  await submitIntent(name, { kind: 'confirm-change', reason, until, takeovers }, paths, context);
 }
 
 /** Prints the operator's next steps after the files were written. */
-export function sayWhatFollows(name: string, { stacks }: WithStacks, context: CliContext): void {
+export function printNextSteps(name: string, { stacks }: WithStacks, context: CliContext): void {
   const confirmed = withoutRestart(stacks);
   if (confirmed.length > 0)
     print(

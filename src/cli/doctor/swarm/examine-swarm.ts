@@ -10,11 +10,11 @@ import { readStatus } from '../../../report/status-files.ts';
 import type { CliContext } from '../../context.ts';
 import { Refusal } from '../../exit.ts';
 import { ownerOf } from '../../files/owner.ts';
+import { checkRebuild } from './check-rebuild.ts';
+import { checkSwarm } from './check-swarm.ts';
+import { withCommandTargets } from './command-targets.ts';
 import type { SwarmFinding } from './finding.ts';
-import { judgeRebuild } from './judge-rebuild.ts';
-import { judgeSwarm } from './judge-swarm.ts';
 import { readRebuildInputs } from './rebuild-inputs.ts';
-import { withPlaces } from './with-places.ts';
 
 export interface ExaminedSwarm {
   readonly seen: CheckUp;
@@ -34,17 +34,17 @@ export async function examineSwarm(
   const status = 'spec' in of ? await readStatus(paths.status, of.spec.metadata.name) : null;
   const provider = await context.provider(kind, await ownerOf(status, paths, context), paths);
   try {
-    const seen = await lookAt(of, provider, context);
+    const seen = await collectCheckUp(of, provider, context);
     if (!seen.ok) throw new Refusal(describeProblem(seen.problem));
     const cluster = 'spec' in of ? (of.spec.metadata.name as ClusterName) : null;
-    const findings = judgeSwarm(seen.value, clock.now(), 'spec' in of ? of.spec : null).map((finding) =>
-      withPlaces(finding, seen.value.swarm, (machine, command) =>
+    const findings = checkSwarm(seen.value, clock.now(), 'spec' in of ? of.spec : null).map((finding) =>
+      withCommandTargets(finding, seen.value.swarm, (machine, command) =>
         cluster === null ? null : (provider.typedFor?.(cluster, machine, command) ?? null),
       ),
     );
     if ('spec' in of) {
       const inputs = await readRebuildInputs(of, paths.specs, context);
-      findings.push(...judgeRebuild(of.spec, seen.value.swarm.services, status?.status ?? null, inputs));
+      findings.push(...checkRebuild(of.spec, seen.value.swarm.services, status?.status ?? null, inputs));
     }
     return { seen: seen.value, findings, tookMs: clock.monotonic() - begun };
   } finally {
@@ -53,7 +53,7 @@ export async function examineSwarm(
 }
 
 /** If the provider cannot run checks on the servers, falls back to what the managers report. */
-async function lookAt(
+async function collectCheckUp(
   of: SurveyOptions | ClusterDocument,
   provider: Provider,
   { clock, signal }: CliContext,

@@ -1,8 +1,8 @@
 import type { Finding } from '../../../model/finding.ts';
-import type { Cure } from '../../../model/network/cures.ts';
+import type { NetworkRemediation } from '../../../model/network/remediations.ts';
 
 /** A `skep doctor` finding for a swarm: the problem, its impact, and remediations. */
 export interface SwarmFinding extends Pick<Finding, 'check' | 'level' | 'saw'> {
   readonly effect?: string;
-  readonly cures?: readonly Cure[];
+  readonly cures?: readonly NetworkRemediation[];
 }

@@ -2,7 +2,7 @@ import { dirname, relative, resolve } from 'node:path';
 import { mapLimit } from '../../../base/concurrency.ts';
 import { runProgram } from '../../../base/run-program.ts';
 import { createRenderer, envFilesIn } from '../../../controller/stacks/render.ts';
-import { createUnseal } from '../../../controller/stacks/sealed-files.ts';
+import { createSopsDecryptor } from '../../../controller/stacks/sops.ts';
 import { filesIn, type StackFile } from '../../../controller/stacks/stack-file.ts';
 import type { ClusterDocument } from '../../../providers/provider.ts';
 import type { CliContext } from '../../context.ts';
@@ -24,7 +24,7 @@ export async function readRebuildInputs(
 ): Promise<RebuildInputs> {
   const specFile = resolve(specs, path);
   const folder = dirname(specFile);
-  const renderer = createRenderer(specs, runProgram, createUnseal(runProgram, context.env));
+  const renderer = createRenderer(specs, runProgram, createSopsDecryptor(runProgram, context.env));
   const files = [specFile, ...(spec.backups ? [spec.backups.env] : [])];
   const external: string[] = [];
   const unread: string[] = [];

@@ -1,10 +1,10 @@
-import type { ServiceNote } from '../../../model/data/backups.ts';
+import type { ServiceBackupRecord } from '../../../model/data/backups.ts';
 import { goodSnapshots, type Snapshot } from '../../../model/data/snapshot.ts';
-import { isAwaitingRestore } from '../../../model/policy/home.ts';
+import { isAwaitingRestore } from '../../../model/policy/pinned-node.ts';
 import type { DeclaredStack, DesiredService } from '../../../model/stack.ts';
 import type { Step } from '../../../model/step.ts';
 import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
-import { isNamed } from '../drains/local-data.ts';
+import { matchesMountName } from '../drains/local-data.ts';
 import type { LiveSituation } from '../situation.ts';
 import { pinOf, reachableNode, sharersOf } from './data-nodes.ts';
 import { backupMethodOf } from './method.ts';
@@ -68,7 +68,7 @@ function missingData({ services }: DeclaredStack, at: LiveSituation): readonly D
 const isOnSomeNode = (volume: string, { nodes, record }: LiveSituation): boolean =>
   nodes.some(
     ({ machine, member }) =>
-      machine.things?.some(({ kind, name }) => kind !== 'container' && isNamed(name, volume)) &&
+      machine.things?.some(({ kind, name }) => kind !== 'container' && matchesMountName(name, volume)) &&
       // A move leaves an empty volume behind.
       !record.backups?.outdated?.[member?.hostname ?? '']?.includes(volume),
   );
@@ -94,7 +94,7 @@ export function listingSteps(isDeploymentWaiting: boolean, at: LiveSituation): r
 }
 
 /** Starts the waiting services that have nothing to wait for. */
-export function releaseSteps(notes: Readonly<Record<string, ServiceNote>>, at: LiveSituation): readonly Step[] {
+export function releaseSteps(notes: Readonly<Record<string, ServiceBackupRecord>>, at: LiveSituation): readonly Step[] {
   const mustWait = (service: ServiceView): boolean => {
     if (!isAwaitingRestore(service) || backupMethodOf(service) === null) return false;
     if (notes[service.name]?.halfSwappedOn !== undefined) return true;

@@ -1,5 +1,5 @@
 import type { BackupsSpec } from '../../../model/cluster-spec/backups-schema.ts';
-import type { NotedSnapshot, ServiceNote } from '../../../model/data/backups.ts';
+import type { RecordedSnapshot, ServiceBackupRecord } from '../../../model/data/backups.ts';
 import type { DataResult } from '../../../model/data/data-work.ts';
 import type { BackupOperation } from '../../../model/data/operation.ts';
 import {
@@ -18,18 +18,18 @@ const MAX_LISTED = 60;
 /** Another swarm counts as active if it took a backup this recently. */
 const ACTIVE_MS = 2 * 86_400_000;
 
-export function withFailedBackup(note: ServiceNote, why: string, now: number): ServiceNote {
+export function withFailedBackup(note: ServiceBackupRecord, why: string, now: number): ServiceBackupRecord {
   return { ...note, failed: { at: now, why, count: (note.failed?.count ?? 0) + 1 } };
 }
 
 /** The record entry of a service after the snapshot phase of a backup. */
 export function afterBackup(
-  before: ServiceNote,
+  before: ServiceBackupRecord,
   operation: BackupOperation,
   result: DataResult,
   declared: BackupsSpec,
   now: number,
-): ServiceNote {
+): ServiceBackupRecord {
   const { made, problem } = result;
   if (problem !== null) return withFailedBackup(before, problem, now);
   if (!made) return withFailedBackup(before, 'the repository does not list the new snapshot', now);
@@ -63,13 +63,13 @@ export function afterBackup(
   return expired.length > 0 ? { ...good, expired } : good;
 }
 
-function noted(snapshot: Snapshot): NotedSnapshot {
+function noted(snapshot: Snapshot): RecordedSnapshot {
   const { id, at, bytes, way } = snapshot;
   const node = nodeOf(snapshot);
   return { id, at, bytes, way, ...(node !== null && { node }) };
 }
 
-const listOf = (snapshots: readonly Snapshot[]): NonNullable<ServiceNote['kept']> =>
+const listOf = (snapshots: readonly Snapshot[]): NonNullable<ServiceBackupRecord['kept']> =>
   snapshots
     .filter(isRestorable)
     .slice(-MAX_LISTED)
@@ -77,7 +77,7 @@ const listOf = (snapshots: readonly Snapshot[]): NonNullable<ServiceNote['kept']
     .map(({ id, at }) => ({ id, at }));
 
 /** Drops what the previous backup reported, and its list of expired snapshots. */
-function withoutRemarks(note: ServiceNote): ServiceNote {
+function withoutRemarks(note: ServiceBackupRecord): ServiceBackupRecord {
   const { databaseFiles, caveat, usedLegacyPassword, otherSwarm, expired, ...rest } = note;
   return rest;
 }
@@ -85,9 +85,9 @@ function withoutRemarks(note: ServiceNote): ServiceNote {
 function remarksOf(
   { databaseFiles, caveat, usedLegacyPassword }: DataResult,
   earlier: readonly Snapshot[],
-  { swarm, since }: ServiceNote,
+  { swarm, since }: ServiceBackupRecord,
   now: number,
-): Partial<ServiceNote> {
+): Partial<ServiceBackupRecord> {
   const otherSwarm = earlier
     .filter(({ at }) => at > Math.max(since, now - ACTIVE_MS))
     .map(swarmOf)

@@ -1,9 +1,9 @@
 import type { BackupMethod } from '../../../model/data/backup-method.ts';
-import type { ServiceNote } from '../../../model/data/backups.ts';
-import type { NotedAct } from '../../../model/data/noted-work.ts';
+import type { ServiceBackupRecord } from '../../../model/data/backups.ts';
 import type { BackupOperation, RequestRef } from '../../../model/data/operation.ts';
+import type { RecordedAction } from '../../../model/data/recorded-work.ts';
 import { TAG } from '../../../model/data/snapshot.ts';
-import { homeIn } from '../../../model/policy/home.ts';
+import { pinnedNodeFromConstraints } from '../../../model/policy/pinned-node.ts';
 import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
 import type { LiveSituation } from '../situation.ts';
 import { afterBackup, withFailedBackup } from './backup-result.ts';
@@ -32,7 +32,7 @@ interface BackupStart {
   readonly service: ServiceView;
   readonly method: BackupMethod;
   readonly on: DataNode;
-  readonly note: ServiceNote;
+  readonly note: ServiceBackupRecord;
   readonly isScheduled: boolean;
   readonly request?: RequestRef;
 }
@@ -42,7 +42,12 @@ export function startBackup(start: BackupStart, { now, swarm }: LiveSituation): 
   // `skep backup` shows both sizes and asks for confirmation only in the state Shrank.
   const isAccepted = note.acceptsNextSize || (request && note.shrunk && !note.failed);
   const marks = [TAG.swarm(swarm.id), TAG.node(on.node), ...(isAccepted ? [TAG.accepted] : [])];
-  const act: NotedAct = { kind: 'backup', way: method.way, marks, ...(method.mode === 'freeze' && { freeze: true }) };
+  const act: RecordedAction = {
+    kind: 'backup',
+    way: method.way,
+    marks,
+    ...(method.mode === 'freeze' && { freeze: true }),
+  };
   const common = { kind: 'backup', service: service.name, ...on, startedAt: now, since: now, isScheduled } as const;
   const operation = { ...common, ...(request && { request }) };
   const tried = { ...note, triedAt: now };
@@ -80,7 +85,7 @@ function stop(operation: BackupOperation, service: ServiceView, input: PhaseInpu
   if (now - operation.since > MAX_DOWNTIME_MS.normal)
     return fail(operation, `the task of ${service.name} did not stop`, input);
   if ((service.replicas ?? 0) > 0) {
-    const to = { replicas: 0, ...(homeIn(service) === null && { home: operation.node }) };
+    const to = { replicas: 0, ...(pinnedNodeFromConstraints(service) === null && { home: operation.node }) };
     return { steps: [placeStep(service, to, 'its files must not change during the backup')] };
   }
   if (!hasStopped(service, swarm)) return {};
@@ -104,7 +109,7 @@ function limitDowntime(operation: BackupOperation, service: ServiceView, input: 
 
 function resume(operation: BackupOperation, service: ServiceView | undefined, now: number): Transition {
   const { replicas = 1, node } = operation;
-  const isPinned = service !== undefined && homeIn(service) === node;
+  const isPinned = service !== undefined && pinnedNodeFromConstraints(service) === node;
   if (!service || (isPinned && (service.replicas ?? 0) >= replicas))
     return { next: { ...operation, phase: 'finish', since: now } };
   return { steps: [placeStep(service, { replicas, ...(!isPinned && { home: node }) }, 'its backup has ended')] };

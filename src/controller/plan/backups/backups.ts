@@ -1,4 +1,4 @@
-import type { BackupState, BackupsNote, ServiceNote } from '../../../model/data/backups.ts';
+import type { BackupState, BackupsRecord, ServiceBackupRecord } from '../../../model/data/backups.ts';
 import {
   type Operation,
   type RequestRef,
@@ -6,9 +6,9 @@ import {
   servicesStoppedBy,
 } from '../../../model/data/operation.ts';
 import { pendingRequests } from '../../../model/data/requests.ts';
-import { isAwaitingRestore } from '../../../model/policy/home.ts';
+import { isAwaitingRestore } from '../../../model/policy/pinned-node.ts';
 import type { Step } from '../../../model/step.ts';
-import { isUnderWay, planMoves } from '../moves/moves.ts';
+import { isMoveInProgress, planMoves } from '../moves/moves.ts';
 import { isLive, type LiveSituation, type Situation } from '../situation.ts';
 import { releaseSteps } from './awaiting.ts';
 import { advanceBackup } from './backup.ts';
@@ -27,13 +27,13 @@ import { beginOf, endOf, resultOf } from './work.ts';
 export interface BackupsPlan {
   readonly steps: readonly Step[];
   /** As the record should have it. Null: the spec declares no backups, and nothing is left to finish. */
-  readonly note: BackupsNote | null;
+  readonly note: BackupsRecord | null;
   readonly states: readonly BackupState[];
   /** When to reconcile again without an event, in ms. */
   readonly lookAgainMs: number | null;
 }
 
-type Decided = Omit<BackupsPlan, 'states' | 'note'> & { readonly note: BackupsNote };
+type Decided = Omit<BackupsPlan, 'states' | 'note'> & { readonly note: BackupsRecord };
 
 /** Poll intervals. A data container that exits causes no event. */
 const POLL_MS = { next: 250, stopped: 500, requested: 1_000, routine: 5_000, waiting: 30_000 };
@@ -49,13 +49,13 @@ export function planBackups(at: Situation): BackupsPlan | null {
   if (at.data === undefined || (!declared && !at.record.backups) || !isLive(at)) return null;
   const { steps, note, lookAgainMs } = decide(currentNote(at), at);
   if (declared) return { steps, note, states: statesOf(note, declared, at), lookAgainMs };
-  const isBusy = note.operation || note.work || isUnderWay(note.move);
+  const isBusy = note.operation || note.work || isMoveInProgress(note.move);
   const isDamaged = Object.values(note.services).some(({ halfSwappedOn }) => halfSwappedOn !== undefined);
   return { steps, note: isBusy || isDamaged ? note : null, states: [], lookAgainMs: isBusy ? lookAgainMs : null };
 }
 
 /** The recorded state, with one entry for each service that is backed up now. */
-function currentNote({ record, swarm, now }: LiveSituation): BackupsNote {
+function currentNote({ record, swarm, now }: LiveSituation): BackupsRecord {
   const { services: recorded, results = [], ...rest } = record.backups ?? { services: {} };
   const services = swarm.services.flatMap((service) => {
     const note = recorded[service.name] ?? { since: now };
@@ -65,7 +65,7 @@ function currentNote({ record, swarm, now }: LiveSituation): BackupsNote {
   return { ...rest, services: Object.fromEntries(services), ...(recent.length > 0 && { results: recent }) };
 }
 
-function decide(note: BackupsNote, at: LiveSituation): Decided {
+function decide(note: BackupsRecord, at: LiveSituation): Decided {
   if (note.operation) return advance(note, note.operation, at);
   const { work, ...idle } = note;
   const moving = planMoves(at);
@@ -93,16 +93,16 @@ function decide(note: BackupsNote, at: LiveSituation): Decided {
   return routine ? apply(note, routine, at) : { steps: [], note, lookAgainMs: idleMs(note, at) };
 }
 
-function idleMs({ services }: BackupsNote, at: LiveSituation): number | null {
+function idleMs({ services }: BackupsRecord, at: LiveSituation): number | null {
   const declared = at.desired.spec.spec.backups;
   if (at.data?.listing?.isRunning || pendingRequests(at.record).length > 0) return POLL_MS.requested;
   const dueMs = declared ? msUntilDue(services, declared, at) : null;
   return at.swarm.services.some(isAwaitingRestore) ? Math.min(POLL_MS.waiting, dueMs ?? POLL_MS.waiting) : dueMs;
 }
 
-function advance(note: BackupsNote, operation: Operation, at: LiveSituation): Decided {
+function advance(note: BackupsRecord, operation: Operation, at: LiveSituation): Decided {
   const { work } = note;
-  const entry: ServiceNote = note.services[operation.service] ?? { since: at.now };
+  const entry: ServiceBackupRecord = note.services[operation.service] ?? { since: at.now };
   if (operation.phase === 'finish') {
     const { operation: _, work: __, ...idle } = note;
     const { request, service } = operation;
@@ -125,7 +125,7 @@ function transitionOf(operation: Operation, input: PhaseInput): Transition {
   return operation.kind === 'restore' ? advanceRestore(operation, input) : advanceMaintenance(operation, input);
 }
 
-function apply(before: BackupsNote, transition: Transition, { record, now }: LiveSituation): Decided {
+function apply(before: BackupsRecord, transition: Transition, { record, now }: LiveSituation): Decided {
   const { next: operation, work: act, note: entry, steps = [] } = transition;
   if (!operation) return { steps, note: before, lookAgainMs: POLL_MS.next };
   const { service, machine } = operation;
@@ -137,7 +137,7 @@ function apply(before: BackupsNote, transition: Transition, { record, now }: Liv
 }
 
 const withResult = (
-  { results = [] }: BackupsNote,
+  { results = [] }: BackupsRecord,
   request: RequestRef,
   service: string,
   { hasSucceeded, message }: Pick<RequestResult, 'hasSucceeded' | 'message'>,

@@ -1,9 +1,14 @@
-import type { ServiceNote } from '../../../model/data/backups.ts';
+import type { ServiceBackupRecord } from '../../../model/data/backups.ts';
 import type { MachineId } from '../../../model/ids.ts';
-import { homeIn, homeOf, isAwaitingRestore, withoutHome } from '../../../model/policy/home.ts';
+import {
+  isAwaitingRestore,
+  pinnedNodeFromConstraints,
+  pinnedNodeFromLabels,
+  withoutPinnedNode,
+} from '../../../model/policy/pinned-node.ts';
 import { meetsConstraints } from '../../../model/swarm/constraints.ts';
 import type { ServiceView, SwarmView } from '../../../model/swarm/swarm-view.ts';
-import { takesTasks } from '../drains/placement.ts';
+import { acceptsTasks } from '../drains/placement.ts';
 import type { LiveSituation } from '../situation.ts';
 
 /** Where the data of a service is, and where a restore puts it. */
@@ -44,20 +49,21 @@ export const runningOn = ({ id }: ServiceView, { tasks, members }: SwarmView): r
     .map(({ hostname }) => hostname);
 
 /** A reachable node on which the service runs, preferably that of its last backup. */
-export function runningNode(service: ServiceView, note: ServiceNote, at: LiveSituation): DataNode | null {
+export function runningNode(service: ServiceView, note: ServiceBackupRecord, at: LiveSituation): DataNode | null {
   const nodes = runningOn(service, at.swarm).flatMap((hostname) => reachableNode(hostname, at) ?? []);
   return nodes.find(({ node }) => node === note.good?.node) ?? nodes[0] ?? null;
 }
 
 /** The only node that the service may run on, apart from waiting for a restore. */
 export const pinOf = (service: ServiceView): string | null =>
-  homeIn(isAwaitingRestore(service) ? withoutHome(service) : service) ?? homeOf(service.labels);
+  pinnedNodeFromConstraints(isAwaitingRestore(service) ? withoutPinnedNode(service) : service) ??
+  pinnedNodeFromLabels(service.labels);
 
 /**
  * The node that holds the service's data. If the node of the last backup is unreachable, it is that node even when
  * Docker has restarted the service on an empty volume elsewhere.
  */
-export function dataNodeOf(service: ServiceView, note: ServiceNote, at: LiveSituation): string | null {
+export function dataNodeOf(service: ServiceView, note: ServiceBackupRecord, at: LiveSituation): string | null {
   const backedUp = note.good?.node;
   const isLost = backedUp !== undefined && reachableNode(backedUp, at) === null;
   const running = isLost ? null : runningNode(service, note, at)?.node;
@@ -76,11 +82,11 @@ export function restoreTarget(service: ServiceView, backedUpOn: string | null, a
   if (here !== undefined) return here;
   // A constraint on the host name of a lost node is replaced by the restore.
   const constraints = group.flatMap((one) =>
-    one.constraints.filter((text) => homeIn({ constraints: [text] }) === null),
+    one.constraints.filter((text) => pinnedNodeFromConstraints({ constraints: [text] }) === null),
   );
   const eligible = nodes
     .flatMap(({ machine, member }) =>
-      machine.engine !== null && member && takesTasks(member) && meetsConstraints(constraints, member)
+      machine.engine !== null && member && acceptsTasks(member) && meetsConstraints(constraints, member)
         ? [{ hostname: member.hostname, free: machine.disk?.free ?? 0, isManager: member.manager !== null }]
         : [],
     )

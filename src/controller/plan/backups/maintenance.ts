@@ -1,5 +1,5 @@
-import type { ServiceNote } from '../../../model/data/backups.ts';
-import type { DataResult, Proof } from '../../../model/data/data-work.ts';
+import type { ServiceBackupRecord } from '../../../model/data/backups.ts';
+import type { DataResult, RestoreTestCounts } from '../../../model/data/data-work.ts';
 import type { MaintenanceOperation } from '../../../model/data/operation.ts';
 import type { PhaseInput, Transition } from './transition.ts';
 
@@ -21,7 +21,11 @@ export function advanceMaintenance(operation: MaintenanceOperation, input: Phase
   return act.kind === 'forget' ? { ...finish, note: afterPruning(note, act.backups, result) } : finish;
 }
 
-function afterPruning(before: ServiceNote, removed: readonly string[], result: DataResult): ServiceNote {
+function afterPruning(
+  before: ServiceBackupRecord,
+  removed: readonly string[],
+  result: DataResult,
+): ServiceBackupRecord {
   const { expired, unremoved, untagged, ...note } = before;
   const listed = result.backups?.map(({ id }) => id);
   const survivors = removed.filter((id) => listed?.includes(id));
@@ -32,9 +36,14 @@ function afterPruning(before: ServiceNote, removed: readonly string[], result: D
   return { ...note, kept, ...(left.length > 0 && { untagged: left }) };
 }
 
-function afterTest(before: ServiceNote, snapshot: string, result: DataResult, now: number): ServiceNote {
+function afterTest(
+  before: ServiceBackupRecord,
+  snapshot: string,
+  result: DataResult,
+  now: number,
+): ServiceBackupRecord {
   const { problem, proof, caveat } = result;
-  const fail = (why: string): ServiceNote => ({ ...before, unproved: { at: now, why } });
+  const fail = (why: string): ServiceBackupRecord => ({ ...before, unproved: { at: now, why } });
   if (problem !== null || !proof) return fail(problem ?? 'the restored data was not counted');
   if (proof.count === 0 && before.proof?.count)
     return fail(`the backup has no ${proof.of}, and the previously tested one had ${before.proof.count}`);
@@ -50,7 +59,7 @@ function afterTest(before: ServiceNote, snapshot: string, result: DataResult, no
 }
 
 /** Null: no table has lost more than half of its rows. A dropped table has lost all of them. */
-function describeLostRows(before: Readonly<Record<string, number>>, { tables }: Proof): string | null {
+function describeLostRows(before: Readonly<Record<string, number>>, { tables }: RestoreTestCounts): string | null {
   if (!tables) return null;
   const lost = Object.entries(before)
     .filter(([table, rows]) => (tables[table] ?? 0) < rows / 2)

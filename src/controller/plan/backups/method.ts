@@ -2,7 +2,7 @@ import type { ClusterSpec } from '../../../model/cluster-spec/schema.ts';
 import { type BackupMethod, declaredMethod } from '../../../model/data/backup-method.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import type { ServiceView, SwarmView } from '../../../model/swarm/swarm-view.ts';
-import { isKeeper } from '../drains/local-data.ts';
+import { hasProtectedData } from '../drains/local-data.ts';
 import { isJob } from '../drains/placement.ts';
 
 /** Null: the service is not backed up. */
@@ -18,7 +18,7 @@ const hasOptedOut = ({ labels }: ServiceView): boolean => labels[LABEL.backup] =
 export const lacksMethod = (service: ServiceView): boolean =>
   backupMethodOf(service) === null &&
   !hasOptedOut(service) &&
-  (service.labels[LABEL.backup] !== undefined || (service.localData.length > 0 && isKeeper(service)));
+  (service.labels[LABEL.backup] !== undefined || (service.localData.length > 0 && hasProtectedData(service)));
 
 /** Why `skep.backup: stop` cannot work for this service. Null: it can. */
 export function reasonCannotStop(
@@ -34,7 +34,7 @@ export function reasonCannotStop(
 /** The names of services with volumes, except those labelled `skep.backup: none`. */
 export const worthABackup = (services: readonly ServiceView[]): readonly string[] =>
   services
-    .filter((one) => isKeeper(one) && !hasOptedOut(one) && one.localData.some((data) => !data.startsWith('/')))
+    .filter((one) => hasProtectedData(one) && !hasOptedOut(one) && one.localData.some((data) => !data.startsWith('/')))
     .map(({ name }) => name)
     .sort();
 

@@ -1,8 +1,8 @@
-import { bytesInWords } from '../../../model/bytes.ts';
+import { formatByteSize } from '../../../model/bytes.ts';
 import { SKEP } from '../../../model/commands.ts';
-import type { ServiceNote } from '../../../model/data/backups.ts';
+import type { ServiceBackupRecord } from '../../../model/data/backups.ts';
 import type { BackupOperation, Operation, RequestResult, RestoreOperation } from '../../../model/data/operation.ts';
-import { timeInWords } from '../../../model/iso-time.ts';
+import { formatUtcTime } from '../../../model/iso-time.ts';
 
 /** Describes an operation for operators: what it is doing, and how it ended. */
 
@@ -27,7 +27,7 @@ export function describePhase(operation: Operation): string {
   }[operation.phase];
 }
 
-export function outcomeOf(operation: Operation, note: ServiceNote, cluster: string): Outcome {
+export function outcomeOf(operation: Operation, note: ServiceBackupRecord, cluster: string): Outcome {
   return operation.kind === 'restore'
     ? restoreOutcome(operation, note, cluster)
     : backupOutcome(operation, note, cluster);
@@ -35,7 +35,7 @@ export function outcomeOf(operation: Operation, note: ServiceNote, cluster: stri
 
 function backupOutcome(
   { service, problem }: Pick<BackupOperation, 'service' | 'problem'>,
-  { good, shrunk, caveat }: ServiceNote,
+  { good, shrunk, caveat }: ServiceBackupRecord,
   cluster: string,
 ): Outcome {
   if (problem !== undefined || !good)
@@ -43,19 +43,19 @@ function backupOutcome(
   if (shrunk)
     return {
       hasSucceeded: false,
-      message: `the backup of ${service} has only ${bytesInWords(shrunk.bytes)}, and the last good one has ${bytesInWords(good.bytes)}. If data was lost, run ${SKEP.restore(cluster, service)}. To accept the new size, run ${SKEP.backUp(cluster, service)} again`,
+      message: `the backup of ${service} has only ${formatByteSize(shrunk.bytes)}, and the last good one has ${formatByteSize(good.bytes)}. If data was lost, run ${SKEP.restore(cluster, service)}. To accept the new size, run ${SKEP.backUp(cluster, service)} again`,
     };
-  const message = `backed up ${service}: snapshot ${good.id.slice(0, 8)}, ${bytesInWords(good.bytes)}`;
+  const message = `backed up ${service}: snapshot ${good.id.slice(0, 8)}, ${formatByteSize(good.bytes)}`;
   return { hasSucceeded: true, message: caveat === undefined ? message : `${message}. Warning: ${caveat}` };
 }
 
-function restoreOutcome(operation: RestoreOperation, { aside }: ServiceNote, cluster: string): Outcome {
+function restoreOutcome(operation: RestoreOperation, { aside }: ServiceBackupRecord, cluster: string): Outcome {
   const { service, node, from, problem, data, request } = operation;
   const isUndo = request?.kind === 'Undo';
   const undo = aside?.replaced?.length === 0 ? '' : `. To undo this, run ${SKEP.undoRestore(cluster, service)}`;
   const done = isUndo
     ? `undid the last restore of ${service}`
-    : `restored ${service} on ${node} from the backup of ${timeInWords(from)}`;
+    : `restored ${service} on ${node} from the backup of ${formatUtcTime(from)}`;
   if (problem === undefined) {
     const kept = aside?.replaced?.length ? `. The replaced data is in ${aside.replaced.join(', ')}` : '';
     return { hasSucceeded: true, message: `${done}${kept}${undo}` };

@@ -1,8 +1,8 @@
-import type { BackupsNote } from '../../../model/data/backups.ts';
+import type { BackupsRecord } from '../../../model/data/backups.ts';
 import { servicesStoppedBy } from '../../../model/data/operation.ts';
 import type { Wait } from '../../../model/plan.ts';
 import type { Step } from '../../../model/step.ts';
-import { callOff, isStandingStill } from '../moves/move.ts';
+import { cancelMove, isStoppedByMove } from '../moves/move.ts';
 import type { Situation } from '../situation.ts';
 import { planBackups } from './backups.ts';
 
@@ -10,7 +10,7 @@ import { planBackups } from './backups.ts';
 export interface StoppedServicesPlan {
   readonly steps: readonly Step[];
   /** As the record should have it first. */
-  readonly note: BackupsNote | null;
+  readonly note: BackupsRecord | null;
   readonly wait: Wait;
 }
 
@@ -22,13 +22,13 @@ const RECHECK_MS = 250;
  */
 export function planStoppedServices(at: Situation): StoppedServicesPlan | null {
   const { move, work, ...others } = at.record.backups ?? { services: {} };
-  const isMoving = move !== undefined && isStandingStill(move);
+  const isMoving = move !== undefined && isStoppedByMove(move);
   const legacy = work?.still?.since === undefined ? [] : [work.service];
   const [service] = isMoving ? [move.service] : [...servicesStoppedBy(others.operation), ...legacy];
   if (service === undefined) return null;
   const wait = { what: `${service} is started again`, recheckMs: RECHECK_MS };
   if (isMoving && move.phase !== 'return')
-    return { steps: [], note: { ...others, move: callOff(move, at.now, 'the cluster was paused') }, wait };
+    return { steps: [], note: { ...others, move: cancelMove(move, at.now, 'the cluster was paused') }, wait };
   const plan = planBackups(at);
   return plan && { steps: plan.steps, note: plan.note, wait: { ...wait, recheckMs: plan.lookAgainMs ?? RECHECK_MS } };
 }

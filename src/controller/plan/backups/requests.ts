@@ -1,11 +1,11 @@
 import { SKEP } from '../../../model/commands.ts';
-import type { ServiceNote } from '../../../model/data/backups.ts';
-import type { NotedAct } from '../../../model/data/noted-work.ts';
+import type { ServiceBackupRecord } from '../../../model/data/backups.ts';
 import type { RequestRef } from '../../../model/data/operation.ts';
+import type { RecordedAction } from '../../../model/data/recorded-work.ts';
 import { type DataRequest, pendingRequests } from '../../../model/data/requests.ts';
 import { type BackupWay, nodeOf } from '../../../model/data/snapshot.ts';
 import { isoTime } from '../../../model/iso-time.ts';
-import { isAwaitingRestore } from '../../../model/policy/home.ts';
+import { isAwaitingRestore } from '../../../model/policy/pinned-node.ts';
 import type { Step } from '../../../model/step.ts';
 import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
 import type { LiveSituation } from '../situation.ts';
@@ -23,7 +23,7 @@ const GRACE_MS = 2 * 60_000;
 
 type Decision =
   | { readonly kind: 'start'; readonly transition: Transition }
-  | { readonly kind: 'update'; readonly steps: readonly Step[]; readonly note: ServiceNote }
+  | { readonly kind: 'update'; readonly steps: readonly Step[]; readonly note: ServiceBackupRecord }
   | { readonly kind: 'end'; readonly hasSucceeded: boolean; readonly message: string }
   | { readonly kind: 'wait'; readonly message: string };
 
@@ -32,7 +32,7 @@ const wait = (message: string): Decision => ({ kind: 'wait', message });
 
 /** Null: no request can be acted on now. */
 export function nextRequest(
-  notes: Readonly<Record<string, ServiceNote>>,
+  notes: Readonly<Record<string, ServiceBackupRecord>>,
   at: LiveSituation,
 ): { readonly request: DataRequest; readonly decision: Exclude<Decision, { kind: 'wait' }> } | null {
   for (const request of pendingRequests(at.record)) {
@@ -45,7 +45,11 @@ export function nextRequest(
   return null;
 }
 
-function decide(request: DataRequest, notes: Readonly<Record<string, ServiceNote>>, at: LiveSituation): Decision {
+function decide(
+  request: DataRequest,
+  notes: Readonly<Record<string, ServiceBackupRecord>>,
+  at: LiveSituation,
+): Decision {
   const service = serviceNamed(request.service, at.swarm);
   if (!service) return wait(`the swarm has no service ${request.service}`);
   const method = backupMethodOf(service);
@@ -67,7 +71,7 @@ function decide(request: DataRequest, notes: Readonly<Record<string, ServiceNote
   };
 }
 
-function startEmpty(service: ServiceView, before: ServiceNote, at: LiveSituation): Decision {
+function startEmpty(service: ServiceView, before: ServiceBackupRecord, at: LiveSituation): Decision {
   if (!isAwaitingRestore(service))
     return { kind: 'end', hasSucceeded: true, message: `${service.name} no longer waits for a restore` };
   if (before.halfSwappedOn !== undefined)
@@ -83,7 +87,7 @@ function restore(
   request: DataRequest,
   service: ServiceView,
   way: BackupWay,
-  note: ServiceNote,
+  note: ServiceBackupRecord,
   at: LiveSituation,
 ): Decision {
   const { snapshot, from, to, dropDatabases } = request.intent;
@@ -95,7 +99,7 @@ function restore(
   const target = to ?? restoreTarget(service, nodeOf(chosen), at);
   if (target === null) return wait(`no reachable node meets the placement constraints of ${service.name}`);
   const common = { sources: sourcesOf(service), mark: markOf(at.now) };
-  const stage: NotedAct = {
+  const stage: RecordedAction = {
     kind: 'stage',
     way,
     backup: chosen.id,
@@ -110,7 +114,7 @@ function undo(
   request: RequestRef,
   service: ServiceView,
   way: BackupWay,
-  note: ServiceNote,
+  note: ServiceBackupRecord,
   at: LiveSituation,
 ): Decision {
   const { aside, halfSwappedOn } = note;
@@ -125,8 +129,9 @@ function undo(
   if (current === null) return wait(`no task of ${service.name} is running on a reachable node`);
   const [sources, mark] = [sourcesOf(service), markOf(at.now)];
   const legacy = { kind: 'undo', before: aside.mark, mark } as const;
-  const byRenaming: NotedAct = way === 'files' ? { ...legacy, way, sources } : { ...legacy, way };
-  const swap: NotedAct = aside.node === undefined ? byRenaming : { kind: 'swap', sources, mark, undoes: aside.mark };
+  const byRenaming: RecordedAction = way === 'files' ? { ...legacy, way, sources } : { ...legacy, way };
+  const swap: RecordedAction =
+    aside.node === undefined ? byRenaming : { kind: 'swap', sources, mark, undoes: aside.mark };
   return begin(request, service, current, { from: aside.from, swap }, at);
 }
 
@@ -134,7 +139,7 @@ function begin(
   request: RequestRef,
   service: ServiceView,
   target: string,
-  plan: { readonly from: number; readonly stage?: NotedAct; readonly swap: NotedAct },
+  plan: { readonly from: number; readonly stage?: RecordedAction; readonly swap: RecordedAction },
   at: LiveSituation,
 ): Decision {
   const on = reachableNode(target, at);

@@ -1,10 +1,15 @@
 import { fail, ok, type Result } from '../../../base/result.ts';
 import { SKEP } from '../../../model/commands.ts';
 import type { StoppedService } from '../../../model/data/operation.ts';
-import { AWAITING_RESTORE, homeIn, isAwaitingRestore, withHome } from '../../../model/policy/home.ts';
+import {
+  AWAITING_RESTORE,
+  isAwaitingRestore,
+  pinnedNodeFromConstraints,
+  withPinnedNode,
+} from '../../../model/policy/pinned-node.ts';
 import { meetsConstraints } from '../../../model/swarm/constraints.ts';
 import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
-import { isJob, takesTasks } from '../drains/placement.ts';
+import { acceptsTasks, isJob } from '../drains/placement.ts';
 import type { LiveSituation } from '../situation.ts';
 import { pinOf, reachableNode, runningOn, sharersOf, sourcesOf } from './data-nodes.ts';
 
@@ -19,7 +24,7 @@ export function servicesToStop(
 ): Result<Readonly<Record<string, StoppedService>>, string> {
   const { swarm, record } = at;
   const member = swarm.members.find(({ hostname, state }) => hostname === target && state !== 'down');
-  if (!member || !takesTasks(member)) return fail(`${target} is down or drained, so it cannot run ${service.name}`);
+  if (!member || !acceptsTasks(member)) return fail(`${target} is down or drained, so it cannot run ${service.name}`);
   const restored = sourcesOf(service);
   if (restored.some((source) => source.includes('{{')))
     return fail(`${service.name} has a separate volume for each task, which skep cannot restore`);
@@ -38,7 +43,7 @@ export function servicesToStop(
       stopped[one.name] = { replicas, home: pinOf(one), next: pinOf(one) };
       continue;
     }
-    if (!meetsConstraints(withHome(one, target).constraints, member))
+    if (!meetsConstraints(withPinnedNode(one, target).constraints, member))
       return fail(`${target} does not meet the placement constraints of ${one.name}`);
     const [location = null] = locations;
     const others = sourcesOf(one).filter((source) => !restored.includes(source));
@@ -49,7 +54,7 @@ export function servicesToStop(
       );
     const lacksData = others.length > 0 && (isAwaiting || leavesData);
     // Without a pin, a service with one replica could restart on a node that does not have its data.
-    const home = homeIn(one) ?? (new Set(locations).size === 1 ? location : null);
+    const home = pinnedNodeFromConstraints(one) ?? (new Set(locations).size === 1 ? location : null);
     stopped[one.name] = { replicas, home, next: lacksData ? AWAITING_RESTORE : target };
   }
   return ok(stopped);

@@ -1,7 +1,7 @@
-import type { ServiceNote } from '../../../model/data/backups.ts';
+import type { ServiceBackupRecord } from '../../../model/data/backups.ts';
 import type { DataResult } from '../../../model/data/data-work.ts';
 import type { RestoreOperation } from '../../../model/data/operation.ts';
-import { AWAITING_RESTORE, homeIn, isAwaitingRestore } from '../../../model/policy/home.ts';
+import { AWAITING_RESTORE, isAwaitingRestore, pinnedNodeFromConstraints } from '../../../model/policy/pinned-node.ts';
 import type { Step } from '../../../model/step.ts';
 import type { SwarmView } from '../../../model/swarm/swarm-view.ts';
 import { sourcesOf } from './data-nodes.ts';
@@ -119,7 +119,12 @@ function swap(operation: RestoreOperation, input: PhaseInput): Transition {
   return isHalfSwapped ? { ...failed, note: { ...note, halfSwappedOn: operation.node } } : failed;
 }
 
-function afterSwap(before: ServiceNote, operation: RestoreOperation, result: DataResult, now: number): ServiceNote {
+function afterSwap(
+  before: ServiceBackupRecord,
+  operation: RestoreOperation,
+  result: DataResult,
+  now: number,
+): ServiceBackupRecord {
   const { failed, shrunk, halfSwappedOn, notRestored, rowsLost, ...note } = before;
   const { mark, from, node } = operation;
   const place = operation.swap.kind === 'swap' && { node, replaced: result.replaced ?? [] };
@@ -139,7 +144,7 @@ function start(operation: RestoreOperation, input: PhaseInput): Transition {
     const service = serviceNamed(name, input.at.swarm);
     const home = { old: was.home, new: was.next, unknown: AWAITING_RESTORE }[data];
     if (!service) return [];
-    const isPinned = home === null ? !isAwaitingRestore(service) : homeIn(service) === home;
+    const isPinned = home === null ? !isAwaitingRestore(service) : pinnedNodeFromConstraints(service) === home;
     if (isPinned && (service.replicas ?? 0) >= (was.replicas ?? 0)) return [];
     const to = { home, ...(was.replicas !== null && { replicas: was.replicas }) };
     return [placeStep(service, to, data === 'new' ? 'its data has been restored' : 'its restore failed')];

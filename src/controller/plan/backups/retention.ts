@@ -1,5 +1,5 @@
 import type { Keep } from '../../../model/cluster-spec/backups-schema.ts';
-import type { ServiceNote } from '../../../model/data/backups.ts';
+import type { ServiceBackupRecord } from '../../../model/data/backups.ts';
 import { goodSnapshots, type Snapshot, swarmOf } from '../../../model/data/snapshot.ts';
 import { isoTime } from '../../../model/iso-time.ts';
 
@@ -17,7 +17,7 @@ const PERIODS: Readonly<Record<keyof Exclude<Keep, 'All'>, (at: number) => strin
 };
 
 /** Whether this swarm took the snapshot. The snapshots of any other swarm stay until a person removes them. */
-export function isOwn(snapshot: Snapshot, { swarm, untagged = [] }: ServiceNote): boolean {
+export function isOwn(snapshot: Snapshot, { swarm, untagged = [] }: ServiceBackupRecord): boolean {
   const origin = swarmOf(snapshot);
   return origin === null ? untagged.includes(snapshot.id) : origin === swarm;
 }
@@ -28,7 +28,7 @@ export function isOwn(snapshot: Snapshot, { swarm, untagged = [] }: ServiceNote)
  */
 export function expiredSnapshots(
   snapshots: readonly Snapshot[],
-  note: ServiceNote,
+  note: ServiceBackupRecord,
   keep: Keep,
   now: number,
 ): readonly string[] {

@@ -1,8 +1,8 @@
 import type { BackupsSpec } from '../../../model/cluster-spec/backups-schema.ts';
 import { startsOf } from '../../../model/cluster-spec/cron.ts';
 import { DURATION_PATTERN, durationMs } from '../../../model/cluster-spec/duration.ts';
-import type { ServiceNote } from '../../../model/data/backups.ts';
-import type { NotedAct } from '../../../model/data/noted-work.ts';
+import type { ServiceBackupRecord } from '../../../model/data/backups.ts';
+import type { RecordedAction } from '../../../model/data/recorded-work.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
 import type { LiveSituation } from '../situation.ts';
@@ -55,7 +55,7 @@ export function declaredInterval(service: ServiceView): number | null {
 }
 
 /** The time between additional backups, in ms. Null: there are none. */
-export function intervalOf(service: ServiceView, { tookMs = 0 }: ServiceNote): number | null {
+export function intervalOf(service: ServiceView, { tookMs = 0 }: ServiceBackupRecord): number | null {
   const declared = declaredInterval(service);
   const needed = Math.round((tookMs * INTERVAL_PER_DURATION) / MINUTE_MS) * MINUTE_MS;
   return declared === null ? null : Math.max(declared, MIN_INTERVAL_MS, needed);
@@ -63,7 +63,7 @@ export function intervalOf(service: ServiceView, { tookMs = 0 }: ServiceNote): n
 
 /** Starts the routine operation that is most urgent: pruning, then backups, then restore tests. Null: none is due. */
 export function nextRoutine(
-  notes: Readonly<Record<string, ServiceNote>>,
+  notes: Readonly<Record<string, ServiceBackupRecord>>,
   declared: BackupsSpec,
   at: LiveSituation,
 ): Transition | null {
@@ -74,7 +74,7 @@ export function nextRoutine(
     const method = backupMethodOf(service);
     const on = note && runningNode(service, note, at);
     if (!note || !method || !on || (method.mode === 'stop' && reasonCannotStop(service, swarm) !== null)) return [];
-    const run = (kind: 'prune' | 'verify', work: NotedAct): Transition => ({
+    const run = (kind: 'prune' | 'verify', work: RecordedAction): Transition => ({
       next: { kind, phase: 'run', service: service.name, ...on, startedAt: now, since: now },
       work,
     });
@@ -94,7 +94,7 @@ export function nextRoutine(
 
 /** The time until the next backup is due, in ms. Null: no service is backed up. */
 export function msUntilDue(
-  notes: Readonly<Record<string, ServiceNote>>,
+  notes: Readonly<Record<string, ServiceBackupRecord>>,
   declared: BackupsSpec,
   at: LiveSituation,
 ): number | null {
@@ -109,7 +109,12 @@ export function msUntilDue(
 }
 
 /** Whether two scheduled times in a row, or three intervals, have passed without a good backup. */
-export function isOverdue(service: ServiceView, note: ServiceNote, declared: BackupsSpec, at: LiveSituation): boolean {
+export function isOverdue(
+  service: ServiceView,
+  note: ServiceBackupRecord,
+  declared: BackupsSpec,
+  at: LiveSituation,
+): boolean {
   const lastGood = note.good?.at ?? note.since;
   const interval = intervalOf(service, note);
   if (interval !== null && at.now - lastGood > Math.max(interval * OVERDUE.intervals, OVERDUE.minMs)) return true;
@@ -118,7 +123,7 @@ export function isOverdue(service: ServiceView, note: ServiceNote, declared: Bac
 }
 
 /** @param scheduled the most recent time of the schedule. Infinity: not before its next time. */
-function backupDueAt(service: ServiceView, note: ServiceNote, scheduled: number): number {
+function backupDueAt(service: ServiceView, note: ServiceBackupRecord, scheduled: number): number {
   const { since, triedAt = 0, scheduledAt, failed } = note;
   const interval = intervalOf(service, note) ?? Number.POSITIVE_INFINITY;
   if (failed) return failed.at + Math.min(BACKOFF_MS.first * 2 ** (failed.count - 1), BACKOFF_MS.max, interval);
@@ -127,7 +132,7 @@ function backupDueAt(service: ServiceView, note: ServiceNote, scheduled: number)
 }
 
 /** A test follows a new good backup. After a failed test, the next backup is tested, but not every frequent one. */
-function isTestDue(service: ServiceView, note: ServiceNote, { prove }: BackupsSpec, now: number): boolean {
+function isTestDue(service: ServiceView, note: ServiceBackupRecord, { prove }: BackupsSpec, now: number): boolean {
   const { good, proof, unproved, shrunk, failed, scheduledAt = 0 } = note;
   if (!good || shrunk || failed || good.at <= Math.max(proof?.at ?? 0, unproved?.at ?? 0)) return false;
   if (unproved) return intervalOf(service, note) === null || scheduledAt > unproved.at;

@@ -1,12 +1,12 @@
-import { bytesInWords } from '../../../model/bytes.ts';
+import { formatByteSize } from '../../../model/bytes.ts';
 import type { BackupsSpec } from '../../../model/cluster-spec/backups-schema.ts';
 import { durationMs } from '../../../model/cluster-spec/duration.ts';
 import { SKEP } from '../../../model/commands.ts';
-import type { BackupState, BackupsNote, ServiceNote } from '../../../model/data/backups.ts';
+import type { BackupState, BackupsRecord, ServiceBackupRecord } from '../../../model/data/backups.ts';
 import type { Operation } from '../../../model/data/operation.ts';
 import { isRestorable, nodeOf } from '../../../model/data/snapshot.ts';
-import { timeInWords } from '../../../model/iso-time.ts';
-import { isAwaitingRestore } from '../../../model/policy/home.ts';
+import { formatUtcTime } from '../../../model/iso-time.ts';
+import { isAwaitingRestore } from '../../../model/policy/pinned-node.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
 import type { LiveSituation } from '../situation.ts';
@@ -25,7 +25,7 @@ type Verdict = Pick<BackupState, 'state' | 'because'>;
 /** As many as the record lists. */
 const MAX_RESTORABLE = 60;
 
-export const statesOf = (backups: BackupsNote, declared: BackupsSpec, at: LiveSituation): readonly BackupState[] =>
+export const statesOf = (backups: BackupsRecord, declared: BackupsSpec, at: LiveSituation): readonly BackupState[] =>
   at.swarm.services.flatMap((service) => {
     const note = backups.services[service.name];
     if (note) return [stateOf(service, note, backups, declared, at)];
@@ -54,8 +54,8 @@ function whyNoMethod({ labels }: ServiceView): string {
 
 function stateOf(
   service: ServiceView,
-  note: ServiceNote,
-  backups: BackupsNote,
+  note: ServiceBackupRecord,
+  backups: BackupsRecord,
   declared: BackupsSpec,
   at: LiveSituation,
 ): BackupState {
@@ -87,9 +87,9 @@ function stateOf(
 
 function verdictOf(
   service: ServiceView,
-  note: ServiceNote,
+  note: ServiceBackupRecord,
   offer: Offer | null,
-  { operation, work }: BackupsNote,
+  { operation, work }: BackupsRecord,
   declared: BackupsSpec,
   at: LiveSituation,
 ): Verdict {
@@ -110,7 +110,7 @@ function verdictOf(
       because: `skep cannot stop the service for a backup: ${obstacle}. Use skep.backup: freeze`,
     };
   if (shrunk && good && !failed) {
-    const sizes = `the new backup has ${bytesInWords(shrunk.bytes)}, and the last good one has ${bytesInWords(good.bytes)}`;
+    const sizes = `the new backup has ${formatByteSize(shrunk.bytes)}, and the last good one has ${formatByteSize(good.bytes)}`;
     return { state: 'Shrank', because: `${sizes}: skep keeps both, and prunes nothing` };
   }
   if (isLate) return { state: 'Old', because: failed?.why ?? 'no task of the service was running on a reachable node' };
@@ -134,13 +134,13 @@ function describeFirstBackup({ data }: LiveSituation): string {
     : 'the first backup has not been taken yet';
 }
 
-function describeWait(service: string, { halfSwappedOn }: ServiceNote, offer: Offer, cluster: string): string {
+function describeWait(service: string, { halfSwappedOn }: ServiceBackupRecord, offer: Offer, cluster: string): string {
   const restore = SKEP.restore(cluster, service);
   if (halfSwappedOn !== undefined)
     return `a restore was interrupted on ${halfSwappedOn}, and the data there may be a mix of old and new. Run ${restore}`;
   const empty = `To start without the data, run ${SKEP.startEmpty(cluster, service)}`;
   if (offer.kind === 'backup')
-    return `the volume is missing, and the repository has a backup of ${timeInWords(offer.snapshot.at)} (${bytesInWords(offer.snapshot.bytes)}). Run ${restore}. ${empty}`;
+    return `the volume is missing, and the repository has a backup of ${formatUtcTime(offer.snapshot.at)} (${formatByteSize(offer.snapshot.bytes)}). Run ${restore}. ${empty}`;
   if (offer.kind === 'error')
     return `the volume is missing, and the repository cannot be read: ${offer.problem}. ${empty}`;
   return offer.kind === 'none'

@@ -1,12 +1,12 @@
 import type { BackupsSpec } from '../../../model/cluster-spec/backups-schema.ts';
-import type { ServiceNote } from '../../../model/data/backups.ts';
+import type { ServiceBackupRecord } from '../../../model/data/backups.ts';
 import type { DataResult } from '../../../model/data/data-work.ts';
-import type { NotedAct, NotedWork } from '../../../model/data/noted-work.ts';
 import type { Operation } from '../../../model/data/operation.ts';
-import type { Placement } from '../../../model/policy/home.ts';
+import type { RecordedAction, RecordedWork } from '../../../model/data/recorded-work.ts';
+import type { Placement } from '../../../model/policy/pinned-node.ts';
 import type { Step } from '../../../model/step.ts';
 import type { ServiceView, SwarmView } from '../../../model/swarm/swarm-view.ts';
-import { isThere } from '../drains/placement.ts';
+import { occupiesNode } from '../drains/placement.ts';
 import type { LiveSituation } from '../situation.ts';
 
 /** What the current phase of an operation decides from. */
@@ -15,9 +15,9 @@ export interface PhaseInput {
   /** Undefined: `spec.backups` was removed while the operation ran. */
   readonly declared: BackupsSpec | undefined;
   /** The record entry of the operation's service. */
-  readonly note: ServiceNote;
+  readonly note: ServiceBackupRecord;
   /** The container work of this phase. */
-  readonly work: NotedWork | undefined;
+  readonly work: RecordedWork | undefined;
   /** How that work ended. Null: it is still running, or there is none. */
   readonly result: DataResult | null;
 }
@@ -27,8 +27,8 @@ export interface Transition {
   /** The operation as it is to be recorded. */
   readonly next?: Operation;
   /** Work to record now, and to start in the next reconciliation. Null: forget the current work. */
-  readonly work?: NotedAct | null;
-  readonly note?: ServiceNote;
+  readonly work?: RecordedAction | null;
+  readonly note?: ServiceBackupRecord;
   /** Service updates. They run together with the write of the record, so an earlier phase must have recorded their reason. */
   readonly steps?: readonly Step[];
 }
@@ -51,5 +51,7 @@ export const placeStep = ({ id, name, version }: ServiceView, to: Placement, why
 export const hasStopped = ({ id }: ServiceView, { tasks, members }: SwarmView): boolean =>
   !tasks.some(
     (task) =>
-      task.serviceId === id && isThere(task) && members.some((one) => one.id === task.nodeId && one.state !== 'down'),
+      task.serviceId === id &&
+      occupiesNode(task) &&
+      members.some((one) => one.id === task.nodeId && one.state !== 'down'),
   );

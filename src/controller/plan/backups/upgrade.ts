@@ -1,6 +1,6 @@
-import type { BackupsNote, ServiceNote } from '../../../model/data/backups.ts';
-import type { NotedWork } from '../../../model/data/noted-work.ts';
+import type { BackupsRecord, ServiceBackupRecord } from '../../../model/data/backups.ts';
 import type { Operation } from '../../../model/data/operation.ts';
+import type { RecordedWork } from '../../../model/data/recorded-work.ts';
 import type { LiveSituation } from '../situation.ts';
 import { sourcesOf } from './data-nodes.ts';
 import { serviceNamed } from './transition.ts';
@@ -8,7 +8,7 @@ import { serviceNamed } from './transition.ts';
 /** Migrates what skep 0.6 recorded, and what was recorded about an earlier swarm. */
 
 /** The record entry of a service, for the current swarm. */
-export function noteForSwarm(note: ServiceNote, swarm: string): ServiceNote {
+export function noteForSwarm(note: ServiceBackupRecord, swarm: string): ServiceBackupRecord {
   if (note.swarm === swarm) return note;
   // 0.6 may have marked the backups of a lost swarm as expired, and its own are those of a lost swarm after a recovery.
   const { expired, untagged, ...rest } = note;
@@ -29,10 +29,10 @@ export function noteForSwarm(note: ServiceNote, swarm: string): ServiceNote {
  * work is abandoned, and its service is started again.
  */
 export function adoptWork(
-  work: NotedWork,
-  notes: BackupsNote['services'],
+  work: RecordedWork,
+  notes: BackupsRecord['services'],
   at: LiveSituation,
-): Pick<BackupsNote, 'operation' | 'work'> {
+): Pick<BackupsRecord, 'operation' | 'work'> {
   const { service, machine, act, still, isOver } = work;
   const node = at.nodes.find((one) => one.machine.id === machine)?.member?.hostname ?? still?.home ?? machine;
   const common = { service, machine, node, startedAt: work.at, since: at.now };
@@ -62,7 +62,7 @@ export function adoptWork(
 }
 
 /** Ends the restores that 0.6 accepted and that no operation continues, so that none of them vanishes without a result. */
-export function endAbandonedRestores(note: BackupsNote, now: number): BackupsNote {
+export function endAbandonedRestores(note: BackupsRecord, now: number): BackupsRecord {
   const found = Object.entries(note.services).find(([, { restored }]) => restored && restored.endedAt === undefined);
   const [service, entry] = found ?? [];
   if (service === undefined || !entry?.restored) return note;

@@ -1,14 +1,14 @@
 import { describeDuration } from '../../../model/cluster-spec/duration.ts';
 import { SKEP } from '../../../model/commands.ts';
-import type { BackupWarning, ServiceNote } from '../../../model/data/backups.ts';
-import { timeInWords } from '../../../model/iso-time.ts';
+import type { BackupWarning, ServiceBackupRecord } from '../../../model/data/backups.ts';
+import { formatUtcTime } from '../../../model/iso-time.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
 import { backupMethodOf } from './method.ts';
 import { declaredInterval, intervalOf } from './schedule.ts';
 
 /** Reasons to doubt the backups of a service, whatever its state. Each message names the service. */
-export function warningsOf(service: ServiceView, note: ServiceNote, cluster: string): readonly BackupWarning[] {
+export function warningsOf(service: ServiceView, note: ServiceBackupRecord, cluster: string): readonly BackupWarning[] {
   const { name } = service;
   const { testCaveat, rowsLost, databaseFiles, caveat, usedLegacyPassword, unremoved, otherSwarm } = note;
   const files = backupMethodOf(service)?.mode === 'live' && databaseFiles?.map((one) => `${one.engine} (${one.path})`);
@@ -32,7 +32,7 @@ export function warningsOf(service: ServiceView, note: ServiceNote, cluster: str
       `another swarm (${otherSwarm}) also backs up ${name} as cluster ${cluster}. If this cluster replaced it, shut it down`,
     NotRestored:
       note.notRestored !== undefined &&
-      `${name} started without being restored, and the repository has a backup of ${timeInWords(note.notRestored)} from an earlier swarm. To list it, run ${SKEP.listBackups(cluster, name)}. To keep the current data, run ${SKEP.backUp(cluster, name)}`,
+      `${name} started without being restored, and the repository has a backup of ${formatUtcTime(note.notRestored)} from an earlier swarm. To list it, run ${SKEP.listBackups(cluster, name)}. To keep the current data, run ${SKEP.backUp(cluster, name)}`,
     IntervalAdjusted: describeInterval(service, note),
   };
   return Object.entries(messages).flatMap(([reason, message]) =>
@@ -40,7 +40,7 @@ export function warningsOf(service: ServiceView, note: ServiceNote, cluster: str
   );
 }
 
-function describeInterval(service: ServiceView, note: ServiceNote): string | false {
+function describeInterval(service: ServiceView, note: ServiceBackupRecord): string | false {
   const label = service.labels[LABEL.backupEvery];
   const interval = intervalOf(service, note);
   if (label === undefined || (interval !== null && interval === declaredInterval(service))) return false;

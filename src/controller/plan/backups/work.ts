@@ -1,5 +1,5 @@
 import type { DataResult } from '../../../model/data/data-work.ts';
-import type { NotedWork } from '../../../model/data/noted-work.ts';
+import type { RecordedWork } from '../../../model/data/recorded-work.ts';
 import { describeProblem } from '../../../model/problem.ts';
 import type { Step } from '../../../model/step.ts';
 import type { LiveSituation, Situation } from '../situation.ts';
@@ -16,7 +16,7 @@ const MAX_ROUTINE_MS = 86_400_000;
 const ROUTINE: readonly string[] = ['backup', 'prove', 'forget', 'discard'];
 
 /** Null: the work is running, or has not started yet. */
-export function resultOf(work: NotedWork, at: LiveSituation): DataResult | null {
+export function resultOf(work: RecordedWork, at: LiveSituation): DataResult | null {
   const { helper, trouble } = at.data ?? { helper: { ok: true, value: null }, trouble: null };
   if (trouble !== null) return { problem: trouble };
   const node = at.nodes.find(({ machine }) => machine.id === work.machine);
@@ -35,19 +35,19 @@ export function resultOf(work: NotedWork, at: LiveSituation): DataResult | null 
 }
 
 /** The error that the work is currently retrying, or that hides it from skep. Null: there is none. */
-export function troubleOf({ id }: NotedWork, { data }: Situation): string | null {
+export function troubleOf({ id }: RecordedWork, { data }: Situation): string | null {
   if (data && !data.helper.ok) return describeProblem(data.helper.problem);
   const helper = data?.helper.ok ? data.helper.value : null;
   return helper?.id === id && helper.result === null ? (helper.trouble ?? null) : null;
 }
 
-export function beginOf({ id, service, act, machine }: NotedWork, { data }: Situation): readonly Step[] {
+export function beginOf({ id, service, act, machine }: RecordedWork, { data }: Situation): readonly Step[] {
   if (!data?.helper.ok || data.helper.value?.id === id) return [];
   return [{ kind: 'begin-data-work', machine, work: { id, service, act }, why: 'it is due' }];
 }
 
 /** An unreachable machine keeps the container until the next work there. */
-export const endOf = ({ machine }: Pick<NotedWork, 'machine'>, { nodes }: Situation): readonly Step[] =>
+export const endOf = ({ machine }: Pick<RecordedWork, 'machine'>, { nodes }: Situation): readonly Step[] =>
   nodes.some((node) => node.machine.id === machine && node.machine.engine !== null)
     ? [{ kind: 'end-data-work', machine, why: 'its work has ended' }]
     : [];

@@ -1,8 +1,8 @@
 import { describeDuration } from '../../../model/cluster-spec/duration.ts';
-import { CURES } from '../../../model/commands.ts';
+import { REMEDIATION_COMMANDS } from '../../../model/commands.ts';
 import type { DesiredPool } from '../../../model/desired.ts';
 import type { Hold } from '../../../model/hold.ts';
-import { timeInWords } from '../../../model/iso-time.ts';
+import { formatUtcTime } from '../../../model/iso-time.ts';
 import type { Machine } from '../../../model/observed.ts';
 import type { Wait } from '../../../model/plan.ts';
 import type { Step } from '../../../model/step.ts';
@@ -13,9 +13,9 @@ import { setNode } from '../set-node.ts';
 import { recheckAfter } from '../situation.ts';
 import { leftBehindHold } from './left-behind.ts';
 import { localDataHold } from './local-data.ts';
-import { drainManner, isJob } from './placement.ts';
-import { awaitedOn, mayBeAway, strengthNote, weakerThanNoted, withHeldBack } from './strength.ts';
+import { drainModeOf, isJob } from './placement.ts';
 import { planSurge } from './surge.ts';
+import { allowsDowntime, degradedServices, servicesAwaitedOn, taskCountsLabel, withHeldBack } from './task-counts.ts';
 import { unplaceable } from './unplaceable.ts';
 
 /**
@@ -31,7 +31,7 @@ export type Drain =
   | { readonly kind: 'over' }
   | { readonly kind: 'held'; readonly hold: Hold };
 
-interface Drained {
+interface DrainRequest {
   readonly machine: Machine;
   readonly member: Member;
   readonly swarm: SwarmView;
@@ -55,22 +55,27 @@ interface Drained {
 }
 export type DrainPolicy = Pick<DesiredPool, 'localData' | 'rollout'>;
 
-export function planDrain(ask: Drained): Drain {
+export function planDrain(ask: DrainRequest): Drain {
   const { member, swarm } = ask;
   const intent = intentOf(member);
   const isOurs = intent === 'remove' || intent === 'replace';
   if (isOurs && member.availability === 'drain') {
-    const here = awaitedOn(member, swarm).map((service) => ({ service, what: stillThere(service) }));
-    return inTime(ask, here.length > 0 ? here : weakerThanNoted(member, swarm, ask.maySpare), { kind: 'over' });
+    const here = servicesAwaitedOn(member, swarm).map((service) => ({
+      service,
+      what: describeRemainingTasks(service),
+    }));
+    return waitUntilTimeout(ask, here.length > 0 ? here : degradedServices(member, swarm, ask.maySpare), {
+      kind: 'over',
+    });
   }
   if (ask.isUrgent) return { kind: 'begin', step: drainStep(ask, 'drain', member.labels[LABEL.strength]) };
-  const hold = drainObjection(ask);
+  const hold = drainSafetyHold(ask);
   if (hold) return { kind: 'held', hold };
-  const first = awaitedOn(member, swarm).filter(goesFirst);
+  const first = servicesAwaitedOn(member, swarm).filter(mustLeaveBeforeDrain);
   if (isOurs && member.availability === 'pause') {
     const surge = planSurge(member, swarm);
     if (surge) return { kind: 'begin', step: surge };
-    return inTime(ask, stillFirst(ask, first), drainNow(ask, member.labels[LABEL.strength]));
+    return waitUntilTimeout(ask, pendingBeforeDrain(ask, first), drainNow(ask, member.labels[LABEL.strength]));
   }
   if (first.length === 0) return drainNow(ask);
   return {
@@ -80,7 +85,7 @@ export function planDrain(ask: Drained): Drain {
 }
 
 /** Jobs that are no longer awaited would also restart on another node, so their data is checked too. */
-function drainNow(ask: Drained, strength?: string): Drain {
+function drainNow(ask: DrainRequest, strength?: string): Drain {
   const { member, swarm, pool, intent, comesBack } = ask;
   const isKept = comesBack && pool.localData === 'Protect';
   const hold = isKept ? leftBehindHold(ask, swarm, `${intent} ${member.hostname}`, 'complete') : null;
@@ -88,35 +93,41 @@ function drainNow(ask: Drained, strength?: string): Drain {
 }
 
 /** A task that moves during an update gets the new spec, which may be broken. */
-const goesFirst = (service: ServiceView): boolean =>
-  isJob(service) || service.updating || drainManner(service) === 'surge';
+const mustLeaveBeforeDrain = (service: ServiceView): boolean =>
+  isJob(service) || service.updating || drainModeOf(service) === 'surge';
 
 interface Awaited {
   readonly service: ServiceView;
   readonly what: string;
 }
 
-const stillThere = ({ name }: ServiceView): string => `tasks of ${name} still run there`;
+const describeRemainingTasks = ({ name }: ServiceView): string => `tasks of ${name} still run there`;
 
 /**
  * What must finish before the drain starts: jobs, updates, and surge services that have not moved or not recovered
  * their task count.
  */
-function stillFirst({ member, swarm }: Drained, first: readonly ServiceView[]): readonly Awaited[] {
-  const weaker = weakerThanNoted(member, swarm).filter(({ service }) => drainManner(service) === 'surge');
+function pendingBeforeDrain({ member, swarm }: DrainRequest, first: readonly ServiceView[]): readonly Awaited[] {
+  const weaker = degradedServices(member, swarm).filter(({ service }) => drainModeOf(service) === 'surge');
   const whatOf = (service: ServiceView): string =>
-    isJob(service) || drainManner(service) === 'surge' ? stillThere(service) : `${service.name} is being updated`;
+    isJob(service) || drainModeOf(service) === 'surge'
+      ? describeRemainingTasks(service)
+      : `${service.name} is being updated`;
   return [...first.map((service) => ({ service, what: whatOf(service) })), ...weaker];
 }
 
 /** Waits for these services as long as the pool's policy and each service's label require, then returns `next`. */
-function inTime({ machine, member, pool, now }: Drained, awaited: readonly Awaited[], next: Drain): Drain {
+function waitUntilTimeout(
+  { machine, member, pool, now }: DrainRequest,
+  awaited: readonly Awaited[],
+  next: Drain,
+): Drain {
   if (awaited.length === 0) return next;
   const say = (some: readonly Awaited[]): string => some.map(({ what }) => what).join(', ');
   const since = sinceOf(member, now);
   const until = since + pool.rollout.drainTimeoutMs;
   if (now <= until) {
-    const what = `${machine.id} drains: ${say(awaited)}${now - since < SHORT_MS ? '' : endOfWait(awaited, until)}`;
+    const what = `${machine.id} drains: ${say(awaited)}${now - since < SLOW_DRAIN_MS ? '' : describeDeadline(awaited, until)}`;
     return { kind: 'running', wait: { what, recheckMs: recheckAfter(now - since) } };
   }
   const kept = awaited.filter(({ service }) => !mayForce(service, pool));
@@ -126,7 +137,7 @@ function inTime({ machine, member, pool, now }: Drained, awaited: readonly Await
     hold: {
       reason: 'DrainTimedOut',
       what: `remove ${member.hostname}`,
-      why: `its drain lasts longer than ${describeDuration(pool.rollout.drainTimeoutMs)}, since ${timeInWords(since)}: ${say(kept)}`,
+      why: `its drain lasts longer than ${describeDuration(pool.rollout.drainTimeoutMs)}, since ${formatUtcTime(since)}: ${say(kept)}`,
       release:
         'the tasks end or move; or set onDrainTimeout: Force, a longer drainTimeout, or the old count in the file, or label the service skep.drain=force',
     },
@@ -134,13 +145,13 @@ function inTime({ machine, member, pool, now }: Drained, awaited: readonly Await
 }
 
 /** Most drains finish within this time. Only slower ones show the command that ends the wait. */
-const SHORT_MS = 30_000;
+const SLOW_DRAIN_MS = 30_000;
 
-const endOfWait = (awaited: readonly Awaited[], until: number): string =>
-  `, until ${timeInWords(until)} at most; what ends it: ${[...new Set(awaited.map(({ service }) => CURES.skipInDrain(service.name)))].join('; ')}`;
+const describeDeadline = (awaited: readonly Awaited[], until: number): string =>
+  `, until ${formatUtcTime(until)} at most; what ends it: ${[...new Set(awaited.map(({ service }) => REMEDIATION_COMMANDS.skipInDrain(service.name)))].join('; ')}`;
 
 function mayForce(service: ServiceView, pool: DrainPolicy): boolean {
-  const manner = drainManner(service);
+  const manner = drainModeOf(service);
   return manner === 'force' || (manner !== 'wait' && pool.rollout.onDrainTimeout === 'Force');
 }
 
@@ -151,7 +162,7 @@ function sinceOf(member: Member, now: number): number {
 }
 
 /** Returns the hold that forbids draining the node, or null. */
-export function drainObjection({
+export function drainSafetyHold({
   machine,
   member,
   swarm,
@@ -160,31 +171,31 @@ export function drainObjection({
   leaving,
   comesBack,
   maySpare,
-}: Omit<Drained, 'now' | 'term' | 'why' | 'isUrgent'>): Hold | null {
+}: Omit<DrainRequest, 'now' | 'term' | 'why' | 'isUrgent'>): Hold | null {
   const what = `${intent} ${member.hostname}`;
   const data = comesBack
     ? leftBehindHold({ machine, member }, swarm, what)
     : localDataHold({ machine, member }, swarm, intent);
   if (data && pool.localData === 'Protect') return data;
   const lost = unplaceable(member, withHeldBack(swarm), leaving).filter(
-    ({ service, isOnlyRoom = false }) => !mayBeAway(service, maySpare === true && isOnlyRoom),
+    ({ service, isOnlyRoom = false }) => !allowsDowntime(service, maySpare === true && isOnlyRoom),
   );
   if (lost.length === 0) return null;
   return {
     reason: 'Unplaceable',
     what,
     why: lost.map(({ service, why }) => `service ${service.name} would run nowhere: ${why}`).join('; '),
-    release: `${[...new Set(lost.map((u) => u.release))].join('; ')}; or let skep stop it: ${lost.map(({ service }) => CURES.stopInDrain(service.name)).join('; ')}`,
+    release: `${[...new Set(lost.map((u) => u.release))].join('; ')}; or let skep stop it: ${lost.map(({ service }) => REMEDIATION_COMMANDS.stopInDrain(service.name)).join('; ')}`,
   };
 }
 
-function drainStep(ask: Drained, availability: 'pause' | 'drain', strength?: string, first?: string): Step {
+function drainStep(ask: DrainRequest, availability: 'pause' | 'drain', strength?: string, first?: string): Step {
   const { member, swarm, now, term, why, intent } = ask;
   const labels = {
     ...member.labels,
     [LABEL.intent]: `${intent}:${term}`,
     [LABEL.since]: String(now),
-    [LABEL.strength]: strength ?? strengthNote(member, swarm),
+    [LABEL.strength]: strength ?? taskCountsLabel(member, swarm),
   };
   return setNode(member, { availability, labels, why: first === undefined ? why : `${why}; ${first}` });
 }

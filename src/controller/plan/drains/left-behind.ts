@@ -1,12 +1,12 @@
-import { CURES } from '../../../model/commands.ts';
+import { REMEDIATION_COMMANDS } from '../../../model/commands.ts';
 import type { Hold } from '../../../model/hold.ts';
 import type { Machine } from '../../../model/observed.ts';
 import { withoutPin } from '../../../model/policy/pin.ts';
 import { meetsConstraints } from '../../../model/swarm/constraints.ts';
-import { isDiscarded } from '../../../model/swarm/local-thing.ts';
+import { isDiscarded } from '../../../model/swarm/local-data-item.ts';
 import type { Member, ServiceView, SwarmView } from '../../../model/swarm/swarm-view.ts';
-import { isKeeper, isNamed } from './local-data.ts';
-import { isJob, isThere, tasksOn } from './placement.ts';
+import { hasProtectedData, matchesMountName } from './local-data.ts';
+import { isJob, occupiesNode, tasksOn } from './placement.ts';
 
 /**
  * Data that stays on a node when its task moves. The node retains its disk and returns to service, but by then Docker
@@ -30,10 +30,10 @@ export function leftBehind(
 ): readonly LeftBehind[] {
   if (isDiscarded(member.labels)) return [];
   const here = new Set(
-    tasksOn(member.id, swarm).flatMap((task) => (task.desired === desired && isThere(task) ? task.serviceId : [])),
+    tasksOn(member.id, swarm).flatMap((task) => (task.desired === desired && occupiesNode(task) ? task.serviceId : [])),
   );
   return swarm.services.flatMap((service) => {
-    if (!here.has(service.id) || !isKeeper(service) || isBound(service, member, swarm)) return [];
+    if (!here.has(service.id) || !hasProtectedData(service) || isBound(service, member, swarm)) return [];
     const data = dataOn(machine, service);
     return data.length > 0 ? [{ service, data }] : [];
   });
@@ -47,7 +47,7 @@ function isBound(service: ServiceView, member: Member, swarm: SwarmView): boolea
   const { id, maxReplicasPerNode: most } = service;
   const { constraints } = withoutPin(service);
   const isFull = (other: Member): boolean =>
-    most > 0 && tasksOn(other.id, swarm).filter((task) => task.serviceId === id && isThere(task)).length >= most;
+    most > 0 && tasksOn(other.id, swarm).filter((task) => task.serviceId === id && occupiesNode(task)).length >= most;
   // A server that rejoined is also still listed under its previous member.
   const isOther = (other: Member): boolean =>
     other.id !== member.id && !(other.state === 'down' && other.hostname === member.hostname);
@@ -60,7 +60,8 @@ function isBound(service: ServiceView, member: Member, swarm: SwarmView): boolea
  */
 function dataOn(machine: Machine | null, { localData, pluginData = [] }: ServiceView): readonly string[] {
   const things = machine?.things;
-  const kindsOf = (data: string) => (things ?? []).flatMap(({ kind, name }) => (isNamed(name, data) ? [kind] : []));
+  const kindsOf = (data: string) =>
+    (things ?? []).flatMap(({ kind, name }) => (matchesMountName(name, data) ? [kind] : []));
   return [
     ...localData.filter((data) => {
       const kinds = kindsOf(data);
@@ -99,7 +100,9 @@ export function leftBehindHold(
  */
 function releaseOf(service: ServiceView, { id, hostname }: Member, swarm: SwarmView): string {
   const { name, deployment, displaced } = service;
-  const isAlone = swarm.tasks.every((task) => task.serviceId !== service.id || !isThere(task) || task.nodeId === id);
+  const isAlone = swarm.tasks.every(
+    (task) => task.serviceId !== service.id || !occupiesNode(task) || task.nodeId === id,
+  );
   // The volume on this node may be an empty copy.
   const target = displaced?.from[0] ?? hostname;
   const constraint = `node.hostname==${target}`;
@@ -107,7 +110,9 @@ function releaseOf(service: ServiceView, { id, hostname }: Member, swarm: SwarmV
     const bind = `add ${constraint} to its deploy.placement.constraints`;
     return `in the stack's file of ${name}: ${isAlone ? `${bind}, or ` : ''}add skep.data: discard to its deploy.labels, and it starts without its data`;
   }
-  const discard = `let it start without its data: ${CURES.letServicesDataGo(name)}`;
+  const discard = `let it start without its data: ${REMEDIATION_COMMANDS.letServicesDataGo(name)}`;
   if (isJob(service)) return `${name} ends; or ${discard}`;
-  return isAlone ? `bind ${name} to its data: ${CURES.bindToNode(name, target)}; or ${discard}` : discard;
+  return isAlone
+    ? `bind ${name} to its data: ${REMEDIATION_COMMANDS.bindToNode(name, target)}; or ${discard}`
+    : discard;
 }

@@ -1,10 +1,10 @@
-import { CURES } from '../../../model/commands.ts';
+import { REMEDIATION_COMMANDS } from '../../../model/commands.ts';
 import type { Desired } from '../../../model/desired.ts';
 import type { Hold } from '../../../model/hold.ts';
 import { MANAGERS } from '../../../model/ids.ts';
 import type { InfrastructureView, LeftDisk, Machine } from '../../../model/observed.ts';
 import type { Step } from '../../../model/step.ts';
-import { isDiscarded, type LocalThing } from '../../../model/swarm/local-thing.ts';
+import { isDiscarded, type LocalDataItem } from '../../../model/swarm/local-data-item.ts';
 import type { Member, ServiceView, SwarmView } from '../../../model/swarm/swarm-view.ts';
 import { isJoining, type Node } from '../nodes.ts';
 import type { Situation } from '../situation.ts';
@@ -16,7 +16,7 @@ import { tasksOn } from './placement.ts';
  */
 
 /** Maximum number of items listed in a message. */
-const MOST_SAID = 5;
+const MAX_LISTED_ITEMS = 5;
 
 /** @param recoveredAt from the record. An older node may have data even if the swarm does not list it. */
 export function localDataHold(
@@ -26,14 +26,14 @@ export function localDataHold(
   recoveredAt = 0,
 ): Hold | null {
   if (isDiscarded(member?.labels)) return null;
-  const kept = keptOn(machine, member, swarm?.services ?? [], swarm);
+  const kept = protectedDataOn(machine, member, swarm?.services ?? [], swarm);
   const hasServed = (member !== null && !isJoining(member)) || machine.createdAt < recoveredAt || machine.isFound;
   const isUnheard = machine.things === null && hasServed;
   if (kept.length === 0 && !isUnheard) return null;
   const services = [...new Set(kept.flatMap(({ service }) => service ?? []))];
   const ways = [
-    ...(member ? [CURES.letNodesDataGo(member.hostname)] : []),
-    ...services.slice(0, MOST_SAID).map(CURES.letServicesDataGo),
+    ...(member ? [REMEDIATION_COMMANDS.letNodesDataGo(member.hostname)] : []),
+    ...services.slice(0, MAX_LISTED_ITEMS).map(REMEDIATION_COMMANDS.letServicesDataGo),
     ...(machine.pool === MANAGERS ? [] : [`declare pool ${machine.pool} with localData: Discard`]),
     ...(intent === 'remove' ? ['declare as many nodes as before'] : []),
   ];
@@ -43,7 +43,7 @@ export function localDataHold(
     what: `${intent} ${machine.id}`,
     why:
       kept.length > 0
-        ? `its disk has data that no other node has: ${listKept(kept)}`
+        ? `its disk has data that no other node has: ${describeProtectedData(kept)}`
         : 'its engine does not answer, so skep does not know what data is on it',
     release: `${kept.length > 0 ? 'move the data, or give it up' : 'the node answers again, or give its data up'}: ${ways.join('; or ')}`,
   };
@@ -55,7 +55,7 @@ export function localDataHold(
  */
 export function planLeftDisks({ desired, infrastructure, swarm }: Situation): readonly Step[] {
   if (swarm === null) return [];
-  const free = unusedDisks(infrastructure).filter((disk) => whyLeft(disk, desired, swarm) === null);
+  const free = unusedDisks(infrastructure).filter((disk) => diskRetentionReason(disk, desired, swarm) === null);
   const why = 'it was removed by hand, and its disk is left';
   return free.map(({ machine }) => ({ kind: 'remove-machine', machine, why }));
 }
@@ -64,18 +64,18 @@ export const unusedDisks = ({ leftDisks = [] }: Pick<InfrastructureView, 'leftDi
   leftDisks.filter(({ isUsed }) => !isUsed);
 
 /** Returns why a leftover disk is retained, or null if it may be removed. */
-export function whyLeft(
+export function diskRetentionReason(
   { pool, things }: LeftDisk,
   { pools }: Desired,
   { services }: Pick<SwarmView, 'services'>,
 ): string | null {
   if (pools.find(({ name }) => name === pool)?.localData === 'Discard') return null;
   if (things === null) return 'skep does not know what is on it';
-  const kept = keptOf(things, services);
-  return kept.length > 0 ? `it has data that no other node has: ${listKept(kept)}` : null;
+  const kept = protectedDataOf(things, services);
+  return kept.length > 0 ? `it has data that no other node has: ${describeProtectedData(kept)}` : null;
 }
 
-interface ServiceData extends LocalThing {
+interface ServiceData extends LocalDataItem {
   /** The service that uses the data. Undefined if no service references it. */
   readonly service?: string;
 }
@@ -84,17 +84,17 @@ interface ServiceData extends LocalThing {
  * The data on the disk, plus the data used by the node's tasks, because a task may have started after the engine was
  * queried.
  */
-function keptOn(
+function protectedDataOn(
   { things }: Machine,
   member: Member | null,
   services: readonly ServiceView[],
   swarm: Pick<SwarmView, 'tasks'> | null,
 ): readonly ServiceData[] {
-  const kept = keptOf(things ?? [], services);
+  const kept = protectedDataOf(things ?? [], services);
   if (member === null || swarm === null) return kept;
   const free = (things ?? []).filter(({ kind }) => kind === 'free');
-  const used = services.filter(isKeeper).flatMap(({ id, name, localData }): readonly ServiceData[] => {
-    const own = localData.filter((data) => ![...free, ...kept].some((thing) => isNamed(thing.name, data)));
+  const used = services.filter(hasProtectedData).flatMap(({ id, name, localData }): readonly ServiceData[] => {
+    const own = localData.filter((data) => ![...free, ...kept].some((thing) => matchesMountName(thing.name, data)));
     if (own.length === 0 || !tasksOn(member.id, swarm).some(({ serviceId }) => serviceId === id)) return [];
     return own.map((data) => ({ kind: data.startsWith('/') ? 'folder' : 'volume', name: data, service: name }));
   });
@@ -105,33 +105,33 @@ function keptOn(
  * The data on a disk that no operator has marked as discardable. Unreferenced data is protected too, because its stack
  * may be redeployed.
  */
-function keptOf(things: readonly LocalThing[], services: readonly ServiceView[]): readonly ServiceData[] {
+function protectedDataOf(things: readonly LocalDataItem[], services: readonly ServiceView[]): readonly ServiceData[] {
   return things.flatMap((thing): readonly ServiceData[] => {
     if (thing.kind === 'free') return [];
     if (thing.kind === 'container') return [thing];
     const users = services.filter(({ localData, pluginData = [] }) =>
-      [...localData, ...pluginData].some((data) => isNamed(thing.name, data)),
+      [...localData, ...pluginData].some((data) => matchesMountName(thing.name, data)),
     );
-    const keeper = users.find(isKeeper);
+    const keeper = users.find(hasProtectedData);
     return keeper ? [{ ...thing, service: keeper.name }] : users.length > 0 ? [] : [thing];
   });
 }
 
 /** Whether a service's data must be protected. Global services have data on every node. */
-export const isKeeper = ({ mode, labels }: ServiceView): boolean =>
+export const hasProtectedData = ({ mode, labels }: ServiceView): boolean =>
   !isDiscarded(labels) && mode !== 'global' && mode !== 'global-job';
 
 /** Docker expands templates, so `db-{{.Task.Slot}}` also matches `db-1`. */
-export function isNamed(name: string, data: string): boolean {
+export function matchesMountName(name: string, data: string): boolean {
   if (!data.includes('{{')) return name === data;
   const literal = data.split(/\{\{.*?\}\}/).map((part) => part.replace(/[.*+?^${}()|[\]\\]/g, '\\$&'));
   return new RegExp(`^${literal.join('.*')}$`).test(name);
 }
 
-function listKept(kept: readonly ServiceData[]): string {
-  const said = kept.slice(0, MOST_SAID).map(({ kind, name, service }) => {
+function describeProtectedData(kept: readonly ServiceData[]): string {
+  const said = kept.slice(0, MAX_LISTED_ITEMS).map(({ kind, name, service }) => {
     return `${kind === 'folder' ? '' : `${kind} `}${name}${service === undefined ? '' : ` of service ${service}`}`;
   });
-  const more = kept.length > MOST_SAID ? [`${kept.length - MOST_SAID} more`] : [];
+  const more = kept.length > MAX_LISTED_ITEMS ? [`${kept.length - MAX_LISTED_ITEMS} more`] : [];
   return [...said, ...more].join(', ');
 }

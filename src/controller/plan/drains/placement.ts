@@ -1,4 +1,4 @@
-import { CURES } from '../../../model/commands.ts';
+import { REMEDIATION_COMMANDS } from '../../../model/commands.ts';
 import type { NodeId } from '../../../model/ids.ts';
 import { meetsConstraints } from '../../../model/swarm/constraints.ts';
 import { DRAIN_MODES } from '../../../model/swarm/label-table.ts';
@@ -6,14 +6,14 @@ import { LABEL } from '../../../model/swarm/labels.ts';
 import type { Member, Resources, ServiceView, SwarmView, TaskView } from '../../../model/swarm/swarm-view.ts';
 
 /** Tasks by node, cached per view. Views are immutable, and one plan queries many nodes. */
-const known = new WeakMap<readonly TaskView[], ReadonlyMap<NodeId, readonly TaskView[]>>();
+const tasksByNodeCache = new WeakMap<readonly TaskView[], ReadonlyMap<NodeId, readonly TaskView[]>>();
 
 /** All tasks assigned to a node, including terminated ones, sorted by ID. */
 export function tasksOn(node: NodeId, { tasks }: Pick<SwarmView, 'tasks'>): readonly TaskView[] {
-  let byNode = known.get(tasks);
+  let byNode = tasksByNodeCache.get(tasks);
   if (!byNode) {
     byNode = group(tasks);
-    known.set(tasks, byNode);
+    tasksByNodeCache.set(tasks, byNode);
   }
   return byNode.get(node) ?? NONE;
 }
@@ -42,13 +42,14 @@ export const isUpdatePaused = ({ id }: ServiceView, { tasks }: SwarmView): boole
   tasks.some((task) => task.serviceId === id && task.spared);
 
 /** The release text for a hold caused by a paused update. */
-export const endOfPause = ({ name }: ServiceView): string => `${CURES.rollBack(name)}, or update it to what works`;
+export const pausedUpdateRemedy = ({ name }: ServiceView): string =>
+  `${REMEDIATION_COMMANDS.rollBack(name)}, or update it to what works`;
 
 /**
  * The service's drain mode, from the label `skep.drain`, or null. `wait`: never forced. `skip`: neither awaited nor
  * checked. `force`: the drain proceeds even if the service is unhealthy. `surge`: moved start-first before the drain.
  */
-export function drainManner({ labels }: ServiceView): 'wait' | 'skip' | 'force' | 'surge' | null {
+export function drainModeOf({ labels }: ServiceView): 'wait' | 'skip' | 'force' | 'surge' | null {
   return DRAIN_MODES.find((manner) => manner === labels[LABEL.drain]) ?? null;
 }
 
@@ -59,7 +60,7 @@ export function drainOrder({ labels }: ServiceView): number {
 }
 
 /** A node's remaining capacity for tasks. */
-export interface Room {
+export interface NodeCapacity {
   readonly member: Member;
   /** Null if the engine does not report its resources, which then do not limit placement. */
   readonly free: Resources | null;
@@ -72,46 +73,50 @@ export interface Room {
  * Whether the node accepts new tasks. The state `unknown` is normal after a leader change and never counts as
  * unhealthy.
  */
-export const takesTasks = ({ availability, state }: Member): boolean =>
+export const acceptsTasks = ({ availability, state }: Member): boolean =>
   availability === 'active' && (state === 'ready' || state === 'unknown');
 
 /** Whether a task still occupies its node's resources and ports, as swarmkit counts them (scheduler/nodeinfo.go). */
-export const isThere = ({ state }: TaskView): boolean => !ENDED.has(state);
+export const occupiesNode = ({ state }: TaskView): boolean => !ENDED.has(state);
 const ENDED = new Set(['complete', 'shutdown', 'failed', 'rejected', 'remove', 'orphaned']);
 
 /**
  * The remaining capacity of each node. Tasks count with their service's current reservations, although an older task
  * may still have the previous ones.
  */
-export function roomsOf(candidates: readonly Member[], swarm: SwarmView): readonly Room[] {
-  const before = knownRooms.get(swarm.tasks);
-  const { services, rooms } = before?.of === swarm.services ? before : roomsAnew(swarm);
+export function capacitiesOf(candidates: readonly Member[], swarm: SwarmView): readonly NodeCapacity[] {
+  const before = capacityCaches.get(swarm.tasks);
+  const { services, rooms } = before?.of === swarm.services ? before : createCapacityCache(swarm);
   return candidates.map((member) => {
-    const room = rooms.get(member) ?? roomBeside(member, servicesOn(member.id, services, swarm));
+    const room = rooms.get(member) ?? remainingCapacity(member, servicesOn(member.id, services, swarm));
     rooms.set(member, room);
     return room;
   });
 }
 
 type ById = ReadonlyMap<string, ServiceView>;
-interface Rooms {
+interface CapacityCache {
   readonly of: readonly ServiceView[];
   readonly services: ById;
-  readonly rooms: WeakMap<Member, Room>;
+  readonly rooms: WeakMap<Member, NodeCapacity>;
 }
 /** Capacity cache per view. Views are immutable, so each node is computed once. */
-const knownRooms = new WeakMap<readonly TaskView[], Rooms>();
+const capacityCaches = new WeakMap<readonly TaskView[], CapacityCache>();
 
-function roomsAnew({ services, tasks }: SwarmView): Rooms {
-  const anew = { of: services, services: new Map(services.map((s) => [s.id, s])), rooms: new WeakMap<Member, Room>() };
-  knownRooms.set(tasks, anew);
+function createCapacityCache({ services, tasks }: SwarmView): CapacityCache {
+  const anew = {
+    of: services,
+    services: new Map(services.map((s) => [s.id, s])),
+    rooms: new WeakMap<Member, NodeCapacity>(),
+  };
+  capacityCaches.set(tasks, anew);
   return anew;
 }
 
 const servicesOn = (node: NodeId, services: ById, swarm: SwarmView): readonly ServiceView[] =>
-  tasksOn(node, swarm).flatMap((task) => (isThere(task) ? (services.get(task.serviceId) ?? []) : []));
+  tasksOn(node, swarm).flatMap((task) => (occupiesNode(task) ? (services.get(task.serviceId) ?? []) : []));
 
-function roomBeside(member: Member, services: readonly ServiceView[]): Room {
+function remainingCapacity(member: Member, services: readonly ServiceView[]): NodeCapacity {
   const tasks = new Map<string, number>();
   for (const { id } of services) tasks.set(id, (tasks.get(id) ?? 0) + 1);
   const left = (of: keyof Resources): number =>
@@ -126,7 +131,7 @@ function roomBeside(member: Member, services: readonly ServiceView[]): Room {
 }
 
 /** The capacity that remains after placing a task of this service. */
-export function taken(room: Room, { id, reservations, hostPorts }: ServiceView): Room {
+export function capacityAfterPlacing(room: NodeCapacity, { id, reservations, hostPorts }: ServiceView): NodeCapacity {
   return {
     member: room.member,
     free: room.free && {
@@ -138,14 +143,14 @@ export function taken(room: Room, { id, reservations, hostPorts }: ServiceView):
   };
 }
 
-interface Demand {
-  readonly isMet: (room: Room, service: ServiceView) => boolean;
+interface NodeFilter {
+  readonly isMet: (room: NodeCapacity, service: ServiceView) => boolean;
   /** The explanation if no node passes the filter. */
   readonly why: (service: ServiceView) => string;
 }
 
 /** The scheduler's node filters (swarmkit, scheduler/filter.go), most informative first. */
-const DEMANDS: readonly Demand[] = [
+const NODE_FILTERS: readonly NodeFilter[] = [
   {
     isMet: ({ member }, { constraints }) => meetsConstraints(constraints, member),
     why: ({ constraints }) => `no other node that takes tasks meets ${constraints.join(' and ')}`,
@@ -167,14 +172,14 @@ const DEMANDS: readonly Demand[] = [
   },
 ];
 
-export const canHold = (room: Room, service: ServiceView): boolean =>
-  DEMANDS.every(({ isMet }) => isMet(room, service));
+export const canPlace = (room: NodeCapacity, service: ServiceView): boolean =>
+  NODE_FILTERS.every(({ isMet }) => isMet(room, service));
 
 /** Returns why none of these nodes can run a task of this service, or null if one can. */
-export function whyNowhere(service: ServiceView, rooms: readonly Room[]): string | null {
+export function unschedulableReason(service: ServiceView, rooms: readonly NodeCapacity[]): string | null {
   if (rooms.length === 0) return 'no other node takes tasks';
   let left = rooms;
-  for (const { isMet, why } of DEMANDS) {
+  for (const { isMet, why } of NODE_FILTERS) {
     left = left.filter((room) => isMet(room, service));
     if (left.length === 0) return why(service);
   }
@@ -189,8 +194,8 @@ function describe({ nanoCpus, memoryBytes }: Resources): string {
 
 /** The nodes that can currently run another task of this service. */
 export function nodesFor(service: ServiceView, swarm: SwarmView): readonly Member[] {
-  return roomsOf(swarm.members.filter(takesTasks), swarm)
-    .filter((room) => canHold(room, service))
+  return capacitiesOf(swarm.members.filter(acceptsTasks), swarm)
+    .filter((room) => canPlace(room, service))
     .map(({ member }) => member);
 }
 
@@ -207,13 +212,16 @@ export interface Displaced {
  * each to the node with the least free capacity. It can miss a valid placement, and Docker's spread strategy can fail
  * where it succeeds. Both cases are rare, and are left to the operator.
  */
-export function whereTo(displaced: readonly Displaced[], rooms: readonly Room[]): ReadonlyMap<string, NodeId | null> {
+export function placeDisplacedTasks(
+  displaced: readonly Displaced[],
+  rooms: readonly NodeCapacity[],
+): ReadonlyMap<string, NodeId | null> {
   const tightestFirst = [...rooms].sort(byFree);
   const services = new Map(displaced.map(({ service }) => [service.id, service]));
   const fitting = new Map(
-    [...services].map(([id, service]) => [id, tightestFirst.filter((room) => canHold(room, service))]),
+    [...services].map(([id, service]) => [id, tightestFirst.filter((room) => canPlace(room, service))]),
   );
-  const placesOf = ({ service }: Displaced): readonly Room[] => fitting.get(service.id) ?? [];
+  const placesOf = ({ service }: Displaced): readonly NodeCapacity[] => fitting.get(service.id) ?? [];
   const order = [...displaced].sort(
     (a, b) =>
       placesOf(a).length - placesOf(b).length ||
@@ -222,20 +230,20 @@ export function whereTo(displaced: readonly Displaced[], rooms: readonly Room[])
       (a.task.id < b.task.id ? -1 : 1),
   );
   /** The updated capacity of nodes that have already been assigned a task. */
-  const changed = new Map<NodeId, Room>();
+  const changed = new Map<NodeId, NodeCapacity>();
   return new Map(
     order.map((one) => {
       const untouched = placesOf(one).find(({ member }) => !changed.has(member.id));
-      const fits = [...changed.values()].filter((room) => canHold(room, one.service));
+      const fits = [...changed.values()].filter((room) => canPlace(room, one.service));
       const tightest = [...fits, ...(untouched ? [untouched] : [])].sort(byFree)[0];
-      if (tightest) changed.set(tightest.member.id, taken(tightest, one.service));
+      if (tightest) changed.set(tightest.member.id, capacityAfterPlacing(tightest, one.service));
       return [one.task.id, tightest?.member.id ?? null];
     }),
   );
 }
 
-function byFree(a: Room, b: Room): number {
-  const [left, right] = [a.free ?? UNTOLD, b.free ?? UNTOLD];
+function byFree(a: NodeCapacity, b: NodeCapacity): number {
+  const [left, right] = [a.free ?? UNLIMITED_RESOURCES, b.free ?? UNLIMITED_RESOURCES];
   return left.memoryBytes - right.memoryBytes || left.nanoCpus - right.nanoCpus || (a.member.id < b.member.id ? -1 : 1);
 }
-const UNTOLD = { memoryBytes: Number.MAX_SAFE_INTEGER, nanoCpus: Number.MAX_SAFE_INTEGER };
+const UNLIMITED_RESOURCES = { memoryBytes: Number.MAX_SAFE_INTEGER, nanoCpus: Number.MAX_SAFE_INTEGER };

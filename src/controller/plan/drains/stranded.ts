@@ -5,7 +5,7 @@ import type { Member, ServiceView, SwarmView } from '../../../model/swarm/swarm-
 import type { Node } from '../nodes.ts';
 import type { SetNode } from '../set-node.ts';
 import { leftBehindHold } from './left-behind.ts';
-import { drainManner, isThere, takesTasks } from './placement.ts';
+import { acceptsTasks, drainModeOf, occupiesNode } from './placement.ts';
 
 interface Stranding {
   readonly held: ReadonlySet<Step>;
@@ -25,8 +25,8 @@ export function stranding(steps: readonly Step[], swarm: SwarmView | null, nodes
     const step = changes.get(member.id);
     return step ? { ...member, availability: step.availability, labels: step.labels } : member;
   };
-  const emptied = emptying(swarm, after, changes, nodes);
-  const homeless = leavingHomeless(swarm, after, changes);
+  const emptied = stepsLosingData(swarm, after, changes, nodes);
+  const homeless = stepsLosingLastNode(swarm, after, changes);
   return { held: new Set([...emptied.held, ...homeless.held]), holds: [...emptied.holds, ...homeless.holds] };
 }
 
@@ -34,7 +34,7 @@ type After = (member: Member) => Member;
 type Changes = ReadonlyMap<string, SetNode>;
 
 /** The steps that would restart a service on another node with an empty volume. */
-function emptying(swarm: SwarmView, after: After, changes: Changes, nodes: readonly Node[]): Stranding {
+function stepsLosingData(swarm: SwarmView, after: After, changes: Changes, nodes: readonly Node[]): Stranding {
   const members = swarm.members.map(after);
   const found = swarm.members.flatMap((member) => {
     const step = changes.get(member.id);
@@ -54,9 +54,9 @@ function emptying(swarm: SwarmView, after: After, changes: Changes, nodes: reado
   return { held: new Set(found.map(({ step }) => step)), holds: found.map(({ hold }) => hold) };
 }
 
-function leavingHomeless(swarm: SwarmView, after: After, changes: Changes): Stranding {
-  const left = swarm.members.map(after).filter(takesTasks);
-  const running = new Set(swarm.tasks.filter(isThere).map(({ serviceId }) => serviceId));
+function stepsLosingLastNode(swarm: SwarmView, after: After, changes: Changes): Stranding {
+  const left = swarm.members.map(after).filter(acceptsTasks);
+  const running = new Set(swarm.tasks.filter(occupiesNode).map(({ serviceId }) => serviceId));
   const fits = (member: Member, { constraints }: ServiceView): boolean => meetsConstraints(constraints, member);
   const homeless = swarm.services.filter(
     (service) => running.has(service.id) && mayHold(service) && !left.some((member) => fits(member, service)),
@@ -82,4 +82,4 @@ function leavingHomeless(swarm: SwarmView, after: After, changes: Changes): Stra
 }
 
 const mayHold = (service: ServiceView): boolean =>
-  service.mode === 'replicated' && !['force', 'skip'].includes(drainManner(service) ?? '');
+  service.mode === 'replicated' && !['force', 'skip'].includes(drainModeOf(service) ?? '');

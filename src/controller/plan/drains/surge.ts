@@ -1,11 +1,11 @@
 import type { Hold } from '../../../model/hold.ts';
 import type { Wait } from '../../../model/plan.ts';
-import { isKeptOff, keptOff } from '../../../model/policy/surge.ts';
+import { excludedNodesOf, isKeptOff } from '../../../model/policy/surge.ts';
 import type { Step } from '../../../model/step.ts';
 import type { Member, ServiceView, SwarmView } from '../../../model/swarm/swarm-view.ts';
 import { intentOf } from '../nodes.ts';
-import { drainManner, drainOrder, endOfPause, isJob, isThere, isUpdatePaused } from './placement.ts';
-import { awaitedOn, weakerThanNoted } from './strength.ts';
+import { drainModeOf, drainOrder, isJob, isUpdatePaused, occupiesNode, pausedUpdateRemedy } from './placement.ts';
+import { degradedServices, servicesAwaitedOn } from './task-counts.ts';
 
 /**
  * Returns the step that moves the next service off this node start-first, or null if none can start now. skep adds a
@@ -16,13 +16,13 @@ import { awaitedOn, weakerThanNoted } from './strength.ts';
  * constraintenforcer). On a paused node it leaves them to the update.
  */
 export function planSurge(member: Member, swarm: SwarmView): Step | null {
-  const here = awaitedOn(member, swarm)
-    .filter((service) => drainManner(service) === 'surge' && !isJob(service))
+  const here = servicesAwaitedOn(member, swarm)
+    .filter((service) => drainModeOf(service) === 'surge' && !isJob(service))
     .sort((a, b) => drainOrder(a) - drainOrder(b));
   const [next] = here;
   if (!next || here.some((service) => isKeptOff(service, member.id))) return null;
   const isBusy =
-    next.updating || weakerThanNoted(member, swarm).some(({ service }) => drainManner(service) === 'surge');
+    next.updating || degradedServices(member, swarm).some(({ service }) => drainModeOf(service) === 'surge');
   if (isBusy) return null;
   const order = next.updateOrder === 'start-first' ? '' : ' (its update order is stop-first: it blinks)';
   return constrain(next, member, true, `it leaves ${member.hostname} first${order}`);
@@ -38,7 +38,7 @@ function constrain({ id, name, version }: ServiceView, node: Named, on: boolean,
 /** Polling interval for a service update, which takes seconds. */
 const RECHECK_MS = 500;
 
-interface Loosened {
+interface SurgeCleanup {
   readonly steps: readonly Step[];
   readonly holds: readonly Hold[];
   readonly waits: readonly Wait[];
@@ -50,19 +50,19 @@ interface Loosened {
  * Steps in `changes` that reactivate a node are deferred until no constraint excludes it, because on an active node
  * Docker stops tasks that violate a constraint (swarmkit, constraintenforcer).
  */
-export function planLooseSurges(changes: readonly Step[], swarm: SwarmView): Loosened {
+export function planSurgeCleanup(changes: readonly Step[], swarm: SwarmView): SurgeCleanup {
   const returns = changes.flatMap((s) => (s.kind === 'set-node' && s.availability === 'active' ? [s] : []));
   const returning = new Set(returns.map(({ node }) => node));
   const leaving = new Set(swarm.members.filter((m) => isPreparing(m) && !returning.has(m.id)).map(({ id }) => id));
   const loose = swarm.services.flatMap((service) => {
-    const [node] = keptOff(service.labels).filter((other) => !leaving.has(other));
+    const [node] = excludedNodesOf(service.labels).filter((other) => !leaving.has(other));
     return node
       ? [{ service, node, isPaused: isUpdatePaused(service, swarm), isMoving: isMoving(service, swarm) }]
       : [];
   });
   const barred = (step: Step) =>
     'node' in step && returning.has(step.node)
-      ? loose.filter((l) => keptOff(l.service.labels).includes(step.node))
+      ? loose.filter((l) => excludedNodesOf(l.service.labels).includes(step.node))
       : [];
   return {
     steps: [
@@ -101,11 +101,11 @@ function isPreparing(member: Member): boolean {
  * (swarmkit, orchestrator/update, worker), possibly the one that is serving.
  */
 const isMoving = ({ id, updating }: ServiceView, { tasks }: SwarmView): boolean =>
-  updating && tasks.some((t) => t.serviceId === id && t.nodeId !== null && isThere(t) && t.state !== 'running');
+  updating && tasks.some((t) => t.serviceId === id && t.nodeId !== null && occupiesNode(t) && t.state !== 'running');
 
 const pausedHold = (hostname: string, service: ServiceView): Hold => ({
   reason: 'Unplaceable',
   what: `let ${hostname} take tasks again`,
   why: `a constraint of skep keeps service ${service.name} off the node, and removing it would restart the paused update of the service`,
-  release: endOfPause(service),
+  release: pausedUpdateRemedy(service),
 });

@@ -1,18 +1,18 @@
-import { CURES } from '../../../model/commands.ts';
+import { REMEDIATION_COMMANDS } from '../../../model/commands.ts';
 import type { NodeId } from '../../../model/ids.ts';
 import type { Member, ServiceView, SwarmView, TaskView } from '../../../model/swarm/swarm-view.ts';
 import {
+  acceptsTasks,
+  capacitiesOf,
   type Displaced,
-  drainManner,
-  endOfPause,
-  isThere,
+  drainModeOf,
   isUpdatePaused,
-  type Room,
-  roomsOf,
-  takesTasks,
+  type NodeCapacity,
+  occupiesNode,
+  pausedUpdateRemedy,
+  placeDisplacedTasks,
   tasksOn,
-  whereTo,
-  whyNowhere,
+  unschedulableReason,
 } from './placement.ts';
 
 export interface Unplaceable extends Loss {
@@ -40,17 +40,18 @@ export function unplaceable(member: Member, swarm: SwarmView, leaving: readonly 
   const displaced = displacedFrom(gone, swarm);
   const here = displaced.filter(({ task }) => task.nodeId === member.id);
   if (here.length === 0) return [];
-  const rooms = roomsOf(
-    swarm.members.filter((m) => takesTasks(m) && !gone.has(m.id)),
+  const rooms = capacitiesOf(
+    swarm.members.filter((m) => acceptsTasks(m) && !gone.has(m.id)),
     swarm,
   );
-  const places = whereTo(
-    displaced.filter(({ task, service }) => whyOver(task, service, swarm) === null),
+  const places = placeDisplacedTasks(
+    displaced.filter(({ task, service }) => reasonCannotRestart(task, service, swarm) === null),
     rooms,
   );
   const found = new Map<string, Unplaceable>();
   for (const { task, service } of here) {
-    const loss = whyOver(task, service, swarm) ?? (places.get(task.id) === null ? noRoom(service, rooms) : null);
+    const loss =
+      reasonCannotRestart(task, service, swarm) ?? (places.get(task.id) === null ? noCapacity(service, rooms) : null);
     const first = found.get(service.id);
     // Prefer a permanent reason: one task may only lack capacity while another can never restart.
     if (loss !== null && (!first || first.isOnlyRoom)) found.set(service.id, { service, ...loss });
@@ -58,8 +59,8 @@ export function unplaceable(member: Member, swarm: SwarmView, leaving: readonly 
   return [...found.values()];
 }
 
-const noRoom = (service: ServiceView, rooms: readonly Room[]): Loss => ({
-  why: whyNowhere(service, rooms) ?? 'the other nodes have no room for all tasks that move together',
+const noCapacity = (service: ServiceView, rooms: readonly NodeCapacity[]): Loss => ({
+  why: unschedulableReason(service, rooms) ?? 'the other nodes have no room for all tasks that move together',
   release: ELSEWHERE,
   isOnlyRoom: true,
 });
@@ -68,9 +69,9 @@ const noRoom = (service: ServiceView, rooms: readonly Room[]): Loss => ({
  * The first replicated service on the node with a task that would not restart after a drain, regardless of capacity, or
  * null.
  */
-export function endedBy(member: Member, swarm: SwarmView): Unplaceable | null {
+export function permanentlyStoppedByDrain(member: Member, swarm: SwarmView): Unplaceable | null {
   for (const { task, service } of displacedFrom(new Set([member.id]), swarm)) {
-    const loss = drainManner(service) === 'force' ? null : whyOver(task, service, swarm);
+    const loss = drainModeOf(service) === 'force' ? null : reasonCannotRestart(task, service, swarm);
     if (loss) return { service, ...loss };
   }
   return null;
@@ -78,12 +79,12 @@ export function endedBy(member: Member, swarm: SwarmView): Unplaceable | null {
 
 function displacedFrom(nodes: ReadonlySet<NodeId>, swarm: SwarmView): readonly Displaced[] {
   const moved = new Map(
-    swarm.services.filter((s) => s.mode === 'replicated' && drainManner(s) !== 'skip').map((s) => [s.id, s]),
+    swarm.services.filter((s) => s.mode === 'replicated' && drainModeOf(s) !== 'skip').map((s) => [s.id, s]),
   );
   return [...nodes].flatMap((node) =>
     tasksOn(node, swarm).flatMap((task) => {
       const service = moved.get(task.serviceId);
-      return service && task.desired === 'running' && isThere(task) ? [{ task, service }] : [];
+      return service && task.desired === 'running' && occupiesNode(task) ? [{ task, service }] : [];
     }),
   );
 }
@@ -92,21 +93,21 @@ function displacedFrom(nodes: ReadonlySet<NodeId>, swarm: SwarmView): readonly D
  * Returns why Docker would not create a working replacement for this task, or null if it would (swarmkit,
  * orchestrator/restart).
  */
-function whyOver({ restarts, spared }: TaskView, service: ServiceView, swarm: SwarmView): Loss | null {
+function reasonCannotRestart({ restarts, spared }: TaskView, service: ServiceView, swarm: SwarmView): Loss | null {
   const { name, restart, restartMaxAttempts } = service;
   if (spared) {
     const why = 'its update is paused, and a task that moves would get the spec that failed';
-    return { why, release: endOfPause(service) };
+    return { why, release: pausedUpdateRemedy(service) };
   }
-  if (drainManner(service) === 'surge' && isUpdatePaused(service, swarm)) {
+  if (drainModeOf(service) === 'surge' && isUpdatePaused(service, swarm)) {
     const why = 'its update is paused, and moving the service start-first would restart that update';
-    return { why, release: endOfPause(service) };
+    return { why, release: pausedUpdateRemedy(service) };
   }
   if (restart === 'none')
     return { why: 'its restart condition is none: a task that is stopped does not come back', release: ELSEWHERE };
   if (restartMaxAttempts > 0 && restarts >= restartMaxAttempts) {
     const why = `its ${restartMaxAttempts} restart attempts are used up, and each move takes one`;
-    return { why, release: `${CURES.startAnew(name)} begins to count anew` };
+    return { why, release: `${REMEDIATION_COMMANDS.startAnew(name)} begins to count anew` };
   }
   return null;
 }

@@ -4,7 +4,7 @@ import { sha256 } from '../../../model/hash.ts';
 import type { Hold } from '../../../model/hold.ts';
 import type { NodeId } from '../../../model/ids.ts';
 import type { Observed } from '../../../model/observed.ts';
-import type { Forecast, ForecastEstimate, ForecastStep, Plan, StepNote } from '../../../model/plan.ts';
+import type { Forecast, ForecastEstimate, ForecastStep, Plan, StepImpact } from '../../../model/plan.ts';
 import type { Durations } from '../../../model/policy/durations.ts';
 import { windowAt } from '../../../model/policy/maintenance.ts';
 import { traitsOf } from '../../../model/provider-traits.ts';
@@ -12,11 +12,11 @@ import type { Rollout } from '../../../model/record.ts';
 import { describeStep, type Step } from '../../../model/step.ts';
 import { raftOf } from '../../../model/swarm/quorum.ts';
 import type { SwarmView } from '../../../model/swarm/swarm-view.ts';
-import { drainManner, tasksOn } from '../drains/placement.ts';
-import { specInForce } from '../lifecycle/spec-in-force.ts';
+import { drainModeOf, tasksOn } from '../drains/placement.ts';
+import { effectiveSpec } from '../lifecycle/effective-spec.ts';
 import { planCluster } from '../plan-cluster.ts';
 import type { PlanFacts } from '../situation.ts';
-import { imagine, machinesIn } from './imagine.ts';
+import { machinesIn, predictState } from './predict.ts';
 
 /**
  * Default step durations in ms. Durations observed in the cluster take precedence. Measured on two cores with Docker
@@ -98,7 +98,7 @@ export function estimateOf(
   return { totalMs, withoutToleranceMs, basis: durations.startup || durations.drain ? 'seen' : 'defaults' };
 }
 
-export interface NotedBatch {
+export interface BatchContext {
   readonly steps: readonly Step[];
   /** The state before this batch, and the predicted state after it. */
   readonly before: Observed;
@@ -109,11 +109,11 @@ export interface NotedBatch {
 }
 
 /** Annotates each step with its impact on the cluster and its duration. */
-export function withNotes({ steps, before, after, waitMs, durations }: NotedBatch): readonly ForecastStep[] {
+export function annotateSteps({ steps, before, after, waitMs, durations }: BatchContext): readonly ForecastStep[] {
   const marginAfter = marginOf(after);
   return steps.map((step): ForecastStep => {
-    const blinks = blinksAt(step, swarmOf(before));
-    const note: StepNote = { marginAfter, blinks, waitMs, takesMs: stepMs(step, before, durations) };
+    const blinks = servicesInterruptedBy(step, swarmOf(before));
+    const note: StepImpact = { marginAfter, blinks, waitMs, takesMs: stepMs(step, before, durations) };
     return { ...step, note };
   });
 }
@@ -130,11 +130,11 @@ const swarmOf = ({ swarm }: Observed): SwarmView | null => (swarm.ok ? swarm.val
  * The services with a brief outage, because the drain stops their tasks before replacements run. Services labelled
  * `skep.drain=surge` start the new tasks first.
  */
-function blinksAt(step: Step, swarm: SwarmView | null): readonly string[] {
+function servicesInterruptedBy(step: Step, swarm: SwarmView | null): readonly string[] {
   if (step.kind !== 'set-node' || step.availability !== 'drain' || swarm === null) return [];
   const here = new Set(tasksOn(step.node, swarm).flatMap((t) => (t.state === 'running' ? t.serviceId : [])));
   const moved = swarm.services.filter((s) => s.mode === 'replicated' && here.has(s.id));
-  return moved.filter((s) => drainManner(s) !== 'surge').map((s) => s.name);
+  return moved.filter((s) => drainModeOf(s) !== 'surge').map((s) => s.name);
 }
 
 /** Maximum number of plans in a forecast. An operator would not read more. */
@@ -167,15 +167,15 @@ export function makeForecast(
   let work = 0;
   while (work < maxWork) {
     if (plan.batch.length > 0) {
-      const after = imagine(world, plan.batch, desiredOf(declared, world));
-      const batch = withNotes({ steps: plan.batch, before: world, after, waitMs, durations });
+      const after = predictState(world, plan.batch, desiredOf(declared, world));
+      const batch = annotateSteps({ steps: plan.batch, before: world, after, waitMs, durations });
       batches.push(batch);
       // Preparing machines while a rollout settles takes no extra time.
-      const takesMs = wellRollout(world) ? Math.max(...batch.map((s) => s.note.takesMs)) : 0;
+      const takesMs = healthyRollout(world) ? Math.max(...batch.map((s) => s.note.takesMs)) : 0;
       world = { ...after, now: after.now + takesMs };
       waitMs = 0;
     } else {
-      const ms = passingMs(plan, world, declared);
+      const ms = timeUntilProgressMs(plan, world, declared);
       if (ms === null) break;
       held.push(...plan.holds);
       world = { ...world, now: world.now + ms };
@@ -186,7 +186,7 @@ export function makeForecast(
   }
   return {
     batches,
-    isCut: plan.batch.length > 0 || passingMs(plan, world, declared) !== null,
+    isCut: plan.batch.length > 0 || timeUntilProgressMs(plan, world, declared) !== null,
     estimate: estimateOf(batches, durations, marginOf(observed)),
     // Include holds that appear later, after those of the first plan.
     holds: unique([...held, ...plan.holds]),
@@ -200,12 +200,12 @@ export function makeForecast(
 }
 
 /** The time in ms until skep can continue without any other change. Null if unpredictable. */
-function passingMs(plan: Plan, world: Observed, declared: Declared): number | null {
+function timeUntilProgressMs(plan: Plan, world: Observed, declared: Declared): number | null {
   if (plan.holds.some((h) => h.reason === 'OutsideWindow')) {
     const { changesAt } = windowAt(desiredOf(declared, world).maintenance, world.now);
     return changesAt === null ? null : changesAt - world.now;
   }
-  const rollout = wellRollout(world);
+  const rollout = healthyRollout(world);
   if (rollout === null || plan.waits.length === 0) return null;
   // After this time, the next node of any pool may leave. Any remaining wait needs more than time.
   const settledAt = rollout.since + Math.max(...desiredOf(declared, world).pools.map((p) => p.rollout.settleMs));
@@ -213,13 +213,13 @@ function passingMs(plan: Plan, world: Observed, declared: Declared): number | nu
 }
 
 /** Returns the rollout if it is in the healthy state, otherwise null. */
-function wellRollout({ record }: Observed): Rollout | null {
+function healthyRollout({ record }: Observed): Rollout | null {
   const rollout = record.ok ? record.value?.rollout : null;
   return rollout?.state === 'well' ? rollout : null;
 }
 
 function desiredOf(declared: Declared, observed: Observed): Desired {
-  if (observed.record.ok && observed.record.value) return specInForce(declared, observed.record.value).desired;
+  if (observed.record.ok && observed.record.value) return effectiveSpec(declared, observed.record.value).desired;
   if (declared.kind === 'document') return declared.desired;
   throw new Error('a forecast needs a document or a record');
 }

@@ -1,23 +1,23 @@
 import { SKEP } from '../../../model/commands.ts';
 import type { DesiredPool } from '../../../model/desired.ts';
-import type { HealthNote } from '../../../model/health-note.ts';
+import type { HealthMarker } from '../../../model/health-note.ts';
 import type { Hold } from '../../../model/hold.ts';
 import { MANAGERS } from '../../../model/ids.ts';
-import { timeInWords } from '../../../model/iso-time.ts';
+import { formatUtcTime } from '../../../model/iso-time.ts';
 import type { Wait } from '../../../model/plan.ts';
-import { areTheirs } from '../../../model/provider-traits.ts';
+import { usesExistingMachines } from '../../../model/provider-traits.ts';
 import type { ClusterRecord } from '../../../model/record.ts';
 import type { Step } from '../../../model/step.ts';
 import { localDataHold } from '../drains/local-data.ts';
-import { announcedIn, type Leaver } from '../members/leavers.ts';
-import { keptByLabel, type Node } from '../nodes.ts';
+import { type Leaver, terminatingNodesIn } from '../members/leavers.ts';
+import { holdLabelOf, type Node } from '../nodes.ts';
 import { labelHold, type Situation } from '../situation.ts';
-import { brakeOn, type Checked } from './brake.ts';
-import { badSince, failedStartups, nextNotes } from './health-notes.ts';
-import { comingBack, withStandIns } from './stand-ins.ts';
-import { STARTS_WITHIN_MS, type Symptom, startsOf, symptomOf } from './symptoms.ts';
+import { type CheckedNode, circuitBreakerReason } from './circuit-breaker.ts';
+import { failedStartups, nextHealthNotes, unhealthySince } from './health-notes.ts';
+import { holdWithoutStandby, recoveryRemedy } from './standbys.ts';
+import { START_WINDOW_MS, type Symptom, startsOf, symptomOf } from './symptoms.ts';
 
-/** Maximum number of starts within `STARTS_WITHIN_MS` before a machine is replaced (safety.md 4). */
+/** Maximum number of starts within `START_WINDOW_MS` before a machine is replaced (safety.md 4). */
 const MAX_STARTS = 3;
 /**
  * Extra time for an overdue machine to join, which takes 1 s. After controller downtime, all new machines appear
@@ -26,7 +26,7 @@ const MAX_STARTS = 3;
 const OVERDUE_GRACE_MS = 30_000;
 
 /** An unhealthy node in a declared pool. */
-interface Patient {
+interface UnhealthyNode {
   readonly node: Node;
   readonly pool: DesiredPool;
   readonly symptom: Symptom;
@@ -35,7 +35,7 @@ interface Patient {
 }
 
 /** The machine never became a member: its engine never responded, it did not join, or it stopped after every start. */
-const neverCame = ({ node, symptom }: Patient): boolean =>
+const neverJoined = ({ node, symptom }: UnhealthyNode): boolean =>
   symptom.kind === 'startup' || (symptom.kind === 'stopped' && node.member === null);
 
 /**
@@ -43,8 +43,8 @@ const neverCame = ({ node, symptom }: Patient): boolean =>
  * the quorum rules instead of the circuit breaker.
  */
 function replacementHold(
-  patient: Patient,
-  all: readonly Checked[],
+  patient: UnhealthyNode,
+  all: readonly CheckedNode[],
   { desired, record, swarm }: Situation,
 ): Hold | null {
   const { node, pool, symptom } = patient;
@@ -56,22 +56,22 @@ function replacementHold(
     release,
   });
   // The operator removes a user-provided server from the spec instead of deleting the machine.
-  const line = areTheirs(desired.spec.spec.provider)
+  const line = usesExistingMachines(desired.spec.spec.provider)
     ? `take the line of ${machine.id} out of spec.hosts.machines`
     : null;
   if (!pool.health.replace) {
-    const back = line ? comingBack(node, swarm) : 'the node comes back';
+    const back = line ? recoveryRemedy(node, swarm) : 'the node comes back';
     const release = `${back}, or ${line ?? 'remove its machine by hand'}, or set health.replace: true`;
     return held('ReplacementHeld', `${symptom.what}, and health.replace is false`, release);
   }
-  if (neverCame(patient)) {
+  if (neverJoined(patient)) {
     const failed = failedStartups(node, all, record);
     if (failed >= pool.health.startupRetries) {
       const why = `${symptom.what}, and ${failed} machines in a row before it never joined either`;
       return { ...held('StartupFailed', why, `${SKEP.retry(record.cluster)}, or a changed document`), ask: 'retry' };
     }
   }
-  const brake = pool.name === MANAGERS ? null : brakeOn(node, pool, all);
+  const brake = pool.name === MANAGERS ? null : circuitBreakerReason(node, pool, all);
   if (brake !== null) {
     const release = `the nodes recover, or raise health.maxUnhealthy, or ${line ?? `remove ${machine.id} by hand`}`;
     return held('Braked', `${symptom.what}; ${brake}`, release);
@@ -85,14 +85,14 @@ function replacementHold(
 
 /** The unhealthy nodes and the action for each: start, replace, hold or wait (safety.md 4). */
 export interface Triage {
-  readonly patients: readonly Patient[];
-  readonly checked: readonly Checked[];
+  readonly patients: readonly UnhealthyNode[];
+  readonly checked: readonly CheckedNode[];
   /** Nodes with a termination notice from their provider. */
   readonly announced: readonly Node[];
   /** Stopped machines that have not reached the start limit. */
-  readonly startable: readonly Patient[];
+  readonly startable: readonly UnhealthyNode[];
   /** Nodes for which the circuit breaker has just closed. */
-  readonly eased: readonly Patient[];
+  readonly eased: readonly UnhealthyNode[];
   /** Nodes to replace. They no longer count toward their pool's size. */
   readonly condemned: readonly Leaver[];
   readonly holds: readonly Hold[];
@@ -100,31 +100,31 @@ export interface Triage {
 }
 
 /** Polling interval for an unhealthy node. Matches the rate at which swarm states change. */
-const SICK_RECHECK_MS = 1_000;
+const UNHEALTHY_RECHECK_MS = 1_000;
 
 export function triage(at: Situation): Triage {
   const { record, now, nodes } = at;
-  const patients: Patient[] = [];
-  const announced = announcedIn(at);
-  const all = nodes.map((node): Checked => {
+  const patients: UnhealthyNode[] = [];
+  const announced = terminatingNodesIn(at);
+  const all = nodes.map((node): CheckedNode => {
     const { pool } = node;
     // A node of an undeclared pool is not healed, but counts toward its zone's circuit breaker. A worker with a
     // termination notice is not healed either.
     const symptom = symptomOf(node, at);
     if (pool && symptom && (pool.name === MANAGERS || !announced.includes(node)))
-      patients.push({ node, pool, symptom, since: badSince(node.machine, record.health, now) });
+      patients.push({ node, pool, symptom, since: unhealthySince(node.machine, record.health, now) });
     return { node, looksBad: symptom !== null };
   });
-  const kept = patients.filter((p) => keptByLabel(p.node.member) !== null);
+  const kept = patients.filter((p) => holdLabelOf(p.node.member) !== null);
   const treated = patients.filter((p) => !kept.includes(p));
   const startable = treated.filter((p) => mayStart(p, at) && !announced.includes(p.node));
   const due = treated.filter((p) => at.mayShrink && !startable.includes(p) && isDue(p, at));
-  const judged = withStandIns(
+  const judged = holdWithoutStandby(
     due.map((patient) => ({ patient, hold: replacementHold(patient, all, at) })),
     at,
   );
   const free = judged.flatMap((j) => (j.hold === null ? [j.patient] : []));
-  const eased = free.filter((p) => wasBraked(p, all, record));
+  const eased = free.filter((p) => wasCircuitOpen(p, all, record));
   return {
     patients,
     checked: all,
@@ -134,8 +134,8 @@ export function triage(at: Situation): Triage {
     condemned: free
       .filter((p) => !eased.includes(p))
       .map(({ node, symptom }) => ({ node, why: symptom.what, intent: 'replace', replaced: true })),
-    holds: [...judged.flatMap((j) => j.hold ?? []), ...kept.map(keptHold)],
-    waits: withStandIns(
+    holds: [...judged.flatMap((j) => j.hold ?? []), ...kept.map(healingLabelHold)],
+    waits: holdWithoutStandby(
       treated
         .filter((p) => !startable.includes(p) && (!due.includes(p) || eased.includes(p)))
         .map((patient) => ({ patient, hold: replacementHold(patient, all, at) })),
@@ -149,7 +149,7 @@ export function planStarts(
   { patients, checked, startable, condemned, eased }: Triage,
   staying: readonly Node[],
   at: Situation,
-): { readonly steps: readonly Step[]; readonly waits: readonly Wait[]; readonly notes: readonly HealthNote[] } {
+): { readonly steps: readonly Step[]; readonly waits: readonly Wait[]; readonly notes: readonly HealthMarker[] } {
   const there = startable.filter((p) => staying.includes(p.node));
   const refused = there.filter((p) => p.node.machine.isRefused);
   const stopped = there.filter((p) => !refused.includes(p));
@@ -157,7 +157,7 @@ export function planStarts(
   const managers = stopped.filter((p) => p.pool.role === 'manager');
   const started = managers.length > 0 ? managers : stopped;
   const bad = patients.filter((p) => p.symptom.kind === 'sick' || p.symptom.kind === 'startup');
-  const givenUp = condemned.filter((c) => patients.some((p) => p.node === c.node && neverCame(p)));
+  const givenUp = condemned.filter((c) => patients.some((p) => p.node === c.node && neverJoined(p)));
   return {
     steps: [
       ...started.map(({ node: { machine }, symptom }) => ({
@@ -174,8 +174,11 @@ export function planStarts(
     ],
     waits: stopped
       .filter((p) => !started.includes(p))
-      .map(({ node }) => ({ what: `${node.machine.id} is started after the managers`, recheckMs: SICK_RECHECK_MS })),
-    notes: nextNotes(at.record.health, {
+      .map(({ node }) => ({
+        what: `${node.machine.id} is started after the managers`,
+        recheckMs: UNHEALTHY_RECHECK_MS,
+      })),
+    notes: nextHealthNotes(at.record.health, {
       nodes: checked.map((c) => c.node),
       bad: bad.map((p) => p.node),
       started: started.map((p) => p.node),
@@ -190,14 +193,14 @@ export function planStarts(
  * A machine that the provider refused to create is retried until there is capacity, because a replacement would be
  * refused too.
  */
-const mayStart = ({ node: { machine }, symptom }: Patient, { record, now }: Situation): boolean =>
+const mayStart = ({ node: { machine }, symptom }: UnhealthyNode, { record, now }: Situation): boolean =>
   symptom.kind === 'stopped' && (machine.isRefused || startsOf(machine, record.health, now).length < MAX_STARTS);
 
 /**
  * Whether the node's grace period has expired. While the swarm is unreachable, skep cannot tell how critical a node is,
  * so it only starts machines.
  */
-function isDue({ node, symptom, pool, since }: Patient, { record, swarm, now }: Situation): boolean {
+function isDue({ node, symptom, pool, since }: UnhealthyNode, { record, swarm, now }: Situation): boolean {
   // A machine that its provider reports as unhealthy will not recover.
   if (symptom.kind === 'sick') return node.machine.unhealthy || now - since >= pool.health.unhealthyAfterMs;
   if (symptom.kind === 'startup') return now - since >= OVERDUE_GRACE_MS;
@@ -208,15 +211,19 @@ function isDue({ node, symptom, pool, since }: Patient, { record, swarm, now }: 
  * Whether the persisted health notes show that the pool's circuit breaker was open. Once the first nodes recover the
  * others may follow, so their grace periods restart.
  */
-function wasBraked({ pool, symptom }: Patient, all: readonly Checked[], { health }: ClusterRecord): boolean {
+function wasCircuitOpen(
+  { pool, symptom }: UnhealthyNode,
+  all: readonly CheckedNode[],
+  { health }: ClusterRecord,
+): boolean {
   if (symptom.kind !== 'sick' || pool.name === MANAGERS) return false;
   const noted = new Set<string>(health.filter((n) => n.kind === 'bad').map((n) => n.machine));
   const well = all.filter(({ node: { machine } }) => machine.pool === pool.name && !noted.has(machine.id));
   return pool.count - well.length > pool.health.maxUnhealthy;
 }
 
-const keptHold = ({ node: { machine, member } }: Patient): Hold =>
-  labelHold(`heal ${machine.id}`, machine.id, keptByLabel(member) ?? '');
+const healingLabelHold = ({ node: { machine, member } }: UnhealthyNode): Hold =>
+  labelHold(`heal ${machine.id}`, machine.id, holdLabelOf(member) ?? '');
 
 /**
  * The wait that precedes any action on an unhealthy node.
@@ -224,18 +231,18 @@ const keptHold = ({ node: { machine, member } }: Patient): Hold =>
  *   what to do
  */
 function waitFor(
-  { node: { machine }, symptom, pool, since }: Patient,
+  { node: { machine }, symptom, pool, since }: UnhealthyNode,
   { record, now }: Situation,
   isReplaced: boolean,
 ): Wait {
   const until = (ms: number, what: string): Wait => ({
-    what: `${machine.id}: ${symptom.what}, ${what} ${timeInWords(ms)}`,
-    recheckMs: Math.max(50, Math.min(SICK_RECHECK_MS, ms - now)),
+    what: `${machine.id}: ${symptom.what}, ${what} ${formatUtcTime(ms)}`,
+    recheckMs: Math.max(50, Math.min(UNHEALTHY_RECHECK_MS, ms - now)),
   });
   switch (symptom.kind) {
     case 'stopped': {
       const starts = startsOf(machine, record.health, now).map((note) => note.at);
-      return until(Math.min(...starts) + STARTS_WITHIN_MS, `was started ${starts.length} times, and again at`);
+      return until(Math.min(...starts) + START_WINDOW_MS, `was started ${starts.length} times, and again at`);
     }
     case 'sick':
       return until(

@@ -1,6 +1,6 @@
 import type { DesiredPool } from '../../../model/desired.ts';
-import type { HealthNote } from '../../../model/health-note.ts';
-import { timeInWords } from '../../../model/iso-time.ts';
+import type { HealthMarker } from '../../../model/health-note.ts';
+import { formatUtcTime } from '../../../model/iso-time.ts';
 import type { EngineView, Machine } from '../../../model/observed.ts';
 import type { Wait } from '../../../model/plan.ts';
 import type { Restart } from '../../../model/restart.ts';
@@ -9,7 +9,7 @@ import { isBeingUpgraded, isJoining, type Node } from '../nodes.ts';
 import { type Situation, SLOW_RECHECK_MS } from '../situation.ts';
 
 /** The sliding window in which machine starts are counted. */
-export const STARTS_WITHIN_MS = 600_000;
+export const START_WINDOW_MS = 600_000;
 
 /** How a node is unhealthy. `startup` means that it did not join in time. */
 export interface Symptom {
@@ -68,7 +68,7 @@ export function restartWait(nodes: readonly Node[], at: Situation): Wait | null 
 }
 
 export const waitFor = ({ machine, at }: Restart): Wait => ({
-  what: `${machine} restarts, since ${timeInWords(at)}`,
+  what: `${machine} restarts, since ${formatUtcTime(at)}`,
   recheckMs: SLOW_RECHECK_MS,
 });
 
@@ -97,5 +97,5 @@ function mayRefuseManagers({ version }: EngineView, swarm: SwarmView | null): bo
   return majorOf(version) >= 28 && hasOlder;
 }
 
-export const startsOf = ({ id }: Machine, notes: readonly HealthNote[], now: number): readonly HealthNote[] =>
-  notes.filter((n) => n.kind === 'start' && n.machine === id && now - n.at < STARTS_WITHIN_MS);
+export const startsOf = ({ id }: Machine, notes: readonly HealthMarker[], now: number): readonly HealthMarker[] =>
+  notes.filter((n) => n.kind === 'start' && n.machine === id && now - n.at < START_WINDOW_MS);

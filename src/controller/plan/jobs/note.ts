@@ -1,17 +1,17 @@
-import type { Starts } from '../../../model/cluster-spec/cron.ts';
+import type { CronTimes } from '../../../model/cluster-spec/cron.ts';
 import { isoTime } from '../../../model/iso-time.ts';
-import type { JobNote } from '../../../model/jobs/job.ts';
+import type { JobRecord } from '../../../model/jobs/job.ts';
 import type { Schedule } from '../../../model/jobs/schedule.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
 import { countBetween } from './times.ts';
 
 /** A run that is delayed by more than this is skipped, so that a nightly job does not run at noon. */
-const LATE_MS = 3_600_000;
+const STARTING_DEADLINE_MS = 3_600_000;
 /** A started run with no visible task after this long is considered lost. */
-const TRACELESS_MS = 60_000;
+const LOST_RUN_TIMEOUT_MS = 60_000;
 /** How long the tasks started by another scheduler may take to appear. */
-const STARTING_MS = 30_000;
+const EXTERNAL_START_TIMEOUT_MS = 30_000;
 /** Tolerated clock skew within a cluster. */
 const SKEW_MS = 2_000;
 
@@ -19,33 +19,33 @@ const SKEW_MS = 2_000;
 export interface Job {
   readonly service: ServiceView;
   readonly schedule: Schedule;
-  readonly times: Starts;
+  readonly times: CronTimes;
   readonly now: number;
   /** When an operator last requested a retry, or 0. */
   readonly askedAt: number;
 }
 
 /** Returns the job's next persisted state: the progress of its run, and whether to start another. */
-export function noteAfter(before: JobNote, job: Job): JobNote {
-  const note = nextIn(endIn(before, job), job);
+export function nextJobNote(before: JobRecord, job: Job): JobRecord {
+  const note = scheduleNextRun(updateCurrentRun(before, job), job);
   const isAsked = job.askedAt > Math.max(note.last?.endedAt ?? 0, note.missed?.due ?? 0);
-  if (isBusy(note, job.service) || !isOwed(note) || !isAsked) return note;
+  if (isBusy(note, job.service) || !needsRerun(note) || !isAsked) return note;
   return { ...note, run: { due: job.askedAt, at: job.now } };
 }
 
 /** Whether a run is in progress, regardless of who started it. Another start would interrupt it. */
-const isBusy = ({ run }: JobNote, { deployment }: ServiceView): boolean =>
+const isBusy = ({ run }: JobRecord, { deployment }: ServiceView): boolean =>
   run !== undefined || (deployment?.run?.open ?? 0) > 0;
 
 /** Whether the last run failed, or none has finished since a run was missed for a reason other than overlap. */
-export const isOwed = ({ last, missed }: JobNote): boolean =>
+export const needsRerun = ({ last, missed }: JobRecord): boolean =>
   last?.why !== undefined || (missed !== undefined && missed.why !== 'busy' && missed.due > (last?.due ?? 0));
 
 /** Whether the swarm has confirmed that this run started. It is then never started again. */
-export const hasBegun = ({ run }: JobNote, { labels }: ServiceView): boolean =>
+export const hasRunStarted = ({ run }: JobRecord, { labels }: ServiceView): boolean =>
   run !== undefined && (run.hasBegun === true || labels[LABEL.run] === isoTime(run.due));
 
-function endIn(note: JobNote, { service, now }: Job): JobNote {
+function updateCurrentRun(note: JobRecord, { service, now }: Job): JobRecord {
   const { run, last, ...rest } = note;
   const seen = service.deployment?.run;
   if (!run) {
@@ -54,18 +54,21 @@ function endIn(note: JobNote, { service, now }: Job): JobNote {
     return isAgain ? { ...rest, run: { due: last.due, at: now, hasBegun: true } } : note;
   }
   const before = { ...rest, ...(last && { last }) };
-  if (!hasBegun(note, service))
-    return now - run.at > LATE_MS ? { ...before, missed: { count: 1, due: run.due, why: 'refused' } } : note;
-  const end = endOf(service, now - run.at);
+  if (!hasRunStarted(note, service))
+    return now - run.at > STARTING_DEADLINE_MS
+      ? { ...before, missed: { count: 1, due: run.due, why: 'refused' } }
+      : note;
+  const end = runResultOf(service, now - run.at);
   if (end === null) return run.hasBegun ? note : { ...note, run: { ...run, hasBegun: true } };
   const { endedAt, why } = end;
   return { ...rest, last: { due: run.due, endedAt: Math.min(endedAt ?? now, now), ...(why && { why }) } };
 }
 
 /** Null while the run is in progress. */
-function endOf({ deployment, replicas }: ServiceView, lastedMs: number) {
+function runResultOf({ deployment, replicas }: ServiceView, lastedMs: number) {
   const { run } = deployment ?? {};
-  if (!run) return lastedMs > TRACELESS_MS ? { endedAt: null, why: 'the swarm has no trace of its tasks' } : null;
+  if (!run)
+    return lastedMs > LOST_RUN_TIMEOUT_MS ? { endedAt: null, why: 'the swarm has no trace of its tasks' } : null;
   return run.open > 0 || run.ended < (replicas ?? 1) ? null : run;
 }
 
@@ -73,24 +76,24 @@ function endOf({ deployment, replicas }: ServiceView, lastedMs: number) {
 const isStarting = ({ deployment, replicas, labels }: ServiceView): boolean =>
   deployment?.run === undefined && (replicas !== 0 || labels['swarm.cronjob.scaledown'] === 'true');
 
-function nextIn(before: JobNote, { service, schedule, times, now }: Job): JobNote {
+function scheduleNextRun(before: JobRecord, { service, schedule, times, now }: Job): JobRecord {
   // Discard a timestamp that was written by a clock far ahead.
-  const note = before.until - now > LATE_MS ? { ...before, until: now } : before;
+  const note = before.until - now > STARTING_DEADLINE_MS ? { ...before, until: now } : before;
   const due = times.last(now);
   if (due === null || due <= note.until) return note;
-  if (schedule.isCronjobs && !note.run && isStarting(service) && now - due < STARTING_MS) return note;
+  if (schedule.isCronjobs && !note.run && isStarting(service) && now - due < EXTERNAL_START_TIMEOUT_MS) return note;
   const { missed, byOthers: _, ...decided } = { ...note, until: due };
   const madeAt = service.deployment?.run?.madeAt ?? 0;
   if (schedule.isCronjobs && madeAt >= due - SKEW_MS)
     return note.run ? { ...note, until: due } : { ...decided, byOthers: true };
   // A pending run covers both scheduled times.
-  if (note.run && !hasBegun(note, service)) return { ...note, until: due };
+  if (note.run && !hasRunStarted(note, service)) return { ...note, until: due };
   const count = countBetween(times, note.until, due);
   if (isBusy(note, service) && !schedule.replaces) {
     const more = missed?.why === 'busy' ? missed.count : 0;
     return { ...decided, missed: { count: count + more, due, why: 'busy' } };
   }
-  if (now - due > LATE_MS) return { ...decided, missed: { count, due, why: 'away' } };
+  if (now - due > STARTING_DEADLINE_MS) return { ...decided, missed: { count, due, why: 'away' } };
   const earlier = count > 1 ? times.last(due - 1) : null;
   return {
     ...decided,

@@ -1,10 +1,10 @@
 import { SKEP } from '../../../model/commands.ts';
-import { timeInWords } from '../../../model/iso-time.ts';
-import type { JobNote, JobState } from '../../../model/jobs/job.ts';
-import { isOwed, type Job } from './note.ts';
-import { MOST_COUNTED } from './times.ts';
+import { formatUtcTime } from '../../../model/iso-time.ts';
+import type { JobRecord, JobState } from '../../../model/jobs/job.ts';
+import { type Job, needsRerun } from './note.ts';
+import { MAX_COUNTED_RUNS } from './times.ts';
 
-const WHY: Readonly<Record<string, string>> = {
+const MISSED_REASONS: Readonly<Record<string, string>> = {
   away: 'skep was away, or the swarm did not answer',
   busy: 'the run before went on',
   refused: 'the swarm did not begin it',
@@ -14,7 +14,7 @@ const WHY: Readonly<Record<string, string>> = {
  * The user-facing state of a job. Messages contain no time that changes between reconciliations.
  * @param note null if swarm-cronjob starts the job
  */
-export function stateOf(note: JobNote | null, { service, schedule, times, now }: Job): JobState {
+export function stateOf(note: JobRecord | null, { service, schedule, times, now }: Job): JobState {
   const { name: of, deployment } = service;
   const common = { service: of, schedule: schedule.text, next: times.next(now) };
   const { run: seen } = deployment ?? {};
@@ -29,11 +29,11 @@ export function stateOf(note: JobNote | null, { service, schedule, times, now }:
   const last = note.last ? { due: note.last.due, endedAt: note.last.endedAt } : null;
   const again = `${SKEP.retry('NAME')} runs it now`;
   const left = missed
-    ? `${countOf(missed.count)} left out, the last at ${timeInWords(missed.due)}: ${WHY[missed.why] ?? missed.why}`
+    ? `${countOf(missed.count)} left out, the last at ${formatUtcTime(missed.due)}: ${MISSED_REASONS[missed.why] ?? missed.why}`
     : '';
   if (run) return { ...common, last, state: 'Running', because: left };
   if (note.last?.why !== undefined) return { ...common, last, state: 'Failed', because: `${note.last.why}; ${again}` };
-  if (isOwed(note)) return { ...common, last, state: 'Missed', because: `${left}; ${again}` };
+  if (needsRerun(note)) return { ...common, last, state: 'Missed', because: `${left}; ${again}` };
   const ours = schedule.isCronjobs ? 'skep starts it, since no swarm-cronjob runs in this swarm' : '';
   return {
     ...common,
@@ -44,4 +44,4 @@ export function stateOf(note: JobNote | null, { service, schedule, times, now }:
 }
 
 const countOf = (count: number): string =>
-  count === 1 ? 'a run was' : `${count < MOST_COUNTED ? count : `${count} or more`} runs were`;
+  count === 1 ? 'a run was' : `${count < MAX_COUNTED_RUNS ? count : `${count} or more`} runs were`;

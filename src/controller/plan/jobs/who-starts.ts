@@ -4,7 +4,7 @@ import type { Difference } from '../../../model/plan.ts';
 import type { DesiredService } from '../../../model/stack.ts';
 import type { ServiceView, SwarmView } from '../../../model/swarm/swarm-view.ts';
 import type { LiveSituation } from '../situation.ts';
-import { keptTimes } from './times.ts';
+import { cachedStartTimes } from './times.ts';
 
 /** Decides whether skep or swarm-cronjob starts the jobs written for swarm-cronjob. They must never both do so. */
 
@@ -20,23 +20,23 @@ const hasCronjob = (swarm: Pick<SwarmView, 'services'>): boolean => cronjobServi
  */
 export function nextCronjobRun(schedule: Schedule, { timeZone }: ServiceView, now: number): number | null {
   const zone = schedule.timeZone ?? timeZone;
-  return zone === undefined || intervalOf(schedule.text) !== null ? null : keptTimes(schedule, zone).next(now);
+  return zone === undefined || intervalOf(schedule.text) !== null ? null : cachedStartTimes(schedule, zone).next(now);
 }
 
-const OURS = 'skep starts it, since no swarm-cronjob runs in this swarm';
+const STARTED_BY_SKEP = 'skep starts it, since no swarm-cronjob runs in this swarm';
 
 /** Describes the schedule of a new service. Empty if the service is not a job. */
-export const timesInWords = ({ job }: DesiredService, swarm: SwarmView | null): string =>
-  job ? `, runs at ${job.text}${job.isCronjobs && !(swarm && hasCronjob(swarm)) ? `: ${OURS}` : ''}` : '';
+export const describeJobSchedule = ({ job }: DesiredService, swarm: SwarmView | null): string =>
+  job ? `, runs at ${job.text}${job.isCronjobs && !(swarm && hasCronjob(swarm)) ? `: ${STARTED_BY_SKEP}` : ''}` : '';
 
 /** Existing jobs whose scheduling skep takes over. */
-export const takenJobs = ({ stacks, swarm, record }: LiveSituation): readonly Difference[] =>
+export const jobTakeoverDifferences = ({ stacks, swarm, record }: LiveSituation): readonly Difference[] =>
   hasCronjob(swarm)
     ? []
     : stacks.flatMap(({ desired }) =>
         (desired?.ok ? desired.value.services : []).flatMap(({ name, job }) =>
           job?.isCronjobs && !record.jobs?.[name] && swarm.services.some((service) => service.name === name)
-            ? [{ sign: '~' as const, subject: `service ${name}`, change: `runs at ${job.text}: ${OURS}` }]
+            ? [{ sign: '~' as const, subject: `service ${name}`, change: `runs at ${job.text}: ${STARTED_BY_SKEP}` }]
             : [],
         ),
       );

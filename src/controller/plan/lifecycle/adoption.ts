@@ -58,7 +58,7 @@ export function unlabellingSteps({ members }: SwarmView): readonly SetNode[] {
 /**
  * Hostnames of members that skep is draining or holding back. Down members are excluded because no tasks move off them.
  */
-export const inHand = ({ members }: SwarmView): readonly string[] =>
+export const membersInTransition = ({ members }: SwarmView): readonly string[] =>
   members.filter((member) => intentOf(member) !== null && member.state !== 'down').map(({ hostname }) => hostname);
 
 /** The observed state as it would be with these labels set. */

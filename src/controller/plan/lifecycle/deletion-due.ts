@@ -3,7 +3,7 @@ import type { ClusterRecord, Intent } from '../../../model/record.ts';
 import type { PlanFacts } from '../situation.ts';
 
 /** Maximum delay between a listing that misses a spec and the status that reports it. */
-const TOLD_WITHIN_MS = 2_000;
+const MAX_STATUS_DELAY_MS = 2_000;
 
 /**
  * The earliest deletion time, in ms since the epoch. An unconfirmed deletion must be announced in the status for the
@@ -21,7 +21,8 @@ export function deletionDueAt(
   const { graceMs, deletesAt } = announced;
   const endedAt = pauseEndedAt(record, now);
   if (deletesAt !== null && deletesAt - graceMs >= endedAt) return Math.max(deletesAt, earliest);
-  const isNew = !settled && firstMissedAt !== null && firstMissedAt >= endedAt && now - firstMissedAt < TOLD_WITHIN_MS;
+  const isNew =
+    !settled && firstMissedAt !== null && firstMissedAt >= endedAt && now - firstMissedAt < MAX_STATUS_DELAY_MS;
   return isNew ? earliest : Math.max(now + graceMs, earliest);
 }
 

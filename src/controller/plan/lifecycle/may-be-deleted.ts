@@ -1,9 +1,9 @@
 import { SKEP } from '../../../model/commands.ts';
 import type { Absence } from '../../../model/declared.ts';
 import type { Hold } from '../../../model/hold.ts';
-import { timeInWords } from '../../../model/iso-time.ts';
+import { formatUtcTime } from '../../../model/iso-time.ts';
 import type { Wait } from '../../../model/plan.ts';
-import { areTheirs } from '../../../model/provider-traits.ts';
+import { usesExistingMachines } from '../../../model/provider-traits.ts';
 import type { ClusterRecord } from '../../../model/record.ts';
 import type { PlanFacts } from '../situation.ts';
 import { confirmation, deletionDueAt } from './deletion-due.ts';
@@ -19,18 +19,23 @@ export type DeletionVerdict =
  * The suffix of a hold's release text. The effect precedes each command, because operators tend to paste the command.
  */
 export const orDelete = (cluster: string, provider: string | null): string =>
-  areTheirs(provider)
+  usesExistingMachines(provider)
     ? `; or take the swarm back as it is: ${SKEP.release(cluster)}; or end it with its services, secrets and configs: ${SKEP.confirm(cluster)}`
     : `; or delete the cluster: ${SKEP.confirm(cluster)}`;
 
 /** Maximum delay after `settlesAt` of the listing that confirms an absence. */
-const LISTED_WITHIN_MS = 2_000;
+const MAX_LISTING_DELAY_MS = 2_000;
 /**
  * Tolerance for a listing that predates the end of the grace period, because the two times come from different clocks.
  */
-const LISTED_BEFORE_MS = 1_000;
+const LISTING_TOLERANCE_MS = 1_000;
 
-export function judgeDeletion(record: ClusterRecord, absence: Absence, facts: PlanFacts, now: number): DeletionVerdict {
+export function evaluateDeletion(
+  record: ClusterRecord,
+  absence: Absence,
+  facts: PlanFacts,
+  now: number,
+): DeletionVerdict {
   const { suspicion, settled, settlesAt } = absence;
   // A confirmation has no effect while skep cannot tell whether the spec exists.
   const isUnseen = suspicion?.isBlind === true || (!settled && settlesAt === null);
@@ -38,16 +43,16 @@ export function judgeDeletion(record: ClusterRecord, absence: Absence, facts: Pl
     const { why, cure } = suspicion;
     return held(record, why, cure, !isUnseen);
   }
-  const verdict = judgeRemoval(record, facts);
+  const verdict = evaluateRemovedSpec(record, facts);
   if (isUnseen) return { kind: 'wait', wait: { what: 'its file is missing', recheckMs: 5_000 } };
   if (verdict.kind === 'allowed') {
     const dueAt = deletionDueAt(record, absence, facts, now);
-    const isDue = settled && dueAt <= now && dueAt - facts.listedAt <= LISTED_BEFORE_MS;
-    return isDue ? verdict : coming(record, absence, dueAt, now);
+    const isDue = settled && dueAt <= now && dueAt - facts.listedAt <= LISTING_TOLERANCE_MS;
+    return isDue ? verdict : pendingDeletion(record, absence, dueAt, now);
   }
   if (settled || settlesAt === null || verdict.kind === 'wait') return verdict;
   const recheckMs = Math.max(50, settlesAt - now);
-  const at = timeInWords(settlesAt);
+  const at = formatUtcTime(settlesAt);
   const then =
     verdict.kind === 'held'
       ? `its deletion is held, because ${verdict.hold.why}`
@@ -55,18 +60,23 @@ export function judgeDeletion(record: ClusterRecord, absence: Absence, facts: Pl
   return { kind: 'wait', wait: { what: `its file is missing; from ${at} on ${then}`, recheckMs } };
 }
 
-function coming({ cluster }: ClusterRecord, { commit }: Absence, deletesAt: number, now: number): DeletionVerdict {
+function pendingDeletion(
+  { cluster }: ClusterRecord,
+  { commit }: Absence,
+  deletesAt: number,
+  now: number,
+): DeletionVerdict {
   // After the grace period, the deletion waits only for the next listing.
-  const isOver = now - deletesAt >= LISTED_WITHIN_MS;
-  const when = isOver ? 'in a moment' : `at ${timeInWords(deletesAt)}`;
+  const isOver = now - deletesAt >= MAX_LISTING_DELAY_MS;
+  const when = isOver ? 'in a moment' : `at ${formatUtcTime(deletesAt)}`;
   const since = commit ? `, which went with commit ${commit.slice(0, 12)}` : '';
   const what = `this cluster will be deleted ${when} unless its file comes back${since}; to keep it without one: ${SKEP.pause(cluster)}`;
-  const recheckMs = deletesAt > now ? Math.max(50, deletesAt - now) : LISTED_BEFORE_MS;
+  const recheckMs = deletesAt > now ? Math.max(50, deletesAt - now) : LISTING_TOLERANCE_MS;
   return { kind: 'wait', wait: { what, recheckMs, deletesAt } };
 }
 
 /** The verdict for a spec that was definitely removed. Paused clusters are planned elsewhere. */
-function judgeRemoval(record: ClusterRecord, facts: PlanFacts): DeletionVerdict {
+function evaluateRemovedSpec(record: ClusterRecord, facts: PlanFacts): DeletionVerdict {
   const policy = record.spec.spec.deletionPolicy;
   const confirmed = confirmation(record);
   const cure = 'put the document back';

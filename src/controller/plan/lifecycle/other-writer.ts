@@ -1,7 +1,7 @@
 import { SKEP } from '../../../model/commands.ts';
 import type { Hold } from '../../../model/hold.ts';
 import { describeProblem, type Problem } from '../../../model/problem.ts';
-import type { ClusterRecord, Keeper } from '../../../model/record.ts';
+import type { ClusterRecord, ManagingController } from '../../../model/record.ts';
 import type { PlanFacts } from '../situation.ts';
 
 /**
@@ -21,7 +21,7 @@ export function otherWriter(
     return { reason: 'NewerWriter', what, why, release: 'run the newer skep' };
   }
   if (record.term > facts.term || (isElsewhere(record, facts.keeper) && !facts.takesOver)) {
-    const why = `another skep keeps it${record.keeper ? `: ${inWords(record.keeper)}` : ''}`;
+    const why = `another skep keeps it${record.keeper ? `: ${describeController(record.keeper)}` : ''}`;
     const release = `end this one; or end the other one, and then type here: ${SKEP.resume(record.cluster)}`;
     return { reason: 'NewerWriter', what, why, release, ask: 'resume' };
   }
@@ -29,11 +29,12 @@ export function otherWriter(
 }
 
 /** Whether the record was last written by a controller with a different lease location. */
-export const isElsewhere = ({ keeper }: Pick<ClusterRecord, 'keeper'>, here: Keeper | undefined): boolean =>
+export const isElsewhere = ({ keeper }: Pick<ClusterRecord, 'keeper'>, here: ManagingController | undefined): boolean =>
   keeper !== undefined && here !== undefined && keeper.place !== here.place;
 
 /** A controller ID consists of the hostname, the PID and a random suffix. */
-const inWords = ({ controller }: Keeper): string => controller.replace(/^(.+)-(\d+)-\w+$/, 'process $2 on $1');
+const describeController = ({ controller }: ManagingController): string =>
+  controller.replace(/^(.+)-(\d+)-\w+$/, 'process $2 on $1');
 
 /** An unreadable record was written by a different skep version, so all changes are held. */
 export function unreadableRecord(problem: Problem): Hold {

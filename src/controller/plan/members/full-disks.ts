@@ -1,23 +1,23 @@
 import { durationMs } from '../../../model/cluster-spec/duration.ts';
 import type { ClusterSpec } from '../../../model/cluster-spec/schema.ts';
-import { type DiskUse, isFuller, type LeftImage, partOf } from '../../../model/hosts/disk-use.ts';
+import { type DiskUse, exceedsDiskLimit, percentToFraction, type UnusedImage } from '../../../model/hosts/disk-use.ts';
 import type { MachineId } from '../../../model/ids.ts';
 import type { Step } from '../../../model/step.ts';
 import { isAvailable } from '../nodes.ts';
 import type { Situation } from '../situation.ts';
 
 /** Extra space to free beyond the threshold, as a fraction of the disk, so that pruning does not start again soon. */
-const MORE_ROOM = 0.1;
+const PRUNE_HEADROOM = 0.1;
 /**
  * Maximum number of images removed per step. The reconciliation waits for the removal, and a full disk is often slow.
  */
-const AT_ONCE = 10;
+const MAX_IMAGES_PER_STEP = 10;
 
 interface FullDisk {
   readonly machine: MachineId;
   readonly disk: DiskUse;
   /** Unreferenced images, longest unused first. */
-  readonly unneeded: readonly LeftImage[];
+  readonly unneeded: readonly UnusedImage[];
 }
 
 /**
@@ -31,11 +31,11 @@ export function fullDisks(
   const limit = spec.care?.images?.above;
   if (limit === undefined || swarm === null) return [];
   const full = infrastructure.machines.flatMap(({ id, disk }) =>
-    disk && isFuller(disk, limit) ? [{ machine: id, disk }] : [],
+    disk && exceedsDiskLimit(disk, limit) ? [{ machine: id, disk }] : [],
   );
   if (full.length === 0) return [];
   const naming = JSON.stringify([spec, swarm.services.map(({ digests }) => digests), record, stacks]);
-  const isNeeded = ({ id, digests }: LeftImage): boolean => [id, ...digests].some((name) => naming.includes(name));
+  const isNeeded = ({ id, digests }: UnusedImage): boolean => [id, ...digests].some((name) => naming.includes(name));
   return full.map(({ machine, disk }) => ({
     machine,
     disk,
@@ -47,16 +47,16 @@ export function fullDisks(
  * Prunes images on one server at a time, even while a service is updating or a task is preparing, because either may be
  * waiting for disk space.
  */
-export function planImages(at: Situation): readonly Step[] {
+export function planImagePruning(at: Situation): readonly Step[] {
   const limits = at.desired.spec.spec.care?.images;
   if (!limits || !at.mayShrink) return [];
   const serving = new Set(at.nodes.filter(isAvailable).map(({ machine }) => machine.id));
   const after = durationMs(limits.unusedFor);
   for (const { machine, disk, unneeded } of fullDisks(at.desired.spec, at)) {
-    let missing = disk.total * (1 - partOf(limits.above) + MORE_ROOM) - disk.free;
+    let missing = disk.total * (1 - percentToFraction(limits.above) + PRUNE_HEADROOM) - disk.free;
     const images: string[] = [];
     for (const { id, size } of serving.has(machine) ? unneeded.filter(({ unusedMs }) => unusedMs >= after) : []) {
-      if (missing <= 0 || images.length === AT_ONCE) break;
+      if (missing <= 0 || images.length === MAX_IMAGES_PER_STEP) break;
       images.push(id);
       missing -= size;
     }

@@ -5,9 +5,9 @@ import { meetsConstraints } from '../../../model/swarm/constraints.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import type { Member, ServiceView } from '../../../model/swarm/swarm-view.ts';
 import { localDataHold } from '../drains/local-data.ts';
-import { brakeOn } from '../healing/brake.ts';
+import { circuitBreakerReason } from '../healing/circuit-breaker.ts';
 import { symptomOf } from '../healing/symptoms.ts';
-import { intentOf, isOurs, keptByLabel, type Node, whyGone } from '../nodes.ts';
+import { holdLabelOf, intentOf, isManagedMember, memberRemovalReason, type Node } from '../nodes.ts';
 import { labelHold, type Part, type Situation } from '../situation.ts';
 
 /**
@@ -17,31 +17,39 @@ import { labelHold, type Part, type Situation } from '../situation.ts';
  * It drains the dead member, because tasks from a drained node skip that delay, and force-removes it, because new tasks
  * wait while the old ones are listed.
  */
-export function planGone(at: Situation): Part {
-  const isWorker = (m: Member): boolean => m.manager === null && m.role === 'worker' && isOurs(m, at.record.spec);
+export function planGoneMembers(at: Situation): Part {
+  const isWorker = (m: Member): boolean =>
+    m.manager === null && m.role === 'worker' && isManagedMember(m, at.record.spec);
   const gone = at.left.filter(isWorker);
   const dead = deadNodes(at).filter(({ member }) => isWorker(member));
   const lost = [...gone, ...dead.map(({ member }) => member)];
-  const why = whyGone(at.record.spec);
+  const why = memberRemovalReason(at.record.spec);
   return {
     steps: [
       ...gone.flatMap((member): readonly Step[] => {
-        if (keptByLabel(member) !== null) return [];
+        if (holdLabelOf(member) !== null) return [];
         const { id: node, hostname } = member;
         if (member.state === 'down') return [{ kind: 'remove-member', node, hostname, force: false, why }];
-        return isGoneForGood(member, at) && isFew(member, lost, at) ? [takenOut(member, why, {})] : [];
+        return isPermanentlyGone(member, at) && isWithinLossLimit(member, lost, at)
+          ? [forceRemovalStep(member, why, {})]
+          : [];
       }),
       ...dead.flatMap((node): readonly Step[] => {
         const { member } = node;
-        if (member.state === 'down' || !mayBeginAnew(node, at) || hasData(node, at) || !isFew(member, lost, at))
+        if (
+          member.state === 'down' ||
+          !canRejoinSafely(node, at) ||
+          hasData(node, at) ||
+          !isWithinLossLimit(member, lost, at)
+        )
           return [];
         // The machine may return partway through. The label then lets skep recognize its own drain and cancel it.
         const mark = { [LABEL.intent]: `replace:${at.facts.term}` };
-        return [takenOut(member, OFF, mark)];
+        return [forceRemovalStep(member, POWERED_OFF_REASON, mark)];
       }),
     ],
     holds: gone.flatMap((m) => {
-      const kept = m.state === 'down' ? keptByLabel(m) : null;
+      const kept = m.state === 'down' ? holdLabelOf(m) : null;
       return kept === null ? [] : [labelHold(`remove member ${m.hostname}`, m.hostname, kept)];
     }),
     waits: [],
@@ -49,7 +57,7 @@ export function planGone(at: Situation): Part {
 }
 
 /** The reason for not waiting until the swarm detects the loss. */
-export const OFF = 'its cloud says that it is off or deleted';
+export const POWERED_OFF_REASON = 'its cloud says that it is off or deleted';
 
 type DeadNode = Node & { readonly member: Member };
 
@@ -57,7 +65,7 @@ type DeadNode = Node & { readonly member: Member };
 const deadNodes = ({ nodes }: Pick<Situation, 'nodes'>): readonly DeadNode[] =>
   nodes.filter((node): node is DeadNode => node.machine.isDead === true && node.member !== null);
 
-function takenOut(
+function forceRemovalStep(
   { id: node, hostname, version, availability, labels }: Member,
   why: string,
   mark: Member['labels'],
@@ -67,7 +75,7 @@ function takenOut(
 }
 
 /** Whether the machine is permanently gone, with no leftover disk whose data could return. */
-function isGoneForGood({ hostname }: Member, { desired, infrastructure }: Situation): boolean {
+function isPermanentlyGone({ hostname }: Member, { desired, infrastructure }: Situation): boolean {
   const disk = infrastructure.leftDisks?.find(({ machine }) => machine === hostname);
   return (
     // A machine that left the swarm may be about to rejoin.
@@ -82,13 +90,13 @@ function isGoneForGood({ hostname }: Member, { desired, infrastructure }: Situat
  * Whether the node could rejoin without losing anything. Its node ID and any manual changes to the member would be
  * lost.
  */
-function mayBeginAnew({ member, pool }: DeadNode, { swarm }: Situation): boolean {
+function canRejoinSafely({ member, pool }: DeadNode, { swarm }: Situation): boolean {
   const anew = { ...member, id: '' as NodeId };
   const needsId = ({ constraints }: ServiceView): boolean =>
     meetsConstraints(constraints, member) && !meetsConstraints(constraints, anew);
   const isDeclared = (key: string): boolean => key.startsWith('skep.') || Object.hasOwn(pool?.nodeLabels ?? {}, key);
   return (
-    keptByLabel(member) === null &&
+    holdLabelOf(member) === null &&
     (member.availability === 'active' || intentOf(member) !== null) &&
     Object.keys(member.labels).every(isDeclared) &&
     !swarm?.services.some(needsId)
@@ -103,7 +111,7 @@ const hasData = (node: DeadNode, { swarm, record }: Situation): boolean =>
  * them. It also waits while the circuit breaker is open (safety.md 4), which also counts unhealthy and previously
  * removed nodes.
  */
-function isFew(member: Member, lost: readonly Member[], at: Situation): boolean {
+function isWithinLossLimit(member: Member, lost: readonly Member[], at: Situation): boolean {
   const { desired, mayShrink, nodes } = at;
   const poolOf = ({ labels }: Member): string | undefined => labels[LABEL.pool];
   const pool = desired.pools.find(({ name }) => name === poolOf(member));
@@ -113,5 +121,5 @@ function isFew(member: Member, lost: readonly Member[], at: Situation): boolean 
   const machine = nodes.find((node) => node.member?.id === member.id)?.machine ?? {
     zone: member.labels[LABEL.zone] ?? '',
   };
-  return brakeOn({ machine }, pool, all) === null;
+  return circuitBreakerReason({ machine }, pool, all) === null;
 }

@@ -1,4 +1,4 @@
-import { CURES } from '../../../model/commands.ts';
+import { REMEDIATION_COMMANDS } from '../../../model/commands.ts';
 import type { Hold } from '../../../model/hold.ts';
 import type { Machine } from '../../../model/observed.ts';
 import type { Restart } from '../../../model/restart.ts';
@@ -38,8 +38,8 @@ export interface Leaver {
  * Sorts nodes in removal order: outdated ones first, and within each group those already leaving, then the least
  * useful.
  */
-export function byWorth(nodes: readonly Node[], outdated: ReadonlySet<Node>): readonly Node[] {
-  const rank = (node: Node): number => (outdated.has(node) ? 0 : 10) + worth(node);
+export function sortByRemovalOrder(nodes: readonly Node[], outdated: ReadonlySet<Node>): readonly Node[] {
+  const rank = (node: Node): number => (outdated.has(node) ? 0 : 10) + removalRank(node);
   return [...nodes].sort((a, b) => rank(a) - rank(b) || younger(a.machine, b.machine));
 }
 
@@ -49,7 +49,7 @@ const younger = (a: Machine, b: Machine): number => b.createdAt - a.createdAt;
  * The lowest value is removed first. The state `unknown` is normal after a leader change and does not count against a
  * node.
  */
-function worth({ machine, member }: Node): number {
+function removalRank({ machine, member }: Node): number {
   const intent = member && intentOf(member);
   if (intent === 'remove' || intent === 'replace') return 0;
   if (member === null || machine.state === 'stopped') return 1;
@@ -59,7 +59,7 @@ function worth({ machine, member }: Node): number {
 }
 
 /** Returns a hold on `what` if the node is unavailable only because an operator drained or paused it. */
-export function asideHold({ member, stage, pool }: Node, what: string): readonly Hold[] {
+export function manualAvailabilityHold({ member, stage, pool }: Node, what: string): readonly Hold[] {
   if (!member || !pool || stage !== 'aside') return [];
   const { hostname, availability } = member;
   return [
@@ -67,7 +67,7 @@ export function asideHold({ member, stage, pool }: Node, what: string): readonly
       reason: 'Paused',
       what,
       why: `availability of ${hostname} is ${availability} by hand, and no other node can be spared until it is active`,
-      release: `${CURES.activate(hostname)}, or health.undoManualDrain: true`,
+      release: `${REMEDIATION_COMMANDS.activate(hostname)}, or health.undoManualDrain: true`,
     },
   ];
 }
@@ -76,7 +76,7 @@ export function asideHold({ member, stage, pool }: Node, what: string): readonly
  * Nodes with a termination notice. Empty while the spec is missing or the swarm is unreachable, because skep then
  * cannot tell how critical a node is.
  */
-export function announcedIn({ nodes, swarm, record, mayShrink }: Situation): readonly Node[] {
+export function terminatingNodesIn({ nodes, swarm, record, mayShrink }: Situation): readonly Node[] {
   if (!mayShrink || (swarm === null && record.swarmId !== null)) return [];
   return nodes.filter(({ machine }) => machine.leaving);
 }
@@ -88,7 +88,7 @@ export function announcedIn({ nodes, swarm, record, mayShrink }: Situation): rea
  *
  * A rollout counts these nodes as unavailable, so both share one disruption budget.
  */
-export function planAnnounced(leaving: readonly Node[], { nodes, desired }: Situation): readonly Leaver[] {
+export function planTerminatingNodes(leaving: readonly Node[], { nodes, desired }: Situation): readonly Leaver[] {
   const here = (pool: string): readonly Node[] => nodes.filter((n) => n.machine.pool === pool);
   const serves = (node: Node): boolean => node.pool !== null && isAvailable(node);
   const spare = new Map<string, number>();
@@ -104,7 +104,7 @@ export function planAnnounced(leaving: readonly Node[], { nodes, desired }: Situ
     const waits = !isUrgent(node) && mayServe(node) && left < cost;
     if (!waits) spare.set(pool, left - cost);
     // Report a hold if the manually drained or paused nodes would make up the shortfall.
-    const aside = waits ? here(pool).flatMap((n) => asideHold(n, `drain ${id}`)) : [];
+    const aside = waits ? here(pool).flatMap((n) => manualAvailabilityHold(n, `drain ${id}`)) : [];
     const [hold] = left + aside.length < cost ? [] : aside;
     const announced = {
       isUrgent: isUrgent(node),

@@ -1,13 +1,20 @@
-import { CURES } from '../../../model/commands.ts';
+import { REMEDIATION_COMMANDS } from '../../../model/commands.ts';
 import type { DesiredPool } from '../../../model/desired.ts';
 import type { Hold } from '../../../model/hold.ts';
 import { MANAGERS } from '../../../model/ids.ts';
 import type { Step } from '../../../model/step.ts';
-import { mixesParts, ONE_PART_BYTES } from '../../../model/swarm/harmful-engines.ts';
-import { canLeave, isChanging, mayDemote, mayPromote, mayRemoveDead, raftOf } from '../../../model/swarm/quorum.ts';
+import { hasRaftChunkBug, RAFT_CHUNK_BYTES } from '../../../model/swarm/engine-bugs.ts';
+import {
+  canLeave,
+  isManagerChangeInProgress,
+  mayDemote,
+  mayPromote,
+  mayRemoveDead,
+  raftOf,
+} from '../../../model/swarm/quorum.ts';
 import type { Member, SwarmView } from '../../../model/swarm/swarm-view.ts';
-import { drainObjection } from '../drains/drain.ts';
-import { isJoining, isOurs, keptByLabel, type Node, whyGone } from '../nodes.ts';
+import { drainSafetyHold } from '../drains/drain.ts';
+import { holdLabelOf, isJoining, isManagedMember, memberRemovalReason, type Node } from '../nodes.ts';
 import { type LiveSituation, labelHold, NOTHING, type Part, type Situation, SLOW_RECHECK_MS } from '../situation.ts';
 import { handoverWait } from './handover.ts';
 import type { Leaver } from './leavers.ts';
@@ -25,37 +32,37 @@ const RAFT_RECHECK_MS = 150;
 function planDeadManagers(at: LiveSituation, condemned: readonly Leaver[]): Part {
   const left = new Set(at.left.map(({ id }) => id));
   const absent = at.swarm.members.filter((m) => left.has(m.id));
-  const gone = absent.filter((m) => isOurs(m, at.record.spec));
+  const gone = absent.filter((m) => isManagedMember(m, at.record.spec));
   const failed = condemned.filter(({ announced }) => !announced);
-  const free = gone.filter((m) => keptByLabel(m) === null);
+  const free = gone.filter((m) => holdLabelOf(m) === null);
   const dead = [...free, ...failed.flatMap(({ node }) => node.member ?? [])];
   const raft = raftOf(at.swarm.members);
   const holds = absent
-    .filter((m) => isUnreachable(m) || isStuckOutside(m))
+    .filter((m) => isUnreachable(m) || isRoleOnlyManager(m))
     .flatMap((m) => {
-      const kept = keptByLabel(m);
-      if (!gone.includes(m)) return [strangerHold(m)];
+      const kept = holdLabelOf(m);
+      if (!gone.includes(m)) return [unmanagedManagerHold(m)];
       return kept === null ? [] : [labelHold(`take ${m.hostname} out of raft`, m.hostname, kept)];
     });
   const isKept = (m: Member): boolean => !canLeave(m, raft);
-  holds.push(...raft.demoting.filter(isKept).map(keptInRaft));
-  const stuck = free.find(isStuckOutside);
-  if (stuck) return { steps: [removalOfStuck(stuck)], holds, waits: [] };
+  holds.push(...raft.demoting.filter(isKept).map(cannotLeaveRaftHold));
+  const stuck = free.find(isRoleOnlyManager);
+  if (stuck) return { steps: [removeRoleOnlyManager(stuck)], holds, waits: [] };
   const first = dead.find((m) => m.role === 'manager' && isUnreachable(m));
   const waits = raft.demoting
     .filter((m) => !isKept(m))
     .map(({ hostname }) => ({ what: `${hostname} leaves raft`, recheckMs: RAFT_RECHECK_MS }));
   if (first === undefined) return { steps: [], holds, waits };
-  const objection = isChanging(raft)
+  const objection = isManagerChangeInProgress(raft)
     ? 'another change of the managers is not over'
     : mayRemoveDead(raft)
-      ? doubtAbout(at, first)
+      ? reasonToDoubtFailure(at, first)
       : 'too few managers are reachable';
   if (objection !== null) {
     const wait = { what: `${first.hostname} is dead and stays in raft: ${objection}`, recheckMs: SLOW_RECHECK_MS };
     return { steps: [], holds, waits: [...waits, wait] };
   }
-  const why = gone.includes(first) ? whyGone(at.record.spec) : 'it did not come back';
+  const why = gone.includes(first) ? memberRemovalReason(at.record.spec) : 'it did not come back';
   const { id: node, version, hostname } = first;
   return { steps: [{ kind: 'demote', node, version, hostname, why }], holds, waits };
 }
@@ -64,7 +71,7 @@ function planDeadManagers(at: LiveSituation, condemned: readonly Leaver[]): Part
  * A new leader lists managers as reachable before it has heard from them. If skep cannot reach them either, they may be
  * the dead ones, and `dead` may be recovering.
  */
-function doubtAbout({ nodes, swarm }: LiveSituation, dead: Member): string | null {
+function reasonToDoubtFailure({ nodes, swarm }: LiveSituation, dead: Member): string | null {
   const heard = new Set(nodes.flatMap(({ machine, member }) => (machine.engine && member ? [member.id] : [])));
   const isDoubtful = ({ id, manager, state }: Member): boolean =>
     id !== dead.id && manager?.reachability === 'reachable' && state === 'unknown' && !heard.has(id);
@@ -77,14 +84,16 @@ const isUnreachable = ({ manager }: Member): boolean => manager?.reachability ==
  * A manager by role only, which Docker can no longer demote. It died between promotion and joining Raft, or was left
  * behind by a forced new cluster.
  */
-export const isStuckOutside = ({ role, manager, state }: Member): boolean =>
+export const isRoleOnlyManager = ({ role, manager, state }: Member): boolean =>
   role === 'manager' && manager === null && state === 'down';
 
 /** Removal steps for role-only managers that skep created and whose machines are gone. */
-export const removalsOfStuck = ({ record, left }: Situation): readonly Step[] =>
-  left.filter((m) => isStuckOutside(m) && isOurs(m, record.spec) && keptByLabel(m) === null).map(removalOfStuck);
+export const roleOnlyManagerRemovals = ({ record, left }: Situation): readonly Step[] =>
+  left
+    .filter((m) => isRoleOnlyManager(m) && isManagedMember(m, record.spec) && holdLabelOf(m) === null)
+    .map(removeRoleOnlyManager);
 
-export const removalOfStuck = ({ id, hostname }: Member): Step => ({
+export const removeRoleOnlyManager = ({ id, hostname }: Member): Step => ({
   kind: 'remove-member',
   node: id,
   hostname,
@@ -92,18 +101,20 @@ export const removalOfStuck = ({ id, hostname }: Member): Step => ({
   why: 'it is down, and a manager by role only: it is not in raft',
 });
 
-const keptInRaft = ({ hostname }: Member): Hold => ({
+const cannotLeaveRaftHold = ({ hostname }: Member): Hold => ({
   reason: 'MembershipUnsettled',
   what: 'every change of the managers',
   why: `${hostname} is demoted and cannot leave raft: the other reachable managers would be no majority`,
-  release: `other managers are reachable again, or ${CURES.promote(hostname)}`,
+  release: `other managers are reachable again, or ${REMEDIATION_COMMANDS.promote(hostname)}`,
 });
 
-const strangerHold = (stranger: Member): Hold => ({
+const unmanagedManagerHold = (stranger: Member): Hold => ({
   reason: 'MembershipUnsettled',
   what: 'every change of the managers',
   why: `${stranger.hostname} is a manager that skep did not make, so skep does not count on it`,
-  release: (isStuckOutside(stranger) ? CURES.removeMember : CURES.demote)(stranger.hostname),
+  release: (isRoleOnlyManager(stranger) ? REMEDIATION_COMMANDS.removeMember : REMEDIATION_COMMANDS.demote)(
+    stranger.hostname,
+  ),
 });
 
 /**
@@ -118,14 +129,14 @@ function planDemotion(
   const raft = raftOf(swarm.members);
   const due = retiring.flatMap(({ machine, member }) => (member?.role === 'manager' ? [{ machine, member }] : []));
   const holds: Hold[] = [];
-  if (isChanging(raft) || !mayDemote(raft, pool.count)) return { steps: [], holds };
+  if (isManagerChangeInProgress(raft) || !mayDemote(raft, pool.count)) return { steps: [], holds };
   // After a leader change, the swarm does not yet know which members are up.
   if (swarm.members.some((m) => m.state === 'unknown' && !isJoining(m))) return { steps: [], holds };
   for (const { machine, member } of due) {
-    const kept = keptByLabel(member);
+    const kept = holdLabelOf(member);
     // A manually promoted worker is only demoted, not drained, so drain checks do not apply.
     const objection = () =>
-      machine.pool === MANAGERS ? drainObjection({ machine, member, swarm, pool, intent: 'replace' }) : null;
+      machine.pool === MANAGERS ? drainSafetyHold({ machine, member, swarm, pool, intent: 'replace' }) : null;
     const hold = kept === null ? objection() : labelHold(`demote ${machine.id}`, machine.id, kept);
     if (hold) holds.push(hold);
     else {
@@ -156,14 +167,14 @@ export function planPromotions(
     member.manager === null &&
     // Managers are promoted before admission. An admitted worker in this pool was demoted, and is never promoted again.
     isJoining(member) &&
-    keptByLabel(member) === null &&
+    holdLabelOf(member) === null &&
     member.state === 'ready'
       ? [member]
       : [],
   );
   const isReplacing = raft.n === declared && retiring.length > 0;
   const isNew = record.firstReadyAt === null && free > 0;
-  const allowed = isNew ? free : !isChanging(raft) && mayPromote(raft, declared, isReplacing) ? 1 : 0;
+  const allowed = isNew ? free : !isManagerChangeInProgress(raft) && mayPromote(raft, declared, isReplacing) ? 1 : 0;
   return candidates.slice(0, Math.max(0, allowed)).map((member) => ({
     kind: 'promote',
     node: member.id,
@@ -207,23 +218,23 @@ export function planManagerChanges(
   const [pool] = desired.pools;
   // These corrections are immediate. Demotions caused by the spec may have to wait.
   const wrong = planDemotion(retiringHold === null ? [...due, ...retiring] : due, pool, swarm);
-  const later = retiringHold === null ? [] : heldBack(planDemotion(retiring, pool, swarm), retiringHold);
+  const later = retiringHold === null ? [] : blockedDemotionHolds(planDemotion(retiring, pool, swarm), retiringHold);
   const holds = [...dead.holds, ...wrong.holds, ...later];
   const early = handoverWait(wrong.steps, at);
   return early ? { steps: [], holds, waits: [...dead.waits, early] } : { ...dead, steps: wrong.steps, holds };
 }
 
 /** Leaves a 25% margin for state that skep cannot measure. */
-const LARGE_BYTES = ONE_PART_BYTES * 0.75;
+const LARGE_STATE_BYTES = RAFT_CHUNK_BYTES * 0.75;
 
 /**
  * A new manager would receive this much state in chunks, which these managers' Docker versions corrupt. The leader then
  * fails too.
  */
 function largeStateHold({ stateBytes = 0, members }: SwarmView): Hold | null {
-  const mixing = members.filter(({ manager, engineVersion }) => manager !== null && mixesParts(engineVersion));
+  const mixing = members.filter(({ manager, engineVersion }) => manager !== null && hasRaftChunkBug(engineVersion));
   const [first] = mixing;
-  if (first === undefined || stateBytes < LARGE_BYTES) return null;
+  if (first === undefined || stateBytes < LARGE_STATE_BYTES) return null;
   return {
     reason: 'MembershipUnsettled',
     what: 'make another node a manager',
@@ -233,7 +244,7 @@ function largeStateHold({ stateBytes = 0, members }: SwarmView): Hold | null {
 }
 
 /** Returns the given hold if a demotion was otherwise possible, or else the holds that an operator must clear first. */
-const heldBack = ({ steps, holds }: ReturnType<typeof planDemotion>, hold: Hold): readonly Hold[] =>
+const blockedDemotionHolds = ({ steps, holds }: ReturnType<typeof planDemotion>, hold: Hold): readonly Hold[] =>
   steps.length > 0 ? [hold] : holds;
 
 /** Raft members that are missing from the node list. They make any manager count from that list wrong. */

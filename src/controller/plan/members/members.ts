@@ -5,22 +5,27 @@ import { describeProblem } from '../../../model/problem.ts';
 import type { ClusterRecord } from '../../../model/record.ts';
 import type { Step } from '../../../model/step.ts';
 import type { Member, SwarmView } from '../../../model/swarm/swarm-view.ts';
-import { planLooseSurges } from '../drains/surge.ts';
-import { judgeReturning } from '../network/returning.ts';
-import { intentOf, isExpired, isJoining, isMute, keptByLabel, labelsFor, type Node } from '../nodes.ts';
-import { identityHold, mutedSwarm, silentSwarm, swarmGone } from '../recovery/silent-swarm.ts';
+import { planSurgeCleanup } from '../drains/surge.ts';
+import { checkReturningNodes } from '../network/returning.ts';
+import { holdLabelOf, intentOf, isExpired, isJoining, isNodeIdUnknown, labelsFor, type Node } from '../nodes.ts';
+import {
+  identityHold,
+  planUnreachableManagers,
+  planUnreachableSwarm,
+  swarmGoneHold,
+} from '../recovery/unreachable-swarm.ts';
 import type { Turnover } from '../rollout/rollout.ts';
 import { setNode } from '../set-node.ts';
 import { isLive, merge, NOTHING, type Part, type Situation } from '../situation.ts';
-import { planGone } from './gone-members.ts';
+import { planGoneMembers } from './gone-members.ts';
 import type { Leaver } from './leavers.ts';
-import { planManagerChanges, removalsOfStuck } from './managers.ts';
-import { planShrinking, planUndoneDrains } from './removal.ts';
-import { planNodeUpkeep, planOptions, retired, together, type Upkeep } from './upkeep.ts';
+import { planManagerChanges, roleOnlyManagerRemovals } from './managers.ts';
+import { planDrainCancellations, planShrinking } from './removal.ts';
+import { mergeUpkeep, planNodeUpkeep, planOptions, retiredLabelKeys, type Upkeep } from './upkeep.ts';
 
 /** Turns a machine with a reachable engine into an admitted node: images, join, labels, role, availability. */
 
-export function planImages(nodes: readonly Node[]): readonly Step[] {
+export function planImagePreloads(nodes: readonly Node[]): readonly Step[] {
   return nodes.flatMap(({ machine }) =>
     (machine.engine?.missingImages ?? []).map(
       (image): Step => ({ kind: 'load-image', machine: machine.id, image, why: `${image} is in local.preloadImages` }),
@@ -50,8 +55,8 @@ export function planInit(desired: Desired, record: ClusterRecord, machines: read
  */
 export function planLeaves(record: ClusterRecord, nodes: readonly Node[], swarm: SwarmView | null): readonly Step[] {
   return nodes.flatMap(({ machine }): readonly Step[] => {
-    if (machine.engine?.swarm !== 'error' || !isMute(machine)) return [];
-    if (swarm && isExpired(machine) && swarm.members.every((m) => m.hostname !== machine.id || mayBeNew(m)))
+    if (machine.engine?.swarm !== 'error' || !isNodeIdUnknown(machine)) return [];
+    if (swarm && isExpired(machine) && swarm.members.every((m) => m.hostname !== machine.id || mayRejoin(m)))
       return [{ kind: 'leave', machine: machine.id, why: 'its certificate ended while it was off' }];
     const isNobody = swarm
       ? swarm.members.every((m) => m.hostname !== machine.id)
@@ -77,7 +82,7 @@ function planLateLeaves({ record, nodes }: Situation): readonly Step[] | null {
   );
 }
 
-const mayBeNew = (member: Member): boolean => member.manager === null && keptByLabel(member) === null;
+const mayRejoin = (member: Member): boolean => member.manager === null && holdLabelOf(member) === null;
 
 /**
  * No machine joins until the swarm ID is persisted. Until then only the founder can be lost, and skep may initialize
@@ -99,12 +104,12 @@ export function planAdmission(record: ClusterRecord, nodes: readonly Node[]): re
     if (!pool || !member || !isJoining(member) || member.state !== 'ready') return [];
     if (member.availability !== 'pause') return [];
     if (machine.engine === null || (machine.engine.missingImages ?? []).length > 0) return [];
-    if (intentOf(member) !== null || keptByLabel(member) !== null) return [];
+    if (intentOf(member) !== null || holdLabelOf(member) !== null) return [];
     if (pool.role === 'manager' && member.role !== 'manager') return [];
     return [
       setNode(member, {
         availability: pool.availability,
-        labels: labelsFor(pool, machine, member, retired(pool, record)),
+        labels: labelsFor(pool, machine, member, retiredLabelKeys(pool, record)),
         why: 'it joined and has no labels yet',
       }),
     ];
@@ -120,21 +125,21 @@ export interface MembersPlan extends Part {
 export function planMembers(at: Situation, leavers: readonly Leaver[], turnover: Turnover | null): MembersPlan {
   const leaving = new Set(leavers.map((l) => l.node));
   const staying = at.nodes.filter((n) => !leaving.has(n));
-  const images = planImages(staying);
+  const images = planImagePreloads(staying);
   if (!isLive(at)) return { ...merge({ steps: images }, planWithoutSwarm(at, leavers, staying)), upkeep: null };
   const { record, swarm } = at;
   const conflict = identityHold(at);
   if (conflict) {
     // A CA rotation cannot complete while Down members are listed.
     const isRotating = conflict.reason === 'MembershipUnsettled';
-    const gone = isRotating ? [...planGone(at).steps, ...removalsOfStuck(at)] : [];
+    const gone = isRotating ? [...planGoneMembers(at).steps, ...roleOnlyManagerRemovals(at)] : [];
     return { ...merge({ steps: [...images, ...gone], holds: [conflict] }), upkeep: null };
   }
   // Stopped machines are started before their nodes are changed.
   const awake = staying.filter(({ machine }) => machine.state !== 'stopped' && !machine.isDead);
   const wanted = staying.filter((n) => !turnover?.waiting.has(n));
   const holdBack = turnover?.steps ?? [];
-  const upkeep = together([planOptions(at, swarm), planNodeUpkeep(at, awake)]);
+  const upkeep = mergeUpkeep([planOptions(at, swarm), planNodeUpkeep(at, awake)]);
   const retiring = {
     retiring: at.mayShrink ? (turnover?.retiring ?? []) : [],
     retiringHold: turnover?.retiringHold ?? null,
@@ -143,20 +148,20 @@ export function planMembers(at: Situation, leavers: readonly Leaver[], turnover:
   const managers = planManagerChanges(at, wanted, condemned, retiring);
   const goers = managers.steps.length > 0 ? leavers.filter((leaver) => !stopsManager(leaver)) : leavers;
   const shrinking = at.mayShrink ? planShrinking(at, goers, holdBack.length === 0) : NOTHING;
-  const returning = judgeReturning(awake, at);
+  const returning = checkReturningNodes(awake, at);
   const changes = merge(managers, {
-    steps: [...planAdmission(record, wanted), ...planUndoneDrains(returning.free), ...upkeep.steps, ...holdBack],
+    steps: [...planAdmission(record, wanted), ...planDrainCancellations(returning.free), ...upkeep.steps, ...holdBack],
     holds: returning.holds,
     waits: returning.waits,
   });
-  const loosened = planLooseSurges(changes.steps, swarm);
+  const loosened = planSurgeCleanup(changes.steps, swarm);
   const part = merge(
     { steps: [...images, ...planLeaves(record, staying, swarm), ...planJoins(record, staying, swarm)] },
     { ...changes, steps: loosened.steps },
     shrinking,
     { ...upkeep, steps: [] },
     { ...loosened, steps: [] },
-    planGone(at),
+    planGoneMembers(at),
   );
   return { ...part, upkeep };
 }
@@ -176,7 +181,7 @@ function planWithoutSwarm(at: Situation, leavers: readonly Leaver[], staying: re
   if (silence !== null) {
     // A throttled request is no evidence about the leader.
     const silentSince = silence.kind === 'throttled' ? null : facts.silentSince;
-    const silent = silentSwarm(at, silentSince, describeProblem(silence));
+    const silent = planUnreachableSwarm(at, silentSince, describeProblem(silence));
     return { steps: planLeaves(record, nodes, null), ...silent };
   }
   const machines = nodes.map((n) => n.machine);
@@ -185,10 +190,10 @@ function planWithoutSwarm(at: Situation, leavers: readonly Leaver[], staying: re
   // Without a swarm, the only machines being replaced are those that never responded or never initialized one. They run
   // no tasks.
   const unborn = leavers.map((l): Step => ({ kind: 'remove-machine', machine: l.node.machine.id, why: l.why }));
-  const muted = record.swarmId === null ? NOTHING : mutedSwarm(at);
+  const muted = record.swarmId === null ? NOTHING : planUnreachableManagers(at);
   return {
     steps: [...planLeaves(record, staying, null), ...planInit(desired, record, machines), ...unborn],
-    holds: isLost ? [swarmGone(record, machines)] : muted.holds,
+    holds: isLost ? [swarmGoneHold(record, machines)] : muted.holds,
     waits: muted.waits,
   };
 }

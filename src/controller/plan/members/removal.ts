@@ -1,4 +1,4 @@
-import { CURES } from '../../../model/commands.ts';
+import { REMEDIATION_COMMANDS } from '../../../model/commands.ts';
 import type { Desired } from '../../../model/desired.ts';
 import type { Hold } from '../../../model/hold.ts';
 import { MANAGERS } from '../../../model/ids.ts';
@@ -11,14 +11,22 @@ import type { Member, SwarmView } from '../../../model/swarm/swarm-view.ts';
 import { type DrainPolicy, planDrain } from '../drains/drain.ts';
 import { localDataHold } from '../drains/local-data.ts';
 import { tasksOn } from '../drains/placement.ts';
-import { awaitedOn } from '../drains/strength.ts';
-import { describeSilence, isJoining, isLeaving, isOurs, keptByLabel, labelsFor, type Node } from '../nodes.ts';
+import { servicesAwaitedOn } from '../drains/task-counts.ts';
+import {
+  describeUnreachableEngine,
+  holdLabelOf,
+  isJoining,
+  isLeaving,
+  isManagedMember,
+  labelsFor,
+  type Node,
+} from '../nodes.ts';
 import { planRestart } from '../rollout/restarts.ts';
 import { planInPlaceUpgrade } from '../rollout/upgrade-in-place.ts';
 import { setNode } from '../set-node.ts';
 import { type LiveSituation, labelHold, type Part } from '../situation.ts';
 import type { Leaver } from './leavers.ts';
-import { isStuckOutside, removalOfStuck } from './managers.ts';
+import { isRoleOnlyManager, removeRoleOnlyManager } from './managers.ts';
 
 /** Polling interval while waiting to start a drain, which takes seconds. */
 const DRAIN_RECHECK_MS = 500;
@@ -26,7 +34,7 @@ const DRAIN_RECHECK_MS = 500;
  * Polling interval after a failed observation or for an unreachable engine. Matches the rate at which swarm states
  * change.
  */
-const SILENCE_RECHECK_MS = 1_000;
+const UNREACHABLE_RECHECK_MS = 1_000;
 
 /**
  * Drains and removes leaving nodes. They are drained together so that no task moves twice, and each is removed when its
@@ -43,7 +51,7 @@ export function planShrinking(at: LiveSituation, leavers: readonly Leaver[], may
         : planLeaving(at, leaver, leaving, mayBegin),
   );
   return {
-    steps: closedFirst(
+    steps: pauseBeforeDraining(
       all.flatMap((a) => ('kind' in a ? [a] : [])),
       leavers,
       at.swarm,
@@ -57,7 +65,7 @@ export function planShrinking(at: LiveSituation, leavers: readonly Leaver[], may
  * A task may move to a node that is about to be drained too, and each move costs a restart attempt. If a service limits
  * its attempts, all these nodes are paused first and drained in the next reconciliation.
  */
-function closedFirst(steps: readonly Step[], leavers: readonly Leaver[], swarm: SwarmView): readonly Step[] {
+function pauseBeforeDraining(steps: readonly Step[], leavers: readonly Leaver[], swarm: SwarmView): readonly Step[] {
   const open = new Set<string>(
     leavers.flatMap(({ node: { member }, announced }) =>
       member?.availability === 'active' && !announced?.isUrgent ? [member.id] : [],
@@ -88,24 +96,24 @@ function planLeaving(
   /** Local data is checked again at the end of a drain, since a task may have written some in the meantime. */
   const remove = (because: string): Step | Hold =>
     dataHold ?? { kind: 'remove-machine', machine: machine.id, why: because };
-  const silent: Wait = { what: describeSilence(machine), recheckMs: SILENCE_RECHECK_MS };
+  const silent: Wait = { what: describeUnreachableEngine(machine), recheckMs: UNREACHABLE_RECHECK_MS };
   if (machine.state === 'unknown')
-    return { what: `${machine.id} could not be looked at`, recheckMs: SILENCE_RECHECK_MS };
+    return { what: `${machine.id} could not be looked at`, recheckMs: UNREACHABLE_RECHECK_MS };
   const inRaft = member?.manager || member?.role === 'manager';
-  const isStuck = member !== null && isStuckOutside(member);
-  if (!isStuck && (inRaft || (replaced && isPlaceFree(at, node, leaving)))) {
+  const isStuck = member !== null && isRoleOnlyManager(member);
+  if (!isStuck && (inRaft || (replaced && awaitsReplacementManager(at, node, leaving)))) {
     const what = `${machine.id} is removed once ${inRaft ? 'it is out of raft' : 'another manager has taken its place'}`;
-    return { what, recheckMs: SILENCE_RECHECK_MS };
+    return { what, recheckMs: UNREACHABLE_RECHECK_MS };
   }
   // A manager that was removed from Raft while partitioned does not know it. For a listed member, the swarm's view is
   // more recent.
   if (member === null && machine.engine?.isManager) return managerHold(machine.id, desired);
-  const kept = keptByLabel(member);
+  const kept = holdLabelOf(member);
   if (kept !== null) return labelHold(`remove ${machine.id}`, machine.id, kept);
-  if (isStuck) return dataHold ?? removalOfStuck(member);
+  if (isStuck) return dataHold ?? removeRoleOnlyManager(member);
   if (replaced && member?.state === 'down') return remove(why);
   if (replaced && machine.state === 'stopped' && member !== null)
-    return { what: `the swarm does not call ${machine.id} down yet`, recheckMs: SILENCE_RECHECK_MS };
+    return { what: `the swarm does not call ${machine.id} down yet`, recheckMs: UNREACHABLE_RECHECK_MS };
   if (member === null) {
     // A join stays pending forever if the manager that served it dies, so skep does not wait for the join of a node
     // that is being replaced.
@@ -117,12 +125,12 @@ function planLeaving(
     const namesakes = swarm.members.filter((m) => m.hostname === machine.id);
     if (namesakes.some((m) => m.manager !== null)) return managerHold(machine.id, desired);
     const isNamed = namesakes.some((m) => m.state !== 'down');
-    const notDown: Wait = { what: `a member named ${machine.id} is not down yet`, recheckMs: SILENCE_RECHECK_MS };
+    const notDown: Wait = { what: `a member named ${machine.id} is not down yet`, recheckMs: UNREACHABLE_RECHECK_MS };
     return !isNamed ? remove(why) : machine.engine === null ? silent : notDown;
   }
   // Once the server is removed from the spec, only the drain label identifies its member as managed.
   const isEmpty = isJoining(member) && member.availability === 'pause' && !hasTasks(member, swarm);
-  if (isEmpty && isOurs(member, at.record.spec)) return remove(why);
+  if (isEmpty && isManagedMember(member, at.record.spec)) return remove(why);
   if (announced?.hold) return announced.hold;
   if (announced?.after) {
     const what = `${machine.id}: ${why}; it is drained once ${announced.after}`;
@@ -145,7 +153,8 @@ function planLeaving(
     case 'begin': {
       // A new leader does not yet know the running task counts. That matters only if services run on this node.
       const isUnsure =
-        swarm.members.some((m) => m.state === 'unknown' && !isJoining(m)) && awaitedOn(member, swarm).length > 0;
+        swarm.members.some((m) => m.state === 'unknown' && !isJoining(m)) &&
+        servicesAwaitedOn(member, swarm).length > 0;
       const what = `the swarm does not know all its members yet; then ${machine.id} is drained`;
       if (isUnsure) return { what, recheckMs: DRAIN_RECHECK_MS };
       return mayBegin ? drain.step : { what: `${machine.id} is drained next`, recheckMs: DRAIN_RECHECK_MS };
@@ -155,16 +164,16 @@ function planLeaving(
     case 'running':
       return drain.wait;
     case 'over':
-      if (isUrgent) return { what: `${machine.id} is drained, and ${why}`, recheckMs: SILENCE_RECHECK_MS };
+      if (isUrgent) return { what: `${machine.id} is drained, and ${why}`, recheckMs: UNREACHABLE_RECHECK_MS };
       if (machine.state === 'running' && machine.engine === null && member.state !== 'down') return silent;
       return remove(`${why}; its drain is over`);
   }
 }
 
 /** Cancels drains that skep started and no longer needs, e.g. because the declared count was raised again. */
-export function planUndoneDrains(staying: readonly Node[]): readonly Step[] {
+export function planDrainCancellations(staying: readonly Node[]): readonly Step[] {
   return staying.flatMap(({ machine, member, pool }): readonly Step[] => {
-    if (!pool || !member || !isLeaving({ member }) || keptByLabel(member) !== null) return [];
+    if (!pool || !member || !isLeaving({ member }) || holdLabelOf(member) !== null) return [];
     // Its engine may be down for an upgrade.
     if (pool.listed.length > 0 && machine.engine === null) return [];
     const { [LABEL.intent]: _i, [LABEL.since]: _s, [LABEL.strength]: _t, ...labels } = member.labels;
@@ -182,23 +191,23 @@ export function planUndoneDrains(staying: readonly Node[]): readonly Step[] {
  * A replaced manager is removed only after its replacement is in place. This does not apply to a machine that never
  * joined, or to a worker whose server is to become a manager.
  */
-function isPlaceFree(at: LiveSituation, { machine, member }: Node, leaving: readonly Member[]): boolean {
+function awaitsReplacementManager(at: LiveSituation, { machine, member }: Node, leaving: readonly Member[]): boolean {
   const { desired, swarm } = at;
-  if (machine.pool !== MANAGERS || !isOfManagers(member)) return false;
+  if (machine.pool !== MANAGERS || !isInManagerPool(member)) return false;
   const { n, reachable } = raftOf(swarm.members);
   // If more managers are waiting than seats are vacant, some seats are already filled. The last server that could fill
   // another may be among those waiting.
-  const waiting = leaving.filter((each) => isOfManagers(each) && each.role !== 'manager' && !each.manager).length;
-  return reachable < n || (desired.pools[0].count - n >= waiting && mayCome(at));
+  const waiting = leaving.filter((each) => isInManagerPool(each) && each.role !== 'manager' && !each.manager).length;
+  return reachable < n || (desired.pools[0].count - n >= waiting && canAddManager(at));
 }
 
 /** Whether another machine can become a manager. All servers listed in the spec may already be in use. */
-function mayCome({ desired, infrastructure: { machines, benched = [], refused = [] } }: LiveSituation): boolean {
+function canAddManager({ desired, infrastructure: { machines, benched = [], refused = [] } }: LiveSituation): boolean {
   const others = new Set<string>([...[...machines, ...refused].map(({ id }) => id), ...benched]);
   return desired.namedBy !== 'document' || desired.pools[0].listed.some(({ id }) => !others.has(id));
 }
 
-const isOfManagers = (member: Member | null): boolean => member?.labels[LABEL.pool] === MANAGERS;
+const isInManagerPool = (member: Member | null): boolean => member?.labels[LABEL.pool] === MANAGERS;
 
 const hasTasks = (member: Member, swarm: SwarmView): boolean =>
   tasksOn(member.id, swarm).some((t) => t.state === 'running');
@@ -218,6 +227,6 @@ function managerHold(machine: string, { spec }: Desired): Hold {
     reason: 'MembershipUnsettled',
     what: `remove ${machine}`,
     why: 'it says that it is a manager, and the swarm does not list it as a worker',
-    release: `the node learns of its demotion; or ${CURES.leave(machine, spec.spec.provider)}`,
+    release: `the node learns of its demotion; or ${REMEDIATION_COMMANDS.leave(machine, spec.spec.provider)}`,
   };
 }

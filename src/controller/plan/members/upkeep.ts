@@ -1,7 +1,7 @@
 import { describeDuration } from '../../../model/cluster-spec/duration.ts';
-import { CURES } from '../../../model/commands.ts';
+import { REMEDIATION_COMMANDS } from '../../../model/commands.ts';
 import type { Desired, DesiredPool } from '../../../model/desired.ts';
-import { timeInWords } from '../../../model/iso-time.ts';
+import { formatUtcTime } from '../../../model/iso-time.ts';
 import type { Machine } from '../../../model/observed.ts';
 import type { Drift } from '../../../model/plan.ts';
 import type { ClusterRecord } from '../../../model/record.ts';
@@ -9,7 +9,7 @@ import type { Step } from '../../../model/step.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import type { Availability, LiveSwarmOptions, Member, SwarmView } from '../../../model/swarm/swarm-view.ts';
 import { stranding } from '../drains/stranded.ts';
-import { intentOf, isJoining, keptByLabel, labelsFor, type Node, ownLabels } from '../nodes.ts';
+import { holdLabelOf, intentOf, isJoining, labelsFor, type Node, ownLabels } from '../nodes.ts';
 import { setNode } from '../set-node.ts';
 import { labelHold, NOTHING, type Part, type Situation } from '../situation.ts';
 
@@ -17,10 +17,10 @@ import { labelHold, NOTHING, type Part, type Situation } from '../situation.ts';
  * Exponential backoff for drift that keeps recurring because another process or person reverts the correction. The
  * first drift is corrected within a second.
  */
-const FIRST_MS = 1_000;
-const LONGEST_MS = 5 * 60_000;
+const INITIAL_BACKOFF_MS = 1_000;
+const MAX_BACKOFF_MS = 5 * 60_000;
 /** The backoff resets after this long without the difference recurring. */
-const FORGET_MS = 2 * LONGEST_MS;
+const BACKOFF_RESET_MS = 2 * MAX_BACKOFF_MS;
 
 /** The changes that bring swarm options and nodes in line with the spec. */
 export interface Upkeep extends Part {
@@ -43,20 +43,20 @@ export interface Difference {
 export function dueAt(last: ClusterRecord['corrections'][string] | undefined, now: number): number {
   // Ignore a future timestamp written by a controller whose clock is ahead.
   if (!last || last.at > now) return now;
-  return last.at + Math.min(FIRST_MS * 2 ** (last.count - 1), LONGEST_MS);
+  return last.at + Math.min(INITIAL_BACKOFF_MS * 2 ** (last.count - 1), MAX_BACKOFF_MS);
 }
 
 /**
  * Corrects a difference now, or when its backoff expires. The difference counts as drift if this spec was once fully
  * applied.
  */
-export function putRight(difference: Difference, { desired, record, now }: Situation): Upkeep {
+export function correctWithBackoff(difference: Difference, { desired, record, now }: Situation): Upkeep {
   const { subject, changes, step } = difference;
   const correction = record.corrections[subject];
   const { count = 0 } = correction ?? {};
   const due = dueAt(correction, now);
   const isDue = due <= now;
-  const answer = isDue ? 'put right' : `put right again at ${timeInWords(due)}; it came back ${count} times`;
+  const answer = isDue ? 'put right' : `put right again at ${formatUtcTime(due)}; it came back ${count} times`;
   const drift = isApplied(record, desired) ? [{ what: subject, difference: changes.join(', '), answer, count }] : [];
   if (isDue) return { ...NO_UPKEEP, steps: [step], drift, corrected: [subject] };
   const wait = { what: `${subject} (${changes.join(', ')}) is ${answer}`, recheckMs: Math.max(50, due - now) };
@@ -66,7 +66,7 @@ export function putRight(difference: Difference, { desired, record, now }: Situa
 /** Whether labels, availability and options have all matched this spec at some point. */
 export const isApplied = ({ applied }: ClusterRecord, { specHash }: Desired): boolean => applied.specHash === specHash;
 
-export function together(parts: readonly Upkeep[]): Upkeep {
+export function mergeUpkeep(parts: readonly Upkeep[]): Upkeep {
   return {
     steps: parts.flatMap((p) => p.steps),
     holds: parts.flatMap((p) => p.holds),
@@ -82,7 +82,7 @@ export function correctionsAfter(
   corrected: readonly string[],
   now: number,
 ): ClusterRecord['corrections'] {
-  const recent = Object.entries(before).filter(([, { at }]) => now - at < FORGET_MS);
+  const recent = Object.entries(before).filter(([, { at }]) => now - at < BACKOFF_RESET_MS);
   const counted = corrected.map((subject) => [subject, { count: (before[subject]?.count ?? 0) + 1, at: now }] as const);
   return Object.fromEntries([...recent, ...counted]);
 }
@@ -117,7 +117,7 @@ export function planOptions(at: Situation, swarm: SwarmView): Upkeep {
     options: desired.swarmOptions,
     why: changes.join(', '),
   } as const;
-  return putRight({ subject: 'swarm options', changes, step }, at);
+  return correctWithBackoff({ subject: 'swarm options', changes, step }, at);
 }
 
 /** Reconciles the labels and availability of admitted nodes, regardless of who changed them. */
@@ -130,23 +130,23 @@ export function planNodeUpkeep(at: Situation, staying: readonly Node[]): Upkeep 
     at.swarm,
     staying,
   );
-  if (holds.length === 0) return together(parts);
+  if (holds.length === 0) return mergeUpkeep(parts);
   const free = parts.filter(({ steps }) => !steps.some((step) => held.has(step)));
-  return together([...free, { ...NO_UPKEEP, holds }]);
+  return mergeUpkeep([...free, { ...NO_UPKEEP, holds }]);
 }
 
 function upkeepOf(pool: DesiredPool, machine: Machine, member: Member, at: Situation): Upkeep {
   const { record } = at;
   const changes = nodeChanges(pool, machine, member, record);
   const availability = availabilityFor(pool, member);
-  const shown = byHand(pool, member, availability);
+  const shown = manualAvailabilityDrift(pool, member, availability);
   if (changes.length === 0) return shown;
-  const kept = keptByLabel(member);
+  const kept = holdLabelOf(member);
   if (kept !== null)
-    return together([shown, { ...NO_UPKEEP, holds: [labelHold(`change ${machine.id}`, machine.id, kept)] }]);
-  const labels = labelsFor(pool, machine, member, retired(pool, record));
+    return mergeUpkeep([shown, { ...NO_UPKEEP, holds: [labelHold(`change ${machine.id}`, machine.id, kept)] }]);
+  const labels = labelsFor(pool, machine, member, retiredLabelKeys(pool, record));
   const step = setNode(member, { availability, labels, why: changes.join(', ') });
-  return together([shown, putRight({ subject: `node ${member.hostname}`, changes, step }, at)]);
+  return mergeUpkeep([shown, correctWithBackoff({ subject: `node ${member.hostname}`, changes, step }, at)]);
 }
 
 /** User-facing descriptions of how a node differs from the spec. */
@@ -157,7 +157,7 @@ export function nodeChanges(
   record: ClusterRecord,
 ): readonly string[] {
   const wanted = ownLabels(pool, machine, member);
-  const gone = [...retired(pool, record), LABEL.availability].filter((key) => wanted[key] === undefined);
+  const gone = [...retiredLabelKeys(pool, record), LABEL.availability].filter((key) => wanted[key] === undefined);
   const different = [...Object.keys(wanted), ...gone].filter((key) => member.labels[key] !== wanted[key]);
   const labels = different.sort().map((key) => {
     const declared = wanted[key] === undefined ? 'not declared' : `declared ${wanted[key] || 'empty'}`;
@@ -191,15 +191,15 @@ function availabilityFor(pool: DesiredPool, member: Member): Availability {
 /**
  * Label keys that skep set on this pool's nodes and that have been removed from the spec. Excludes manually set labels.
  */
-export function retired(pool: DesiredPool, { applied }: ClusterRecord): readonly string[] {
+export function retiredLabelKeys(pool: DesiredPool, { applied }: ClusterRecord): readonly string[] {
   return (applied.labels[pool.name] ?? []).filter((key) => !Object.hasOwn(pool.nodeLabels, key));
 }
 
 /** Reports a manual drain or pause that skep preserves. */
-function byHand(pool: DesiredPool, member: Member, wanted: Availability): Upkeep {
+function manualAvailabilityDrift(pool: DesiredPool, member: Member, wanted: Availability): Upkeep {
   if (pool.availability === 'drain' || wanted === 'active') return NO_UPKEEP;
   const { hostname, availability } = member;
-  const answer = `skep keeps it so; what ends it: ${CURES.activate(hostname)}, or health.undoManualDrain: true`;
+  const answer = `skep keeps it so; what ends it: ${REMEDIATION_COMMANDS.activate(hostname)}, or health.undoManualDrain: true`;
   const difference = `availability is ${availability} by hand`;
   return { ...NO_UPKEEP, drift: [{ what: `node ${hostname}`, difference, answer, count: 0 }] };
 }

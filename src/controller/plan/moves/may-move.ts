@@ -1,10 +1,10 @@
 import { fail, ok, type Result } from '../../../base/result.ts';
 import type { Move } from '../../../model/data/move.ts';
-import { homeIn, homeOf, withHome } from '../../../model/policy/home.ts';
+import { pinnedNodeFromConstraints, pinnedNodeFromLabels, withPinnedNode } from '../../../model/policy/pinned-node.ts';
 import { meetsConstraints } from '../../../model/swarm/constraints.ts';
-import { isDiscarded } from '../../../model/swarm/local-thing.ts';
+import { isDiscarded } from '../../../model/swarm/local-data-item.ts';
 import type { Member, ServiceView, SwarmView } from '../../../model/swarm/swarm-view.ts';
-import { canHold, roomsOf, taken, takesTasks } from '../drains/placement.ts';
+import { acceptsTasks, canPlace, capacitiesOf, capacityAfterPlacing } from '../drains/placement.ts';
 
 /** What skep would move, and from where. */
 export type Movable = Pick<Move, 'service' | 'from' | 'to' | 'sources' | 'replicas' | 'others'>;
@@ -18,9 +18,9 @@ export function mayMove(name: string, to: string, swarm: SwarmView): Result<Mova
   }
   if (service.localData.length === 0 || isDiscarded(service.labels))
     return fail(`${name} has no local data to move; use a placement constraint instead, such as node.hostname==${to}`);
-  const group = sharing(service, swarm);
+  const group = servicesSharingVolumes(service, swarm);
   const sources = [...new Set(group.flatMap(({ localData }) => localData))];
-  const fixed = group.map((one) => whyFixed(one, service)).find((why) => why !== null);
+  const fixed = group.map((one) => reasonUnmovable(one, service)).find((why) => why !== null);
   if (fixed) return fail(fixed);
   const from = placeOf(service, swarm);
   if (from === null)
@@ -31,7 +31,7 @@ export function mayMove(name: string, to: string, swarm: SwarmView): Result<Mova
     return fail(
       `${other.name} on ${placeOf(other, swarm)} and ${name} on ${from} use separate volumes with the same name; deploy ${other.name} with a different volume name first`,
     );
-  const why = whyNot(group, to, swarm);
+  const why = checkDestination(group, to, swarm);
   if (why !== null) return fail(why);
   const others = group.flatMap((one) => (one === service ? [] : [[one.name, one.replicas ?? 1] as const]));
   const common = { service: name, from, to, sources, replicas: service.replicas ?? 1 };
@@ -39,7 +39,7 @@ export function mayMove(name: string, to: string, swarm: SwarmView): Result<Mova
 }
 
 /** A service and all services that share its volumes, directly or indirectly. */
-function sharing(service: ServiceView, swarm: SwarmView): readonly ServiceView[] {
+function servicesSharingVolumes(service: ServiceView, swarm: SwarmView): readonly ServiceView[] {
   let group: readonly ServiceView[] = [service];
   for (;;) {
     const sources = new Set(group.flatMap(({ localData }) => localData));
@@ -50,7 +50,10 @@ function sharing(service: ServiceView, swarm: SwarmView): readonly ServiceView[]
 }
 
 /** Why skep cannot move one service of the group. Null: it can. */
-function whyFixed({ name, mode, replicas, localData, pluginData }: ServiceView, asked: ServiceView): string | null {
+function reasonUnmovable(
+  { name, mode, replicas, localData, pluginData }: ServiceView,
+  asked: ServiceView,
+): string | null {
   const who = name === asked.name ? name : `${name}, which uses the same volume as ${asked.name},`;
   if (mode !== 'replicated' || (replicas ?? 0) > 1)
     return `${who} has more than one replica, or is a global service or a job; skep moves only replicated services with one replica`;
@@ -62,27 +65,33 @@ function whyFixed({ name, mode, replicas, localData, pluginData }: ServiceView, 
 
 function placeOf(service: ServiceView, { tasks, members }: SwarmView): string | null {
   const task = tasks.find(({ serviceId, desired }) => serviceId === service.id && desired === 'running');
-  return homeIn(service) ?? homeOf(service.labels) ?? members.find(({ id }) => id === task?.nodeId)?.hostname ?? null;
+  return (
+    pinnedNodeFromConstraints(service) ??
+    pinnedNodeFromLabels(service.labels) ??
+    members.find(({ id }) => id === task?.nodeId)?.hostname ??
+    null
+  );
 }
 
-function whyNot(group: readonly ServiceView[], to: string, swarm: SwarmView): string | null {
+function checkDestination(group: readonly ServiceView[], to: string, swarm: SwarmView): string | null {
   const [member, twin] = swarm.members.filter(({ hostname, state }) => hostname === to && state !== 'down');
-  const names = swarm.members.filter(takesTasks).map(({ hostname }) => hostname);
+  const names = swarm.members.filter(acceptsTasks).map(({ hostname }) => hostname);
   if (!member) return `node ${to} does not exist or is down (available nodes: ${names.join(', ')})`;
   if (twin) return `two nodes have the host name ${to}`;
-  const obstacle = whyClosed(member);
+  const obstacle = reasonNotAcceptingTasks(member);
   if (obstacle !== null) return obstacle;
-  let [room] = roomsOf([member], swarm);
+  let [room] = capacitiesOf([member], swarm);
   for (const service of group) {
-    const moved = { ...service, ...withHome(service, to) };
+    const moved = { ...service, ...withPinnedNode(service, to) };
     if (!meetsConstraints(moved.constraints, member))
       return `${to} does not meet the constraints of ${service.name}: ${moved.constraints.join(' and ')}`;
-    if (!room || !canHold(room, moved)) return `${to} lacks the CPU, memory or host port that ${service.name} reserves`;
-    room = taken(room, moved);
+    if (!room || !canPlace(room, moved))
+      return `${to} lacks the CPU, memory or host port that ${service.name} reserves`;
+    room = capacityAfterPlacing(room, moved);
   }
   return null;
 }
 
 /** Why a node cannot accept the service now. Null: it can. */
-export const whyClosed = (member: Member | undefined): string | null =>
-  member && takesTasks(member) ? null : `${member?.hostname ?? 'the destination node'} is not accepting tasks`;
+export const reasonNotAcceptingTasks = (member: Member | undefined): string | null =>
+  member && acceptsTasks(member) ? null : `${member?.hostname ?? 'the destination node'} is not accepting tasks`;

@@ -1,7 +1,7 @@
 import { describeDuration } from '../../../model/cluster-spec/duration.ts';
 import type { DataResult } from '../../../model/data/data-work.ts';
 import type { Move } from '../../../model/data/move.ts';
-import type { Placement } from '../../../model/policy/home.ts';
+import type { Placement } from '../../../model/policy/pinned-node.ts';
 import { type MovingService, toFollow, toStop } from './others.ts';
 
 /**
@@ -13,7 +13,7 @@ import { type MovingService, toFollow, toStop } from './others.ts';
  */
 
 /** What one reconciliation observed. */
-export interface MoveSight {
+export interface MoveObservation {
   readonly now: number;
   /** Null: the service was removed. */
   readonly service: (MovingService & { readonly version: number }) | null;
@@ -49,10 +49,10 @@ const MAX_FAILURES = 3;
 /** After this long, the move ends with the report that the service is not running. */
 const START_TIMEOUT_MS = 120_000;
 
-export function planMove(before: Move, sight: MoveSight): MovePlan {
+export function planMove(before: Move, sight: MoveObservation): MovePlan {
   const plan = planService(before, sight);
   const { next, place } = plan;
-  if (IN_STANDSTILL.includes(next.phase))
+  if (DOWNTIME_PHASES.includes(next.phase))
     return { ...plan, others: next.phase === before.phase ? toStop(next, sight) : {} };
   // The others can be placed only after the service itself.
   const others = place === null && next.phase !== 'return' ? toFollow(next, sight) : {};
@@ -60,10 +60,10 @@ export function planMove(before: Move, sight: MoveSight): MovePlan {
   return { next: isWaiting ? before : next, place, others };
 }
 
-function planService(before: Move, sight: MoveSight): OwnPlan {
+function planService(before: Move, sight: MoveObservation): OwnPlan {
   const { service, now } = sight;
   const move =
-    before.awayMs === undefined && isBack(before, sight)
+    before.awayMs === undefined && isRunningAgain(before, sight)
       ? { ...before, awayMs: now - (before.stoppedAt ?? now) }
       : before;
   const go = (next: Move, place: Placement | null = null): OwnPlan => ({ next, place });
@@ -85,25 +85,25 @@ function planService(before: Move, sight: MoveSight): OwnPlan {
       ? go(move, { replicas: move.replicas })
       : go(enter(move, 'over', now, { why }));
   }
-  const isAway = move.stoppedAt !== undefined && IN_STANDSTILL.includes(move.phase);
+  const isAway = move.stoppedAt !== undefined && DOWNTIME_PHASES.includes(move.phase);
   if (isAway && now - (move.stoppedAt ?? now) > move.limitMs)
     return go(
-      callOff(
+      cancelMove(
         move,
         now,
         `the downtime limit of ${describeDuration(move.limitMs)} (--max-downtime) was reached${move.trouble ? `: ${move.trouble}` : ''}`,
       ),
     );
-  if (isAway && sight.obstacle !== null) return go(callOff(move, now, sight.obstacle));
+  if (isAway && sight.obstacle !== null) return go(cancelMove(move, now, sight.obstacle));
   return phaseOf(move, sight, service);
 }
 
-const IN_STANDSTILL: readonly Move['phase'][] = ['stop', 'last-copy', 'last-bring', 'start'];
+const DOWNTIME_PHASES: readonly Move['phase'][] = ['stop', 'last-copy', 'last-bring', 'start'];
 
 /** Whether the move has stopped the service. Any other update of the service could start it. */
-export const isStandingStill = ({ phase }: Move): boolean => phase === 'return' || IN_STANDSTILL.includes(phase);
+export const isStoppedByMove = ({ phase }: Move): boolean => phase === 'return' || DOWNTIME_PHASES.includes(phase);
 
-function isBack({ stoppedAt, phase, service, replicas, others }: Move, sight: MoveSight): boolean {
+function isRunningAgain({ stoppedAt, phase, service, replicas, others }: Move, sight: MoveObservation): boolean {
   if (stoppedAt === undefined || (phase !== 'aside' && phase !== 'tidy')) return false;
   const wanted = Object.entries({ [service]: replicas, ...others }).filter(
     ([name, count]) => count > 0 && (name === service || sight.others[name]),
@@ -113,7 +113,7 @@ function isBack({ stoppedAt, phase, service, replicas, others }: Move, sight: Mo
 }
 
 /** Cancels the move: the service keeps running on the source node, or restarts there. Has no effect after the switch. */
-export function callOff(move: Move, now: number, why: string): Move {
+export function cancelMove(move: Move, now: number, why: string): Move {
   if (['aside', 'return', 'tidy', 'over'].includes(move.phase)) return move;
   const { version } = move;
   const back = { why, ...(version !== undefined && { version }) };
@@ -133,12 +133,12 @@ function enter(
 const withoutCopy = ({ isWhole: _, ...move }: Move): Move => move;
 
 /** Retries the phase, or cancels the move. The service has not been stopped yet. */
-function again(move: Move, trouble: string, now: number): Move {
+function retryOrCancel(move: Move, trouble: string, now: number): Move {
   const failures = move.failures + 1;
-  return failures < MAX_FAILURES ? enter(move, move.phase, now, { failures, trouble }) : callOff(move, now, trouble);
+  return failures < MAX_FAILURES ? enter(move, move.phase, now, { failures, trouble }) : cancelMove(move, now, trouble);
 }
 
-function phaseOf(move: Move, sight: MoveSight, service: NonNullable<MoveSight['service']>): OwnPlan {
+function phaseOf(move: Move, sight: MoveObservation, service: NonNullable<MoveObservation['service']>): OwnPlan {
   const { now, tasks, obstacle } = sight;
   const { phase, version } = move;
   // Otherwise the previous snapshot would be mistaken for this one.
@@ -155,7 +155,7 @@ function phaseOf(move: Move, sight: MoveSight, service: NonNullable<MoveSight['s
     case 'copy':
     case 'bring': {
       if (result === null) return stay;
-      if (result.problem !== null) return { next: again(move, result.problem, now), place: null };
+      if (result.problem !== null) return { next: retryOrCancel(move, result.problem, now), place: null };
       if (phase === 'copy') return go('bring', result.copied && { copied: result.copied });
       const rounds = move.rounds + 1;
       const tookMs = now - move.roundAt;
@@ -165,7 +165,7 @@ function phaseOf(move: Move, sight: MoveSight, service: NonNullable<MoveSight['s
         return go('copy', { rounds, roundAt: now, roundMs: tookMs });
       if (tookMs > move.limitMs)
         return {
-          next: callOff(
+          next: cancelMove(
             move,
             now,
             `an incremental copy takes ${describeDuration(tookMs)}, which exceeds the downtime limit of ${describeDuration(move.limitMs)}; raise --max-downtime, or retry when the service writes less`,
@@ -174,7 +174,7 @@ function phaseOf(move: Move, sight: MoveSight, service: NonNullable<MoveSight['s
         };
       return obstacle === null
         ? go('stop', { rounds, stoppedAt: now })
-        : { next: callOff(move, now, obstacle), place: null };
+        : { next: cancelMove(move, now, obstacle), place: null };
     }
     case 'stop':
       // Once the version has changed, a late request can no longer start the service on the destination.

@@ -1,24 +1,24 @@
-import type { BackupsNote } from '../../../model/data/backups.ts';
-import { type Move, movingWith } from '../../../model/data/move.ts';
-import type { NotedWork } from '../../../model/data/noted-work.ts';
+import type { BackupsRecord } from '../../../model/data/backups.ts';
+import { type Move, servicesInMove } from '../../../model/data/move.ts';
+import type { RecordedWork } from '../../../model/data/recorded-work.ts';
 import type { MachineId } from '../../../model/ids.ts';
 import { isoTime } from '../../../model/iso-time.ts';
-import { homeIn } from '../../../model/policy/home.ts';
+import { pinnedNodeFromConstraints } from '../../../model/policy/pinned-node.ts';
 import type { Intent } from '../../../model/record.ts';
 import type { Step } from '../../../model/step.ts';
 import { meetsConstraints } from '../../../model/swarm/constraints.ts';
 import type { SwarmView } from '../../../model/swarm/swarm-view.ts';
 import { beginOf, endOf, resultOf, troubleOf } from '../backups/work.ts';
 import type { LiveSituation } from '../situation.ts';
-import { mayMove, whyClosed } from './may-move.ts';
-import { callOff, isStandingStill, type MoveSight, planMove } from './move.ts';
+import { mayMove, reasonNotAcceptingTasks } from './may-move.ts';
+import { cancelMove, isStoppedByMove, type MoveObservation, planMove } from './move.ts';
 import { outdatedAfter } from './outdated.ts';
 
 /** The plan for the move in progress. */
 interface Moving {
   readonly steps: readonly Step[];
   /** Must be on the record before the work starts. */
-  readonly note: Pick<BackupsNote, 'move' | 'work' | 'outdated'>;
+  readonly note: Pick<BackupsRecord, 'move' | 'work' | 'outdated'>;
   readonly lookAgainMs: number;
 }
 
@@ -27,9 +27,9 @@ const POLL_MS = { running: 1_000, stopped: 300, eager: 50 } as const;
 const EAGER_MS = 1_500;
 
 /** The delay after a phase was recorded. */
-const SOON_MS = 1;
+const REQUEUE_MS = 1;
 
-export const isUnderWay = (move: Move | undefined): boolean => move !== undefined && move.phase !== 'over';
+export const isMoveInProgress = (move: Move | undefined): boolean => move !== undefined && move.phase !== 'over';
 
 /**
  * Moves one service at a time; no backup or restore starts meanwhile. Null: no move is requested, or other work must finish
@@ -38,36 +38,36 @@ export const isUnderWay = (move: Move | undefined): boolean => move !== undefine
 export function planMoves(at: LiveSituation): Moving | null {
   const { record, now, desired } = at;
   const { move, work } = record.backups ?? {};
-  if (move && isUnderWay(move)) {
+  if (move && isMoveInProgress(move)) {
     const back = desired.spec.spec.backups
-      ? calledOff(move, record.intents, now)
-      : callOff(move, now, 'spec.backups was removed from the cluster spec');
-    return back === move ? goOn(move, at) : entered(back, at);
+      ? applyCancellation(move, record.intents, now)
+      : cancelMove(move, now, 'spec.backups was removed from the cluster spec');
+    return back === move ? advanceMove(move, at) : recordPhase(back, at);
   }
   // A move has containers on both nodes.
   if (move && work?.isOver && work.service === move.service && work.act.kind === 'aside') {
     const steps = [move.from, move.to].flatMap((hostname) => endOf({ ...work, machine: machineOf(hostname, at) }, at));
-    return { steps, note: { move }, lookAgainMs: SOON_MS };
+    return { steps, note: { move }, lookAgainMs: REQUEUE_MS };
   }
   const asked = work ? undefined : record.intents.find((one) => one.kind === 'move' && one.at > (move?.asked ?? 0));
-  return asked ? { steps: [], note: { move: begun(asked, at) }, lookAgainMs: SOON_MS } : null;
+  return asked ? { steps: [], note: { move: startMove(asked, at) }, lookAgainMs: REQUEUE_MS } : null;
 }
 
 /** A request to move the service to its source node cancels the move. */
-function calledOff(move: Move, intents: readonly Intent[], now: number): Move {
+function applyCancellation(move: Move, intents: readonly Intent[], now: number): Move {
   const { service, from, asked } = move;
   const back = intents.find(
     (one) => one.kind === 'move' && one.service === service && one.to === from && one.at > asked,
   );
-  const next = back ? callOff(move, now, `canceled by ${back.by}`) : move;
+  const next = back ? cancelMove(move, now, `canceled by ${back.by}`) : move;
   return next === move || !back ? move : { ...next, asked: back.at };
 }
 
-function begun({ service = '', to = '', at: asked, limitMs = 0 }: Intent, at: LiveSituation): Move {
+function startMove({ service = '', to = '', at: asked, limitMs = 0 }: Intent, at: LiveSituation): Move {
   const { now, swarm, nodes } = at;
   const common = { asked, limitMs, since: now, roundAt: now, rounds: 0, failures: 0 };
   const movable = mayMove(service, to, swarm);
-  const why = movable.ok ? keptOffByFile(movingWith(movable.value), to, at) : movable.problem;
+  const why = movable.ok ? composeConstraintConflict(servicesInMove(movable.value), to, at) : movable.problem;
   if (!movable.ok || why !== null)
     return { service, to, from: '', sources: [], replicas: 0, ...common, phase: 'over', why: why ?? '' };
   const things = nodes.find(({ member }) => member?.hostname === to)?.machine.things;
@@ -76,7 +76,11 @@ function begun({ service = '', to = '', at: asked, limitMs = 0 }: Intent, at: Li
 }
 
 /** Why the next deployment of the stack would be held after the move. Null: the compose file allows the destination. */
-function keptOffByFile(services: readonly string[], to: string, { stacks, swarm }: LiveSituation): string | null {
+function composeConstraintConflict(
+  services: readonly string[],
+  to: string,
+  { stacks, swarm }: LiveSituation,
+): string | null {
   const declared = stacks.flatMap(({ desired }) => (desired?.ok ? desired.value.services : []));
   const member = swarm.members.find(({ hostname }) => hostname === to);
   const kept = declared.find(
@@ -86,11 +90,11 @@ function keptOffByFile(services: readonly string[], to: string, { stacks, swarm 
   return `the compose file excludes ${to} for ${kept.name} (${kept.data?.constraints.join(' and ')}); change the constraint to allow ${to} first. skep holds that deployment until the data has moved`;
 }
 
-function goOn(move: Move, at: LiveSituation): Moving {
+function advanceMove(move: Move, at: LiveSituation): Moving {
   const work = at.record.backups?.work;
   const result = work ? resultOf(work, at) : null;
   const trouble = work && troubleOf(work, at);
-  const { next, place, others } = planMove(trouble ? { ...move, trouble } : move, sightOf(move, at, result));
+  const { next, place, others } = planMove(trouble ? { ...move, trouble } : move, observeMove(move, at, result));
   const why = `${move.service} is moving to ${move.to} with its data`;
   const places = { ...others, ...(place && { [move.service]: place }) };
   const steps = at.swarm.services.flatMap(({ id, name, version }): readonly Step[] => {
@@ -105,14 +109,14 @@ function goOn(move: Move, at: LiveSituation): Moving {
   // A canceled move leaves only copies on the destination.
   const left = move.phase === 'tidy' && move.isFresh ? { ...move, from: move.to, to: move.from } : move;
   const isPutAside = (move.phase === 'aside' || left !== move) && result?.problem === null;
-  const { note, lookAgainMs } = entered(next, at);
+  const { note, lookAgainMs } = recordPhase(next, at);
   const outdated = isPutAside ? { outdated: outdatedAfter(left, at.record.backups?.outdated) } : {};
   return { steps: [...steps, ...standbysFor(next, at)], note: { ...note, ...outdated }, lookAgainMs };
 }
 
 function pollInterval(move: Move, now: number): number {
   if (move.stoppedAt === undefined) return POLL_MS.running;
-  return isStandingStill(move) && now - move.since < EAGER_MS ? POLL_MS.eager : POLL_MS.stopped;
+  return isStoppedByMove(move) && now - move.since < EAGER_MS ? POLL_MS.eager : POLL_MS.stopped;
 }
 
 /** Starts the containers of the final copy during a catch-up round, so that their startup does not add to the downtime. */
@@ -127,15 +131,15 @@ function standbysFor(move: Move, at: LiveSituation): readonly Step[] {
 }
 
 /** The work of a phase is recorded together with the phase, before it starts. */
-function entered(move: Move, at: LiveSituation): Moving {
+function recordPhase(move: Move, at: LiveSituation): Moving {
   const before = at.record.backups?.work;
   const work = workOf(move, at);
   const last = move.phase === 'over' && before ? { ...before, isOver: true as const } : null;
   const noted = work ?? last;
-  return { steps: [], note: { move, ...(noted && { work: noted }) }, lookAgainMs: SOON_MS };
+  return { steps: [], note: { move, ...(noted && { work: noted }) }, lookAgainMs: REQUEUE_MS };
 }
 
-function workOf(move: Move, at: LiveSituation): NotedWork | null {
+function workOf(move: Move, at: LiveSituation): RecordedWork | null {
   const { phase, service, asked, finalCopies = 0 } = move;
   const next = actOf(move);
   // The ID of final work is known before the service stops, for its standby container. Every attempt has its own.
@@ -145,7 +149,7 @@ function workOf(move: Move, at: LiveSituation): NotedWork | null {
 }
 
 /** The work of a phase, and the node that does it. Null: the phase has none. */
-function actOf(move: Move): { readonly on: string; readonly act: NotedWork['act'] } | null {
+function actOf(move: Move): { readonly on: string; readonly act: RecordedWork['act'] } | null {
   const { phase, from, to, sources, rounds, copied, asked } = move;
   const aside = { kind: 'aside', sources, mark: markOf('moved', asked) } as const;
   const { id: backup = '', bytes = 0 } = copied ?? {};
@@ -177,12 +181,12 @@ const markOf = (what: string, at: number): string =>
 const machineOf = (hostname: string, { nodes }: LiveSituation): MachineId =>
   nodes.find(({ member }) => member?.hostname === hostname)?.machine.id ?? (hostname as MachineId);
 
-function sightOf(move: Move, { swarm, now }: LiveSituation, result: MoveSight['result']): MoveSight {
-  const names = movingWith(move);
+function observeMove(move: Move, { swarm, now }: LiveSituation, result: MoveObservation['result']): MoveObservation {
+  const names = servicesInMove(move);
   const moving = swarm.services.filter(({ name }) => names.includes(name));
   const seen = moving.map((one) => {
     const { name, version, replicas } = one;
-    return [name, { version, home: homeIn(one), replicas: replicas ?? 0 }] as const;
+    return [name, { version, home: pinnedNodeFromConstraints(one), replicas: replicas ?? 0 }] as const;
   });
   const { [move.service]: service = null, ...others } = Object.fromEntries(seen);
   return {
@@ -195,13 +199,14 @@ function sightOf(move: Move, { swarm, now }: LiveSituation, result: MoveSight['r
         .map(({ desired, state }) => ({ service: name, runs: desired === 'running' && state === 'running' })),
     ),
     result,
-    obstacle: whyClosed(swarm.members.find(({ hostname }) => hostname === move.to)) ?? newcomer(move, swarm),
+    obstacle:
+      reasonNotAcceptingTasks(swarm.members.find(({ hostname }) => hostname === move.to)) ?? newVolumeUser(move, swarm),
   };
 }
 
 /** A service that was deployed during the move would keep writing to the old volume. Null: there is none. */
-function newcomer(move: Move, { services }: SwarmView): string | null {
-  const others = services.filter(({ name }) => !movingWith(move).includes(name));
+function newVolumeUser(move: Move, { services }: SwarmView): string | null {
+  const others = services.filter(({ name }) => !servicesInMove(move).includes(name));
   const found = others.find(({ localData }) => localData.some((source) => move.sources.includes(source)));
   return found
     ? `${found.name} started using a volume of ${move.service} during the move; repeat the move to take both services`

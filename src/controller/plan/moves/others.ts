@@ -1,5 +1,5 @@
 import type { Move } from '../../../model/data/move.ts';
-import { NOWHERE, type Placement } from '../../../model/policy/home.ts';
+import { NOWHERE, type Placement } from '../../../model/policy/pinned-node.ts';
 
 /**
  * Services that share volumes with the moving service follow it, and only its pin says where the data is. While it is stopped they are

@@ -1,11 +1,11 @@
-import type { BackupsNote } from '../../../model/data/backups.ts';
+import type { BackupsRecord } from '../../../model/data/backups.ts';
 import type { Move } from '../../../model/data/move.ts';
 import type { InfrastructureView } from '../../../model/observed.ts';
-import { homeIn } from '../../../model/policy/home.ts';
+import { pinnedNodeFromConstraints } from '../../../model/policy/pinned-node.ts';
 import type { ClusterRecord } from '../../../model/record.ts';
 import type { SwarmView } from '../../../model/swarm/swarm-view.ts';
 
-type Outdated = NonNullable<BackupsNote['outdated']>;
+type Outdated = NonNullable<BackupsRecord['outdated']>;
 
 /** Records the volumes that a move left behind. They do not block the removal of their node. */
 export function outdatedAfter({ from, to, sources }: Move, before: Outdated = {}): Outdated {
@@ -29,7 +29,7 @@ export function withoutOutdated(
   const machines = seen.machines.map((machine) => {
     const hostname = swarm.members.find(({ id }) => id === machine.engine?.nodeId)?.hostname ?? '';
     const old = (outdated[hostname] ?? []).filter((name) => {
-      const homes = swarm.services.filter(({ localData }) => localData.includes(name)).map(homeIn);
+      const homes = swarm.services.filter(({ localData }) => localData.includes(name)).map(pinnedNodeFromConstraints);
       return homes.length > 0 && homes.every((home) => home !== null && home !== hostname);
     });
     if (old.length === 0 || !machine.things) return machine;

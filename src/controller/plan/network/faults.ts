@@ -1,28 +1,31 @@
-import { CURES } from '../../../model/commands.ts';
-import { isLasting, type SeenFault, SOON_MS } from '../../../model/network/watch.ts';
+import { REMEDIATION_COMMANDS } from '../../../model/commands.ts';
+import { FAST_PROBE_INTERVAL_MS, isFaultConfirmed, type TrackedFault } from '../../../model/network/watch.ts';
 import type { InfrastructureView } from '../../../model/observed.ts';
-import type { Unreached } from '../../../model/plan.ts';
+import type { ConnectivityFailure } from '../../../model/plan.ts';
 import type { Situation } from '../situation.ts';
 
 /** Faults that have lasted long enough to count, oldest first. */
-export const lastingFaults = ({ network }: Pick<InfrastructureView, 'network'>, now: number): readonly SeenFault[] =>
-  (network?.faults ?? []).filter((fault) => isLasting(fault, now)).sort((a, b) => a.since - b.since);
+export const lastingFaults = ({ network }: Pick<InfrastructureView, 'network'>, now: number): readonly TrackedFault[] =>
+  (network?.faults ?? []).filter((fault) => isFaultConfirmed(fault, now)).sort((a, b) => a.since - b.since);
 
 /** An MTU mismatch alone does not make a service unreachable, so it is only a notice. */
-export const isOutage = ({ kind }: SeenFault): boolean => kind !== 'PacketsTooLarge';
+export const isOutage = ({ kind }: TrackedFault): boolean => kind !== 'PacketsTooLarge';
 
 /** A shorter polling interval while a fault is new or being repaired, otherwise null. */
-export function soonerFor({ infrastructure, now }: Situation, lost: readonly Unreached[]): number | null {
-  const isYoung = infrastructure.network?.faults.some((fault) => !isLasting(fault, now));
-  return isYoung || lost.some(({ isByHand }) => !isByHand) ? SOON_MS : null;
+export function faultRecheckMs(
+  { infrastructure, now }: Situation,
+  lost: readonly ConnectivityFailure[],
+): number | null {
+  const isYoung = infrastructure.network?.faults.some((fault) => !isFaultConfirmed(fault, now));
+  return isYoung || lost.some(({ isByHand }) => !isByHand) ? FAST_PROBE_INTERVAL_MS : null;
 }
 
 /** Whether packets are being dropped between servers. Entries that appear lost may then only be a symptom of that. */
-export const isOfWays = ({ kind }: SeenFault): boolean =>
+export const isPathFault = ({ kind }: TrackedFault): boolean =>
   kind === 'PacketsLost' || kind === 'EncryptedLost' || kind === 'ConnectionsLost';
 
 /** The manual remediation for a fault. */
-export function answerTo({ kind, service }: SeenFault): string {
+export function remedyForFault({ kind, service }: TrackedFault): string {
   switch (kind) {
     case 'PacketsLost':
       return 'let UDP 4789, TCP 7946 and UDP 7946 pass between these servers';
@@ -34,8 +37,10 @@ export function answerTo({ kind, service }: SeenFault): string {
       return 'recreate the overlay networks, including ingress, with a smaller com.docker.network.driver.mtu';
     case 'WayLost':
     case 'NameLost':
-      return service ? `restart its tasks, one after the other: ${CURES.startAnew(service.name)}` : RESTART_TASKS;
+      return service
+        ? `restart its tasks, one after the other: ${REMEDIATION_COMMANDS.startAnew(service.name)}`
+        : RESTART_TASKS;
   }
 }
 
-const RESTART_TASKS = `restart the tasks of each service, one after the other: ${CURES.startAnew('SERVICE')}`;
+const RESTART_TASKS = `restart the tasks of each service, one after the other: ${REMEDIATION_COMMANDS.startAnew('SERVICE')}`;

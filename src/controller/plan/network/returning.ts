@@ -2,12 +2,12 @@ import { SKEP } from '../../../model/commands.ts';
 import type { Hold } from '../../../model/hold.ts';
 import type { Wait } from '../../../model/plan.ts';
 import { intentOf, type Node } from '../nodes.ts';
-import { isNow } from '../rollout/pace.ts';
+import { isRolloutForced } from '../rollout/pace.ts';
 import { type Part, type Situation, SLOW_RECHECK_MS } from '../situation.ts';
-import { answerTo, isOfWays } from './faults.ts';
+import { isPathFault, remedyForFault } from './faults.ts';
 
 /** After this long, the wait becomes a hold that needs an operator. */
-const PATIENCE_MS = 60_000;
+const NETWORK_WAIT_TIMEOUT_MS = 60_000;
 
 /**
  * Whether skep drained the node for an upgrade or reboot that has now finished. Never true for a node that is being
@@ -21,8 +21,8 @@ export interface Returning extends Pick<Part, 'holds' | 'waits'> {
   readonly free: readonly Node[];
 }
 
-export function judgeReturning(nodes: readonly Node[], at: Situation): Returning {
-  const judged = nodes.map((node) => ({ node, obstacle: obstacleTo(node, at) }));
+export function checkReturningNodes(nodes: readonly Node[], at: Situation): Returning {
+  const judged = nodes.map((node) => ({ node, obstacle: reactivationBlocker(node, at) }));
   return {
     free: judged.flatMap(({ node, obstacle }) => (obstacle === null ? [node] : [])),
     holds: judged.flatMap(({ obstacle }) => (obstacle && 'reason' in obstacle ? [obstacle] : [])),
@@ -35,21 +35,22 @@ export function judgeReturning(nodes: readonly Node[], at: Situation): Returning
  * lost in a reboot. Returns null if the node may be reactivated. Faults that predate the rollout and unanswered probes
  * are ignored.
  */
-function obstacleTo(node: Node, { infrastructure: { network }, record, now }: Situation): Wait | Hold | null {
+function reactivationBlocker(node: Node, { infrastructure: { network }, record, now }: Situation): Wait | Hold | null {
   const { machine, member } = node;
-  if (!member || !isReturning(node) || network === undefined || isNow(record)) return null;
+  if (!member || !isReturning(node) || network === undefined || isRolloutForced(record)) return null;
   const looks = `${machine.id} is up to date; it takes tasks when its network carries`;
   if (!network.asked.includes(machine.id)) return { what: looks, recheckMs: SLOW_RECHECK_MS };
   const fault = network.faults.find(
-    (one) => isOfWays(one) && one.servers.includes(member.id) && !record.rollout?.weak.includes(one.key),
+    (one) => isPathFault(one) && one.servers.includes(member.id) && !record.rollout?.weak.includes(one.key),
   );
   if (!fault) return null;
-  if (now - fault.since < PATIENCE_MS) return { what: `${looks}: ${fault.saw}`, recheckMs: SLOW_RECHECK_MS };
+  if (now - fault.since < NETWORK_WAIT_TIMEOUT_MS)
+    return { what: `${looks}: ${fault.saw}`, recheckMs: SLOW_RECHECK_MS };
   return {
     reason: 'CanaryFailed',
     what: `let ${machine.id} take tasks`,
     why: `it is up to date, and ${fault.saw}`,
-    release: `${answerTo(fault)}; or, to go on all the same: ${SKEP.rolloutNow(record.cluster)}`,
+    release: `${remedyForFault(fault)}; or, to go on all the same: ${SKEP.rolloutNow(record.cluster)}`,
     ask: 'rollout',
   };
 }

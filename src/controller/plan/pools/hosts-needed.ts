@@ -1,7 +1,7 @@
 import { SKEP } from '../../../model/commands.ts';
 import type { DesiredPool } from '../../../model/desired.ts';
 import type { Hold } from '../../../model/hold.ts';
-import { areTheirs } from '../../../model/provider-traits.ts';
+import { usesExistingMachines } from '../../../model/provider-traits.ts';
 import type { Step } from '../../../model/step.ts';
 import type { Node } from '../nodes.ts';
 import type { Situation } from '../situation.ts';
@@ -13,22 +13,28 @@ import type { Situation } from '../situation.ts';
  * @param growing the steps that add machines in this batch
  */
 export function hostsNeeded(at: Situation, counted: readonly Node[], growing: readonly Step[]): readonly Hold[] {
-  if (!areTheirs(at.desired.spec.spec.provider)) return [];
+  if (!usesExistingMachines(at.desired.spec.spec.provider)) return [];
   const grown = new Set(growing.flatMap((step) => (step.kind === 'grow-pool' ? step.pool : [])));
   return at.desired.pools.flatMap((pool): readonly Hold[] => {
     const there = counted.filter(({ machine }) => machine.pool === pool.name).length;
-    return there >= pool.count || grown.has(pool.name) || isComing(pool, at, counted) ? [] : [need(pool, there, at)];
+    return there >= pool.count || grown.has(pool.name) || isHostBecomingFree(pool, at, counted)
+      ? []
+      : [hostNeededHold(pool, there, at)];
   });
 }
 
 /** Whether a host listed for this pool is still leaving its previous role and will soon be available. */
-function isComing(pool: DesiredPool, { infrastructure, swarm }: Situation, counted: readonly Node[]): boolean {
+function isHostBecomingFree(
+  pool: DesiredPool,
+  { infrastructure, swarm }: Situation,
+  counted: readonly Node[],
+): boolean {
   const members = (swarm?.members ?? []).map(({ hostname }) => hostname);
   const here = new Set<string>([...infrastructure.machines.map(({ id }) => id), ...members]);
   return pool.listed.some(({ id }) => here.has(id) && counted.every(({ machine }) => machine.id !== id));
 }
 
-function need(pool: DesiredPool, there: number, { desired, infrastructure }: Situation): Hold {
+function hostNeededHold(pool: DesiredPool, there: number, { desired, infrastructure }: Situation): Hold {
   const { benched = [], refused = [] } = infrastructure;
   const lines = new Set(pool.listed.map(({ id }) => id));
   const aside = benched.filter((id) => lines.has(id));

@@ -4,14 +4,14 @@ import { sha256 } from '../../../model/hash.ts';
 import type { Hold } from '../../../model/hold.ts';
 import { type ClusterName, MANAGERS, type MachineId } from '../../../model/ids.ts';
 import type { HeldChange, Machine, SharedInfrastructure } from '../../../model/observed.ts';
-import { areTheirs, traitsOf } from '../../../model/provider-traits.ts';
+import { traitsOf, usesExistingMachines } from '../../../model/provider-traits.ts';
 import type { ClusterRecord } from '../../../model/record.ts';
 import type { MachineRequest, Step } from '../../../model/step.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import { raftOf } from '../../../model/swarm/quorum.ts';
 import type { Member, SwarmView } from '../../../model/swarm/swarm-view.ts';
 import { isAdmitted, type Node } from '../nodes.ts';
-import { isCarried, type Part, type Situation } from '../situation.ts';
+import { isInfrastructureSettled, type Part, type Situation } from '../situation.ts';
 import { hostsNeeded } from './hosts-needed.ts';
 
 const ALPHABET = 'abcdefghijklmnopqrstuvwxyz0123456789';
@@ -36,7 +36,7 @@ export function freshNames(
   return names;
 }
 
-export interface Growth {
+export interface GrowthRequest {
   readonly desired: Pick<Desired, 'cluster' | 'namedBy'>;
   /** The pools that may grow. */
   readonly pools: readonly DesiredPool[];
@@ -53,7 +53,7 @@ export interface Growth {
 }
 
 /** Creates all missing machines in one batch, each in the zone with the fewest machines of its pool. */
-export function planGrowth(ask: Growth): readonly Step[] {
+export function planGrowth(ask: GrowthRequest): readonly Step[] {
   /** Includes machines claimed in this batch, because a standby host can serve only one pool. */
   const taken = new Set(ask.taken);
   return ask.pools.flatMap((pool): readonly Step[] => {
@@ -89,20 +89,20 @@ export function founderName(desired: Desired, salt: number, taken: ReadonlySet<s
 }
 
 /** Requests for machines that the provider will name, with placeholder names based on the pool. */
-function unnamed({ taken }: Growth, pool: DesiredPool, missing: number): readonly MachineRequest[] {
+function unnamed({ taken }: GrowthRequest, pool: DesiredPool, missing: number): readonly MachineRequest[] {
   const names = Array.from({ length: missing + taken.size }, (_, i) => `new ${pool.name} ${i + 1}` as MachineId);
   const free = names.filter((name) => !taken.has(name)).slice(0, missing);
   return free.map((id) => requestFor(pool, id, ''));
 }
 
 /** The next free hosts, in spec order. If there are none, the pool does not grow until one is free. */
-function listed({ taken }: Growth, pool: DesiredPool, missing: number): readonly MachineRequest[] {
+function listed({ taken }: GrowthRequest, pool: DesiredPool, missing: number): readonly MachineRequest[] {
   const free = pool.listed.filter(({ id }) => !taken.has(id)).slice(0, missing);
   return free.map(({ id, zone }) => requestFor(pool, id, zone));
 }
 
 function requests(
-  ask: Growth,
+  ask: GrowthRequest,
   pool: DesiredPool,
   missing: number,
   have: readonly Machine[],
@@ -163,7 +163,7 @@ export interface MachineCounts {
 }
 
 /** Polling interval for a change in progress. A CloudFormation stack takes 30 s or more. */
-const UNDER_WAY_RECHECK_MS = 3_000;
+const IN_PROGRESS_RECHECK_MS = 3_000;
 
 /**
  * Plans the shared infrastructure and the missing machines. If the provider creates machines from that infrastructure,
@@ -174,8 +174,8 @@ export function planMachines(at: Situation, wanted: MachineCounts): Part {
   const { underWay, stuck } = shared;
   const waiting = unconfirmed(shared, at.record);
   const rests = stuck !== undefined || isOnlyHeld(shared, waiting);
-  const mayGrow = isCarried(at.desired, at.infrastructure) || rests;
-  const unseen = unseenServers(at);
+  const mayGrow = isInfrastructureSettled(at.desired, at.infrastructure) || rests;
+  const unseen = unobservedServers(at);
   const missing = mayGrow ? planMissing(at, wanted, unseen) : [];
   return {
     steps: [...(underWay || rests ? [] : planInfrastructure(at)), ...missing],
@@ -185,10 +185,10 @@ export function planMachines(at: Situation, wanted: MachineCounts): Part {
       ...waiting.map((change) => heldChange(change, at.record)),
     ],
     waits: [
-      ...(underWay ? [{ what: underWay, recheckMs: UNDER_WAY_RECHECK_MS }] : []),
+      ...(underWay ? [{ what: underWay, recheckMs: IN_PROGRESS_RECHECK_MS }] : []),
       ...unseen.map(({ hostname }) => ({
         what: `${hostname} answers, or the managers say that it serves`,
-        recheckMs: UNDER_WAY_RECHECK_MS,
+        recheckMs: IN_PROGRESS_RECHECK_MS,
       })),
     ],
   };
@@ -219,8 +219,8 @@ function planInfrastructure({ desired, record, infrastructure, nodes, swarm }: S
  * in the spec, only the managers know that it serves, and none may have responded in time. Replacing it would add a
  * surplus server.
  */
-function unseenServers({ desired, infrastructure, swarm }: Situation): readonly Member[] {
-  if (!areTheirs(desired.spec.spec.provider)) return [];
+function unobservedServers({ desired, infrastructure, swarm }: Situation): readonly Member[] {
+  if (!usesExistingMachines(desired.spec.spec.provider)) return [];
   const { machines, benched = [] } = infrastructure;
   const names = new Set<string>([...machines.map(({ id }) => id), ...benched]);
   const ids = new Set(machines.flatMap(({ engine }) => engine?.nodeId ?? []));

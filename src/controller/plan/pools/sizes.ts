@@ -1,6 +1,6 @@
 import { SKEP } from '../../../model/commands.ts';
-import { type DesiredPool, within } from '../../../model/desired.ts';
-import { timeInWords } from '../../../model/iso-time.ts';
+import { clampToRange, type DesiredPool } from '../../../model/desired.ts';
+import { formatUtcTime } from '../../../model/iso-time.ts';
 import type { PoolSize, PoolSizes } from '../../../model/policy/pool-size.ts';
 import type { Intent } from '../../../model/record.ts';
 import { isSameJson } from '../../../model/same-json.ts';
@@ -8,16 +8,16 @@ import { isAdmitted, isAvailable, isLeaving, type Node } from '../nodes.ts';
 import { isScaling } from '../record.ts';
 import { outsideWindow } from '../rollout/pace.ts';
 import { isLive, type Situation } from '../situation.ts';
-import { type Idle, idleIn } from './idle.ts';
+import { findIdleNodes, type IdleNodes } from './idle.ts';
 import { hasQuorum } from './machines.ts';
-import { type Growth, growthFor, isUndecided, type PoolSoFar, sampleNode, sum } from './waiting.ts';
+import { type Growth, growthFor, isUnscheduled, type PoolProgress, sampleNode, sum } from './pending-tasks.ts';
 
 /**
  * Autoscaling for pools whose `count` is a range. A pool scales up for unschedulable tasks, never for load, because
  * Docker does not move running tasks to a new node. It scales down once fewer nodes have sufficed for `idleAfter`. The
  * sizes are persisted on the record, and the next plan acts on them.
  */
-export interface Sized {
+export interface AutoscalePlan {
   /** The sizes to persist. Undefined if no pool has a range. */
   readonly sizes?: PoolSizes;
   /** The user-facing autoscaling status, by pool. */
@@ -27,14 +27,14 @@ export interface Sized {
 }
 
 /** Polling interval while Docker is scheduling new tasks, because it emits no event when it has finished. */
-const UNDECIDED_MS = 1_000;
+const SCHEDULING_RECHECK_MS = 1_000;
 
 /**
  * @param counted the nodes that count toward their pool's size
  * @param isRolling outdated nodes are being replaced
  */
-export function planSizes(at: Situation, counted: readonly Node[], isRolling: boolean): Sized {
-  const pools = at.desired.pools.map((pool) => soFar(pool, counted, at));
+export function planSizes(at: Situation, counted: readonly Node[], isRolling: boolean): AutoscalePlan {
+  const pools = at.desired.pools.map((pool) => poolProgressOf(pool, counted, at));
   const ranged = pools.filter(({ pool }) => pool.range !== null);
   if (ranged.length === 0) return { says: {}, lookAgainMs: null };
   const before = new Map(ranged.map((one) => [one, sizeBefore(one, at)]));
@@ -44,8 +44,8 @@ export function planSizes(at: Situation, counted: readonly Node[], isRolling: bo
   const isOpen = at.mayShrink && !isRolling && outsideWindow(at, '') === null;
   const judged = isOpen ? ranged.filter((one) => mayShrink(one, before.get(one), growth, at.now)) : [];
   // Pools scale up in spec order, and scale down in reverse order.
-  const asks = judged.map(({ pool, here }) => ({ pool, here, most: here.length - fewest(pool, at) })).reverse();
-  const idle = idleIn(asks, at);
+  const asks = judged.map(({ pool, here }) => ({ pool, here, most: here.length - minimumSizeOf(pool, at) })).reverse();
+  const idle = findIdleNodes(asks, at);
   const after = new Map(
     [...before].map(([one, was]) => {
       const next = sizeAfter(was, neededIn(one, growth, idle.get(one.pool.name), at), idleMs(one), at.now);
@@ -55,25 +55,28 @@ export function planSizes(at: Situation, counted: readonly Node[], isRolling: bo
   const ends = [...after].flatMap(([one, { count, most, since }]) =>
     most < count ? [Math.max(0, since + idleMs(one) - at.now)] : [],
   );
-  const lookAgainMs = Math.min(...ends, at.swarm.tasks.some(isUndecided) ? UNDECIDED_MS : Number.POSITIVE_INFINITY);
+  const lookAgainMs = Math.min(
+    ...ends,
+    at.swarm.tasks.some(isUnscheduled) ? SCHEDULING_RECHECK_MS : Number.POSITIVE_INFINITY,
+  );
   return {
     sizes: byName(after),
     says: Object.fromEntries(
       [...after].map(([one, size]) => [
         one.pool.name,
-        sentence(one, size, growth, { idle: idle.get(one.pool.name), asked: askedFor(one.pool, at) }),
+        describeAutoscaling(one, size, growth, { idle: idle.get(one.pool.name), asked: scaleRequestFor(one.pool, at) }),
       ]),
     ),
     lookAgainMs: Number.isFinite(lookAgainMs) ? lookAgainMs : null,
   };
 }
 
-const byName = (sizes: ReadonlyMap<PoolSoFar, PoolSize>): PoolSizes =>
+const byName = (sizes: ReadonlyMap<PoolProgress, PoolSize>): PoolSizes =>
   Object.fromEntries([...sizes].map(([{ pool }, size]) => [pool.name, size]));
 
-const idleMs = ({ pool }: PoolSoFar): number => pool.range?.idleAfterMs ?? 0;
+const idleMs = ({ pool }: PoolProgress): number => pool.range?.idleAfterMs ?? 0;
 
-function soFar(pool: DesiredPool, counted: readonly Node[], { record, now }: Situation): PoolSoFar {
+function poolProgressOf(pool: DesiredPool, counted: readonly Node[], { record, now }: Situation): PoolProgress {
   const isLate = (since: number): boolean => now - since >= pool.health.startupTimeoutMs;
   const here = counted.filter(({ machine }) => machine.pool === pool.name);
   const outside = here.filter((node) => !isAdmitted(node));
@@ -84,22 +87,22 @@ function soFar(pool: DesiredPool, counted: readonly Node[], { record, now }: Sit
 }
 
 /** The persisted size. A new range starts from the existing machines, and a changed range applies immediately. */
-function sizeBefore({ pool, here }: PoolSoFar, { record, now }: Situation): PoolSize {
+function sizeBefore({ pool, here }: PoolProgress, { record, now }: Situation): PoolSize {
   const known = record.sizes?.[pool.name];
-  const count = known || !pool.range ? pool.count : within(pool.range, here.length);
+  const count = known || !pool.range ? pool.count : clampToRange(pool.range, here.length);
   return known?.count === count ? known : { ...known, count, most: count, since: now };
 }
 
 /** The operator's active scale request for this pool. */
-const askedFor = ({ name }: DesiredPool, { record, now }: Situation): Intent | undefined =>
+const scaleRequestFor = ({ name }: DesiredPool, { record, now }: Situation): Intent | undefined =>
   record.intents.find((intent) => intent.size?.pool === name && isScaling(intent, record, now));
 
 /** The pool's minimum size: its `min`, or the operator's request. */
-const fewest = (pool: DesiredPool, at: Situation): number =>
-  pool.range ? within(pool.range, askedFor(pool, at)?.size?.count ?? 0) : 0;
+const minimumSizeOf = (pool: DesiredPool, at: Situation): number =>
+  pool.range ? clampToRange(pool.range, scaleRequestFor(pool, at)?.size?.count ?? 0) : 0;
 
 /** Whether to evaluate a scale-down. While any node is starting or unhealthy, all count as needed. */
-function mayShrink(one: PoolSoFar, was: PoolSize | undefined, growth: Growth, now: number): boolean {
+function mayShrink(one: PoolProgress, was: PoolSize | undefined, growth: Growth, now: number): boolean {
   const { pool, here, joining, missing } = one;
   if (joining.length + missing > 0 || growth.wanted.has(pool.name)) return false;
   // All nodes were needed recently, so the result cannot matter until the idle period has elapsed.
@@ -107,10 +110,10 @@ function mayShrink(one: PoolSoFar, was: PoolSize | undefined, growth: Growth, no
   return here.every((node) => isAvailable(node) || isLeaving(node) || !isAdmitted(node));
 }
 
-function neededIn({ pool, here }: PoolSoFar, { more }: Growth, idle: Idle | undefined, at: Situation): number {
+function neededIn({ pool, here }: PoolProgress, { more }: Growth, idle: IdleNodes | undefined, at: Situation): number {
   // A node marked for removal may be needed again, so use the actual count rather than the persisted one.
   const enough = idle ? here.length - idle.nodes.length : pool.count + (more.get(pool.name) ?? 0);
-  return Math.min(pool.range?.max ?? enough, Math.max(enough, fewest(pool, at)));
+  return Math.min(pool.range?.max ?? enough, Math.max(enough, minimumSizeOf(pool, at)));
 }
 
 /**
@@ -125,7 +128,7 @@ function sizeAfter(was: PoolSize, need: number, idleAfterMs: number, now: number
   return most === was.count && need === most ? was : { ...was, count: most, most: need, since: now };
 }
 
-function withFacts(next: PoolSize, was: PoolSize, one: PoolSoFar, { waiting }: Growth, now: number): PoolSize {
+function withFacts(next: PoolSize, was: PoolSize, one: PoolProgress, { waiting }: Growth, now: number): PoolSize {
   const { short, ...rest } = next;
   const isShort = one.here.length < next.count && waiting.size > 0;
   const size = isShort ? { ...rest, short: short ?? now } : rest;
@@ -134,11 +137,11 @@ function withFacts(next: PoolSize, was: PoolSize, one: PoolSoFar, { waiting }: G
 }
 
 /** The user-facing autoscaling status of one pool: its size, its range and any pending change. */
-function sentence(
-  { pool, here, joining, missing, isLate }: PoolSoFar,
+function describeAutoscaling(
+  { pool, here, joining, missing, isLate }: PoolProgress,
   { count, most, since }: PoolSize,
   { waiting, wanted }: Growth,
-  { idle, asked }: { readonly idle: Idle | undefined; readonly asked: Intent | undefined },
+  { idle, asked }: { readonly idle: IdleNodes | undefined; readonly asked: Intent | undefined },
 ): string {
   const coming = joining.length + missing + Math.max(0, count - pool.count);
   const tasks = `${sum(waiting)} ${sum(waiting) === 1 ? 'task' : 'tasks'} of ${[...waiting.keys()].map(({ name }) => name).join(', ')}`;
@@ -154,10 +157,10 @@ function sentence(
     ...(waiting.size > 0 && !isFull && (coming > 0 || wanted.has(pool.name)) ? [`no room yet for ${tasks}`] : []),
     ...(isLate ? ['a machine that was asked for does not come'] : []),
     ...(most < count && pool.range
-      ? [`${most} are enough, and the others go at ${timeInWords(since + pool.range.idleAfterMs)} if that stays so`]
+      ? [`${most} are enough, and the others go at ${formatUtcTime(since + pool.range.idleAfterMs)} if that stays so`]
       : []),
     ...(asked?.size && asked.until !== null
-      ? [`${asked.by} asked for at least ${asked.size.count} until ${timeInWords(asked.until)}`]
+      ? [`${asked.by} asked for at least ${asked.size.count} until ${formatUtcTime(asked.until)}`]
       : []),
     ...(idle?.nodes.length === 0 && idle.objection ? [`none may go: ${idle.objection}`] : []),
   ];

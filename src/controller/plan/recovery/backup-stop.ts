@@ -1,18 +1,18 @@
-import { timeInWords } from '../../../model/iso-time.ts';
-import { isChanging, raftOf } from '../../../model/swarm/quorum.ts';
+import { formatUtcTime } from '../../../model/iso-time.ts';
+import { isManagerChangeInProgress, raftOf } from '../../../model/swarm/quorum.ts';
 import { latestIntent } from '../record.ts';
 import type { Situation } from '../situation.ts';
-import { doing, type Exception, spend, waitingFor } from './exception.ts';
+import { dropIntent, type OverridePlan, planWithSteps, waitingFor } from './override-plan.ts';
 
 /**
  * Stops a manager's engine until the backup intent ends, so that its swarm state can be read. No other work starts
  * meanwhile. If another manager becomes unhealthy, the intent is dropped and the engine is restarted. Null if no backup
  * was requested.
  */
-export function planBackupStop({ record, infrastructure, swarm, nodes, now, facts }: Situation): Exception | null {
+export function planBackupStop({ record, infrastructure, swarm, nodes, now, facts }: Situation): OverridePlan | null {
   const recovery = latestIntent(record, 'backup');
   if (recovery === null) return null;
-  const over = (why: string) => spend(record, 'backup', why, facts);
+  const over = (why: string) => dropIntent(record, 'backup', why, facts);
   const until = recovery.until ?? 0;
   if (now >= until) return over('the backup is done, or its time is over');
   const node = nodes.find((n) => n.machine.id === recovery.machine);
@@ -20,15 +20,17 @@ export function planBackupStop({ record, infrastructure, swarm, nodes, now, fact
   const { id, state } = node.machine;
   const managers = infrastructure.machines.filter((m) => m.pool === node.machine.pool);
   const isStopped = state === 'stopped';
-  if (managers.length === 1 && isStopped) return waitingFor(`${id} is read until ${timeInWords(until)}`);
+  if (managers.length === 1 && isStopped) return waitingFor(`${id} is read until ${formatUtcTime(until)}`);
   if (swarm === null) return over('the swarm does not answer');
   const others = raftOf(swarm.members.filter(({ id: other }) => other !== node.member?.id));
   if (others.reachable < others.n) return over('another manager is not reachable');
-  if (isStopped) return waitingFor(`${id} is read until ${timeInWords(until)}`);
+  if (isStopped) return waitingFor(`${id} is read until ${formatUtcTime(until)}`);
   const raft = raftOf(swarm.members);
   const isAlone = raft.n === 1 && managers.length === 1;
-  if (isChanging(raft)) return waitingFor('another change of the managers is not over');
+  if (isManagerChangeInProgress(raft)) return waitingFor('another change of the managers is not over');
   if (!isAlone && raft.margin < 1) return over('no manager can be spared');
   if (!isAlone && node.member?.manager?.leader !== false) return over(`${id} leads the swarm, or is no manager`);
-  return doing([{ kind: 'stop-machine', machine: id, why: 'its swarm state is read while its engine is stopped' }]);
+  return planWithSteps([
+    { kind: 'stop-machine', machine: id, why: 'its swarm state is read while its engine is stopped' },
+  ]);
 }

@@ -1,4 +1,4 @@
-import { areTheirs } from '../../../model/provider-traits.ts';
+import { usesExistingMachines } from '../../../model/provider-traits.ts';
 import type { Node } from '../nodes.ts';
 import type { Part, Situation } from '../situation.ts';
 
@@ -11,13 +11,13 @@ const isForgotten = ({ machine }: Node): boolean => machine.isForgotten === true
 
 /** A machine that will rejoin keeps counting, so that no replacement is created. */
 export const withoutForgotten = (at: Situation): Situation =>
-  areTheirs(at.desired.spec.spec.provider) && at.nodes.some(isForgotten)
+  usesExistingMachines(at.desired.spec.spec.provider) && at.nodes.some(isForgotten)
     ? { ...at, nodes: at.nodes.filter((node) => !isForgotten(node)) }
     : at;
 
 export const planForgotten = ({ nodes, mayShrink, desired }: Situation): Partial<Part> => ({
   steps: (mayShrink ? nodes.filter(isForgotten) : []).map(({ machine }) => ({
-    kind: areTheirs(desired.spec.spec.provider) ? 'remove-machine' : 'leave',
+    kind: usesExistingMachines(desired.spec.spec.provider) ? 'remove-machine' : 'leave',
     machine: machine.id,
     why: 'it came back after its swarm had removed it from the node list',
   })),

@@ -7,24 +7,24 @@ import type { Node } from '../nodes.ts';
 import { founderName } from '../pools/machines.ts';
 import { recordStep, stamp } from '../record.ts';
 import type { Situation } from '../situation.ts';
-import { doing, type Exception, waitingFor } from './exception.ts';
+import { type OverridePlan, planWithSteps, waitingFor } from './override-plan.ts';
 
 /**
  * Makes every machine leave the old swarm, then marks that swarm as abandoned on the record. skep then builds the
  * cluster from the existing machines as if it were new. An unreachable worker is skipped, and healed once it responds.
  */
-export function planNewSwarm({ desired, record, now, facts }: Situation, nodes: readonly Node[]): Exception {
+export function planNewSwarm({ desired, record, now, facts }: Situation, nodes: readonly Node[]): OverridePlan {
   const leaving = nodes.flatMap(({ machine: { id, state, neverStarted, engine } }): readonly Step[] => {
     const why = 'the swarm that it was in is given up';
     if (state === 'stopped' && !neverStarted) return [{ kind: 'start-machine', machine: id, why }];
     return engine === null || engine.swarm === 'inactive' ? [] : [{ kind: 'leave', machine: id, why }];
   });
-  if (leaving.length > 0) return doing(leaving);
+  if (leaving.length > 0) return planWithSteps(leaving);
   const unseen = nodes.filter(({ machine }) => machine.state === 'booting' || machine.state === 'unknown');
   if (unseen.length > 0) return waitingFor(...unseen.map(({ machine }) => `${machine.id} does not answer yet`));
-  return doing([
+  return planWithSteps([
     recordStep(
-      stamp({ ...newborn(desired, record, nodes), recoveredAt: now }, facts),
+      stamp({ ...resetRecord(desired, record, nodes), recoveredAt: now }, facts),
       `swarm ${record.swarmId} is given up`,
     ),
   ]);
@@ -34,7 +34,7 @@ export function planNewSwarm({ desired, record, now, facts }: Situation, nodes: 
  * Resets the record to its state before the swarm was initialized. The recovery intent is retained until the new swarm
  * responds, when the old managers are removed.
  */
-function newborn(desired: Desired, record: ClusterRecord, nodes: readonly Node[]): ClusterRecord {
+function resetRecord(desired: Desired, record: ClusterRecord, nodes: readonly Node[]): ClusterRecord {
   const manager = nodes.find(({ machine }) => machine.pool === MANAGERS)?.machine.id;
   const { security: _, ...rest } = record;
   return {

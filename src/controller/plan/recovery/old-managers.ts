@@ -1,16 +1,16 @@
 import { SKEP } from '../../../model/commands.ts';
-import { type Hold, isOfSwarm } from '../../../model/hold.ts';
+import { type Hold, isSwarmWideHold } from '../../../model/hold.ts';
 import { MANAGERS, type MachineId } from '../../../model/ids.ts';
 import type { InfrastructureView } from '../../../model/observed.ts';
-import { areTheirs } from '../../../model/provider-traits.ts';
+import { usesExistingMachines } from '../../../model/provider-traits.ts';
 import type { ClusterRecord } from '../../../model/record.ts';
-import { isBegun } from '../../../model/recovery.ts';
+import { isRecoveryStarted } from '../../../model/recovery.ts';
 import type { Step } from '../../../model/step.ts';
-import { describeSilence, type Node } from '../nodes.ts';
+import { describeUnreachableEngine, type Node } from '../nodes.ts';
 import { latestIntent, recoveriesIn } from '../record.ts';
 import type { Situation } from '../situation.ts';
-import type { Exception } from './exception.ts';
-import { silentServers } from './silent-swarm.ts';
+import type { OverridePlan } from './override-plan.ts';
+import { silentServers } from './unreachable-swarm.ts';
 
 /** Every machine that was or may have been a manager, except the survivor. */
 export const oldManagers = (nodes: readonly Node[], except: MachineId | null): readonly Node[] =>
@@ -24,7 +24,11 @@ export const oldManagers = (nodes: readonly Node[], except: MachineId | null): r
  * (split brain). Empty if each is reachable or approved for removal.
  * @param isTheirs the machines are user-provided servers
  */
-export function mayComeBack(olds: readonly Node[], removes: readonly MachineId[], isTheirs = false): readonly string[] {
+export function splitBrainRisks(
+  olds: readonly Node[],
+  removes: readonly MachineId[],
+  isTheirs = false,
+): readonly string[] {
   return olds.flatMap(({ machine }) => {
     const { id, state, engine, detail } = machine;
     if (removes.includes(id)) return [];
@@ -33,7 +37,9 @@ export function mayComeBack(olds: readonly Node[], removes: readonly MachineId[]
     if (engine !== null) return [];
     // skep cannot tell whether a user-provided server is running.
     return [
-      isTheirs ? describeSilence(machine) : `${id} runs and its engine does not answer${detail ? ` (${detail})` : ''}`,
+      isTheirs
+        ? describeUnreachableEngine(machine)
+        : `${id} runs and its engine does not answer${detail ? ` (${detail})` : ''}`,
     ];
   });
 }
@@ -55,7 +61,7 @@ export const removalsOf = (nodes: readonly Node[], removes: readonly MachineId[]
   );
 
 /** The infrastructure without the machines approved for removal, so that nothing else is planned for them. */
-export function withoutThose(infrastructure: InfrastructureView, record: ClusterRecord): InfrastructureView {
+export function withoutRemovedManagers(infrastructure: InfrastructureView, record: ClusterRecord): InfrastructureView {
   const removes = recoveriesIn(record).flatMap(({ recovery }) => recovery?.removes ?? []);
   if (removes.length === 0) return infrastructure;
   return { ...infrastructure, machines: infrastructure.machines.filter(({ id }) => !removes.includes(id)) };
@@ -65,9 +71,9 @@ export function withoutThose(infrastructure: InfrastructureView, record: Cluster
  * Adds a hold when the survivor of a forced new cluster is still unreachable after the recovery has expired. The old
  * managers stay stopped: they would form a quorum of the old swarm, and the survivor may return with its own.
  */
-export function withOldsOff(plan: Exception, { record, swarm, nodes }: Situation): Exception {
+export function holdOldManagersStopped(plan: OverridePlan, { record, swarm, nodes }: Situation): OverridePlan {
   const recovery = latestIntent(record, 'recover')?.recovery;
-  if (swarm !== null || !isBegun(recovery)) return plan;
+  if (swarm !== null || !isRecoveryStarted(recovery)) return plan;
   const { survivor, removes } = recovery;
   const machine = nodes.find((node) => node.machine.id === survivor)?.machine;
   const hold: Hold = {
@@ -76,12 +82,12 @@ export function withOldsOff(plan: Exception, { record, swarm, nodes }: Situation
     why: `${survivor} was told to go on as the only manager, and its swarm does not answer; ${removes.join(', ')} would be a second swarm beside it, and stay off`,
     release: machine?.engine
       ? SKEP.recover(record.cluster)
-      : areTheirs(record.spec.spec.provider)
+      : usesExistingMachines(record.spec.spec.provider)
         ? silentServers(record, [machine ?? { id: survivor, detail: null }]).release
         : `${survivor} answers: restart its machine; only if it is lost for good, remove its machine: then skep starts the old managers`,
   };
   // Drop holds that would advise waiting for the old managers.
-  const others = plan.holds.filter((each) => !isOfSwarm(each));
+  const others = plan.holds.filter((each) => !isSwarmWideHold(each));
   return { ...plan, holds: [hold, ...others], asDeclared: false };
 }
 

@@ -1,40 +1,40 @@
 import { SKEP } from '../../../model/commands.ts';
 import type { Hold } from '../../../model/hold.ts';
-import { lostIn, withLost } from '../../../model/hosts/lost.ts';
-import { tellSilent } from '../../../model/hosts/silence.ts';
+import { lostManagersIn, withLost } from '../../../model/hosts/lost.ts';
+import { describeUnreachableServers } from '../../../model/hosts/unreachable-cause.ts';
 import { MANAGERS, type MachineId } from '../../../model/ids.ts';
-import { timeInWords } from '../../../model/iso-time.ts';
+import { formatUtcTime } from '../../../model/iso-time.ts';
 import { describeProblem } from '../../../model/problem.ts';
-import { areTheirs } from '../../../model/provider-traits.ts';
+import { usesExistingMachines } from '../../../model/provider-traits.ts';
 import type { ClusterRecord } from '../../../model/record.ts';
-import { isBegun, type Recovery } from '../../../model/recovery.ts';
-import { DOCKERS_SECURITY } from '../../../model/swarm/swarm-security.ts';
-import { describeSilence, isExpired, type Node } from '../nodes.ts';
+import { isRecoveryStarted, type Recovery } from '../../../model/recovery.ts';
+import { DEFAULT_SWARM_SECURITY } from '../../../model/swarm/swarm-security.ts';
+import { describeUnreachableEngine, isExpired, type Node } from '../nodes.ts';
 import { requestFor } from '../pools/machines.ts';
 import { latestIntent, recordStep, stamp } from '../record.ts';
 import type { Situation } from '../situation.ts';
-import { doing, type Exception, heldBy, spend, waitingFor } from './exception.ts';
 import { planNewSwarm } from './new-swarm.ts';
-import { mayComeBack, oldManagers, removalsOf, stopsOf, WHAT } from './old-managers.ts';
-import { lockedHold, patience, silentSwarm } from './silent-swarm.ts';
+import { oldManagers, removalsOf, splitBrainRisks, stopsOf, WHAT } from './old-managers.ts';
+import { dropIntent, heldBy, type OverridePlan, planWithSteps, waitingFor } from './override-plan.ts';
+import { lockedHold, planUnreachableSwarm, unreachableManagerAdvice } from './unreachable-swarm.ts';
 
 /**
  * No new cluster is forced this close to the recovery intent's expiry. After expiry skep restarts stopped old managers,
  * which would form a second swarm. Equals the request's timeout (providers/swarm/membership.ts).
  */
-const TOO_LATE_MS = 60_000;
+const EXPIRY_MARGIN_MS = 60_000;
 
 const withoutExpired = ({ intents }: ClusterRecord): ClusterRecord['intents'] =>
-  intents.filter(({ kind, recovery }) => kind !== 'recover' || isBegun(recovery));
+  intents.filter(({ kind, recovery }) => kind !== 'recover' || isRecoveryStarted(recovery));
 
 /** Whether the recovery applies to the swarm named in the record. */
-export const isAbout = (recovery: Recovery, record: ClusterRecord): boolean =>
+export const isRecoveryForSwarm = (recovery: Recovery, record: ClusterRecord): boolean =>
   record.swarmId === recovery.swarmId ||
   (recovery.how === 'restore' && record.swarmId === recovery.restored) ||
-  isGivenUp(recovery, record);
+  isSwarmAbandoned(recovery, record);
 
 /** The recovery's swarm has been abandoned, and the new one does not exist yet. */
-const isGivenUp = (recovery: Recovery, { swarmId, givenUp = [] }: ClusterRecord): boolean =>
+const isSwarmAbandoned = (recovery: Recovery, { swarmId, givenUp = [] }: ClusterRecord): boolean =>
   recovery.how === 'start-over' && swarmId === null && givenUp.includes(recovery.swarmId);
 
 /**
@@ -44,22 +44,23 @@ const isGivenUp = (recovery: Recovery, { swarmId, givenUp = [] }: ClusterRecord)
  *
  * Returns null if no recovery was approved, or normal planning can do the rest.
  */
-export function planRecovery(at: Situation): Exception | null {
+export function planRecovery(at: Situation): OverridePlan | null {
   const { desired, record, swarm, nodes, now, facts } = at;
   const intent = latestIntent(record, 'recover');
   if (intent === null) return null;
   const recovery = intent.recovery;
-  const over = (why: string) => spend(record, 'recover', why, facts);
-  if (recovery === undefined || !isAbout(recovery, record)) return over('the agreed recovery was about another swarm');
-  const isNew = isGivenUp(recovery, record);
-  const isTheirs = areTheirs(desired.spec.spec.provider);
+  const over = (why: string) => dropIntent(record, 'recover', why, facts);
+  if (recovery === undefined || !isRecoveryForSwarm(recovery, record))
+    return over('the agreed recovery was about another swarm');
+  const isNew = isSwarmAbandoned(recovery, record);
+  const isTheirs = usesExistingMachines(desired.spec.spec.provider);
   if (swarm !== null) {
     const isOld = isNew && swarm.id === recovery.swarmId;
     const gone = isOld || isTheirs ? [] : removalsOf(nodes, recovery.removes);
     return gone.length > 0
-      ? doing(gone)
-      : spend(
-          withLost({ ...record, recoveredAt: now }, isOld ? record.lost : lostIn(record)),
+      ? planWithSteps(gone)
+      : dropIntent(
+          withLost({ ...record, recoveredAt: now }, isOld ? record.lost : lostManagersIn(record)),
           'recover',
           'its swarm answers',
           facts,
@@ -68,8 +69,8 @@ export function planRecovery(at: Situation): Exception | null {
   if (isNew) return null;
   if (intent.until !== null && now >= intent.until) {
     const why = 'the agreed recovery has expired';
-    if (!isBegun(recovery))
-      return doing([recordStep(stamp({ ...record, intents: withoutExpired(record) }, facts), why)]);
+    if (!isRecoveryStarted(recovery))
+      return planWithSteps([recordStep(stamp({ ...record, intents: withoutExpired(record) }, facts), why)]);
     // The survivor's disk may hold a swarm that has continued without the others.
     return nodes.some(({ machine }) => machine.id === recovery.survivor)
       ? null
@@ -83,32 +84,32 @@ export function planRecovery(at: Situation): Exception | null {
   const goesOnWith =
     recovery.how === 'survivor' ? recovery.survivor : recovery.how === 'restore' ? recovery.machine : null;
   const olds = oldManagers(nodes, goesOnWith);
-  if (recovery.how === 'survivor' && intent.until !== null && intent.until - now < TOO_LATE_MS) {
+  if (recovery.how === 'survivor' && intent.until !== null && intent.until - now < EXPIRY_MARGIN_MS) {
     return waitingFor(
-      `it is too late to begin the agreed recovery; after ${timeInWords(intent.until)} run ${SKEP.recover(record.cluster)} again`,
+      `it is too late to begin the agreed recovery; after ${formatUtcTime(intent.until)} run ${SKEP.recover(record.cluster)} again`,
     );
   }
   if (recovery.how !== 'survivor' && olds.some(({ machine }) => machine.engine?.isManager)) {
     return over('a manager of the swarm answers: the operator agreed while none did');
   }
-  const dangers = mayComeBack(olds, recovery.removes, isTheirs);
+  const dangers = splitBrainRisks(olds, recovery.removes, isTheirs);
   if (dangers.length > 0) {
     const silent = olds.flatMap(({ machine }) =>
       machine.engine || recovery.removes.includes(machine.id) ? [] : [machine],
     );
     const cure = isTheirs
-      ? tellSilent(silent, record.cluster).cure
-      : `the old managers answer: ${patience(isManager(nodes, goesOnWith))}`;
-    return heldBy([returnHold(record, dangers, cure)]);
+      ? describeUnreachableServers(silent, record.cluster).cure
+      : `the old managers answer: ${unreachableManagerAdvice(isManager(nodes, goesOnWith))}`;
+    return heldBy([splitBrainHold(record, dangers, cure)]);
   }
   // skep cannot stop an unreachable server: see returned.ts.
   const stops = stopsOf(isTheirs ? olds.filter(({ machine }) => machine.engine !== null) : olds, recovery.removes);
-  if (stops.length > 0) return doing(stops);
+  if (stops.length > 0) return planWithSteps(stops);
   switch (recovery.how) {
     case 'survivor':
-      return record.security?.autolock && !isUnlocked ? heldBy([keysHold(record)]) : goOn(at, recovery);
+      return record.security?.autolock && !isUnlocked ? heldBy([keysHold(record)]) : recoverFromSurvivor(at, recovery);
     case 'restore':
-      return makeRoom(at, recovery);
+      return prepareRestoreTarget(at, recovery);
     case 'start-over':
       return planNewSwarm(
         at,
@@ -120,70 +121,74 @@ export function planRecovery(at: Situation): Exception | null {
 /** The wait message if enough managers are reachable to elect a leader soon. Null if the quorum is lost. */
 function electionOf(at: Situation): string | null {
   if (at.silence === null) return null;
-  return silentSwarm(at, at.facts.silentSince, describeProblem(at.silence)).waits[0]?.what ?? null;
+  return planUnreachableSwarm(at, at.facts.silentSince, describeProblem(at.silence)).waits[0]?.what ?? null;
 }
 
 /** Starts the survivor if it is stopped, then forces a new cluster with it as the only manager. */
-function goOn({ record, nodes, facts }: Situation, recovery: Extract<Recovery, { how: 'survivor' }>): Exception {
+function recoverFromSurvivor(
+  { record, nodes, facts }: Situation,
+  recovery: Extract<Recovery, { how: 'survivor' }>,
+): OverridePlan {
   const { survivor, removes } = recovery;
   const machine = nodes.find((n) => n.machine.id === survivor)?.machine;
   const again = (why: string) => heldBy([survivorHold(record, survivor, why)]);
   if (machine === undefined) return again('it is gone');
   const why = 'it is to be the only manager of its swarm';
-  if (machine.state === 'stopped') return doing([{ kind: 'start-machine', machine: survivor, why }]);
-  if (machine.engine === null) return waitingFor(describeSilence(machine));
+  if (machine.state === 'stopped') return planWithSteps([{ kind: 'start-machine', machine: survivor, why }]);
+  if (machine.engine === null) return waitingFor(describeUnreachableEngine(machine));
   // An engine reads the keys on its disk only when it starts, so stop it first.
   if (machine.engine.swarm === 'locked')
-    return doing([{ kind: 'stop-machine', machine: survivor, why: 'it was unlocked' }]);
+    return planWithSteps([{ kind: 'stop-machine', machine: survivor, why: 'it was unlocked' }]);
   if (isExpired(machine)) {
     // Docker can force a new cluster from an expired certificate, but only on an engine that is not in a swarm.
-    return doing([{ kind: 'stop-machine', machine: survivor, setsAside: true, why: 'its certificate ended' }]);
+    return planWithSteps([{ kind: 'stop-machine', machine: survivor, setsAside: true, why: 'its certificate ended' }]);
   }
   if (!machine.engine.isManager && !machine.engine.holdsSwarm) return again('it is no manager');
-  if (removes.length > 0 && !isBegun(recovery)) {
+  if (removes.length > 0 && !isRecoveryStarted(recovery)) {
     const begun = { ...recovery, isBegun: true } as const;
     const intents = record.intents.map((i) => (i === latestIntent(record, 'recover') ? { ...i, recovery: begun } : i));
     const note = `${survivor} goes on alone: ${removes.join(', ')} must not come back`;
-    return doing([recordStep(stamp({ ...record, intents }, facts), note)]);
+    return planWithSteps([recordStep(stamp({ ...record, intents }, facts), note)]);
   }
-  const security = record.security ?? { ...DOCKERS_SECURITY, autolock: recovery.wasLocked === true };
-  return doing([{ kind: 'force-new-cluster', machine: survivor, security, why }]);
+  const security = record.security ?? { ...DEFAULT_SWARM_SECURITY, autolock: recovery.wasLocked === true };
+  return planWithSteps([{ kind: 'force-new-cluster', machine: survivor, security, why }]);
 }
 
 /**
  * Prepares a restore: persists the restored swarm's ID, creates the first manager at an address that the workers know,
  * and stops it.
  */
-function makeRoom(
+function prepareRestoreTarget(
   { desired, record, infrastructure: { machines, shared }, facts }: Situation,
   recovery: Extract<Recovery, { how: 'restore' }>,
-): Exception {
+): OverridePlan {
   const { machine: id, address, restored } = recovery;
   if (record.swarmId !== restored) {
     const next = stamp({ ...record, swarmId: restored }, facts);
-    return doing([recordStep(next, `a backup of swarm ${restored} is to be restored`)]);
+    return planWithSteps([recordStep(next, `a backup of swarm ${restored} is to be restored`)]);
   }
   if (shared.state !== 'ready') {
     const forwardTo = shared.forwardTo ?? [];
-    return doing([{ kind: 'ensure-carriers', forwardTo, why: 'nothing carries its machines' }]);
+    return planWithSteps([{ kind: 'ensure-carriers', forwardTo, why: 'nothing carries its machines' }]);
   }
   const [pool] = desired.pools;
   const machine = machines.find((m) => m.id === id);
   if (machine === undefined) {
     const request = { ...requestFor(pool, id, pool.zones[0] ?? ''), address };
     const why = 'a backup is to be put into it';
-    return doing([{ kind: 'grow-pool', pool: MANAGERS, count: pool.count, machines: [request], why }]);
+    return planWithSteps([{ kind: 'grow-pool', pool: MANAGERS, count: pool.count, machines: [request], why }]);
   }
   if (machine.state === 'stopped' && !machine.neverStarted) return waitingFor(`${id} waits for the backup`);
-  if (machine.state === 'stopped') return doing([{ kind: 'start-machine', machine: id, why: 'it was never started' }]);
-  if (machine.engine === null) return waitingFor(describeSilence(machine));
-  return doing([{ kind: 'stop-machine', machine: id, why: 'a backup is put in while its engine is stopped' }]);
+  if (machine.state === 'stopped')
+    return planWithSteps([{ kind: 'start-machine', machine: id, why: 'it was never started' }]);
+  if (machine.engine === null) return waitingFor(describeUnreachableEngine(machine));
+  return planWithSteps([{ kind: 'stop-machine', machine: id, why: 'a backup is put in while its engine is stopped' }]);
 }
 
 const isManager = (nodes: readonly Node[], id: MachineId | null): boolean =>
   nodes.some(({ machine }) => machine.id === id && machine.engine?.isManager);
 
-const returnHold = ({ cluster }: ClusterRecord, dangers: readonly string[], cure: string): Hold => ({
+const splitBrainHold = ({ cluster }: ClusterRecord, dangers: readonly string[], cure: string): Hold => ({
   reason: 'QuorumLost',
   what: WHAT,
   why: `an old manager may come back: ${dangers.join('; ')}`,

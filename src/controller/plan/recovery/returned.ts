@@ -1,11 +1,11 @@
-import { lostIn, withLost } from '../../../model/hosts/lost.ts';
+import { lostManagersIn, withLost } from '../../../model/hosts/lost.ts';
 import type { MachineId } from '../../../model/ids.ts';
-import type { Returned } from '../../../model/observed.ts';
+import type { ReturnedMachine } from '../../../model/observed.ts';
 import type { ClusterRecord, Intent } from '../../../model/record.ts';
 import type { Step } from '../../../model/step.ts';
 import { recordStep, stamp } from '../record.ts';
 import type { Situation } from '../situation.ts';
-import type { Exception } from './exception.ts';
+import type { OverridePlan } from './override-plan.ts';
 
 /**
  * Handles managers that return after being declared lost (`model/hosts/lost.ts`). Two of them can form a second swarm
@@ -13,18 +13,18 @@ import type { Exception } from './exception.ts';
  * unreachable, skep only stops their engines, because the old swarm may be the only one left. If no new swarm has been
  * initialized, skep reinstates the old one. Null if there is nothing to do.
  */
-export function planReturned(at: Situation): Exception | null {
+export function planReturned(at: Situation): OverridePlan | null {
   const { record, infrastructure, swarm, facts } = at;
   const { returned = [] } = infrastructure;
   const isUnborn = swarm === null && record.swarmId === null;
-  const back = isUnborn && !mayHaveBegun(at) ? takeBack(at, returned) : null;
+  const back = isUnborn && !mayNewSwarmExist(at) ? reinstateOldSwarm(at, returned) : null;
   if (back) return back;
   const free = returned.filter(({ as }) => as === 'free').map(({ id }) => id);
   const next = withoutFree(record, free, isUnborn);
   const noted = next === record ? [] : [recordStep(stamp(next, facts), `${free.join(', ')} came back`)];
   const isLive = swarm !== null && (record.swarmId ?? swarm.id) === swarm.id;
   const steps = isUnborn ? [] : returned.flatMap((one) => stepFor(one, isLive));
-  return noted.length + steps.length === 0 ? null : doing([...noted, ...steps]);
+  return noted.length + steps.length === 0 ? null : planWithBatch([...noted, ...steps]);
 }
 
 /**
@@ -44,34 +44,42 @@ function withoutFree(record: ClusterRecord, free: readonly MachineId[], isUnborn
   return withLost({ ...record, intents }, lost);
 }
 
-const doing = (batch: readonly Step[]): Exception => ({ batch, holds: [], waits: [], asDeclared: false, drift: [] });
+const planWithBatch = (batch: readonly Step[]): OverridePlan => ({
+  batch,
+  holds: [],
+  waits: [],
+  asDeclared: false,
+  drift: [],
+});
 
 /**
  * Whether a new swarm may exist that skep cannot currently see. It would start on the founder, which is never a lost
  * manager. Workers that missed the end of the old swarm are still members of that one.
  */
-function mayHaveBegun({ record, infrastructure, silence }: Situation): boolean {
+function mayNewSwarmExist({ record, infrastructure, silence }: Situation): boolean {
   const founder = infrastructure.machines.find(({ id }) => id === record.founder);
   if (founder) return founder.engine?.swarm !== 'inactive';
-  return silence !== null && lostIn(record).every(({ machine }) => machine !== record.founder);
+  return silence !== null && lostManagersIn(record).every(({ machine }) => machine !== record.founder);
 }
 
 /**
  * Reinstates an abandoned swarm on the record when one of its managers returns with its state, so that nothing is lost.
  * Null if none has returned.
  */
-function takeBack({ record, facts }: Situation, returned: readonly Returned[]): Exception | null {
+function reinstateOldSwarm({ record, facts }: Situation, returned: readonly ReturnedMachine[]): OverridePlan | null {
   const back = returned.filter(({ as }) => as !== 'free').map(({ id }) => id);
-  const old = lostIn(record).find(({ machine }) => back.includes(machine))?.swarm;
+  const old = lostManagersIn(record).find(({ machine }) => back.includes(machine))?.swarm;
   if (old === undefined) return null;
   const { givenUp: _, ...rest } = record;
   const lost = (record.lost ?? []).filter(({ swarm }) => swarm !== old);
   const intents = record.intents.filter(({ kind }) => kind !== 'recover');
   const next = stamp(withLost({ ...rest, swarmId: old, intents }, lost), facts);
-  return doing([recordStep(next, `${back.join(', ')} came back with swarm ${old}, and no other one has begun`)]);
+  return planWithBatch([
+    recordStep(next, `${back.join(', ')} came back with swarm ${old}, and no other one has begun`),
+  ]);
 }
 
-function stepFor({ id, as }: Returned, isLive: boolean): readonly Step[] {
+function stepFor({ id, as }: ReturnedMachine, isLive: boolean): readonly Step[] {
   if (as === 'free' || (as === 'stopped' && !isLive)) return [];
   const was = 'it was given up as lost, and came back with the swarm as it knew it';
   return isLive

@@ -4,10 +4,10 @@ import type { Member, SwarmView } from '../../../model/swarm/swarm-view.ts';
 import { leftBehind } from '../drains/left-behind.ts';
 import { unplaceable } from '../drains/unplaceable.ts';
 import type { Leaver } from '../members/leavers.ts';
-import { HOLD_BACK, intentOf, keptByLabel, type Node } from '../nodes.ts';
+import { HOLD_BACK, holdLabelOf, intentOf, type Node } from '../nodes.ts';
 import { setNode } from '../set-node.ts';
 import type { LiveSituation } from '../situation.ts';
-import type { PoolNow } from './pools-now.ts';
+import type { PoolSnapshot } from './pool-snapshots.ts';
 
 /**
  * Pauses the remaining outdated nodes during a rollout, so that each task moves only once, provided that the tasks fit
@@ -16,7 +16,7 @@ import type { PoolNow } from './pools-now.ts';
 export function planHoldBack(
   { swarm, facts: { term } }: LiveSituation,
   nodes: readonly Node[],
-  pools: readonly PoolNow[],
+  pools: readonly PoolSnapshot[],
   leavers: readonly Leaver[],
   isRolling: boolean,
 ): readonly Step[] {
@@ -27,12 +27,12 @@ export function planHoldBack(
   const isWanted = isRoomy && drained.length > 0 && pools.some((p) => p.hasGood);
   const held = nodes.filter(({ member }) => member !== null && intentOf(member) === HOLD_BACK);
   const isDone = (node: Node): boolean => !outdated.has(node) || !isRoomy;
-  const back = held.filter((n) => isDone(n) && !leaving.has(n) && keptByLabel(n.member) === null);
+  const back = held.filter((n) => isDone(n) && !leaving.has(n) && holdLabelOf(n.member) === null);
   // A task that fails on a paused node restarts elsewhere, without its data.
   const hasData = ({ machine, member, pool }: Node): boolean =>
     member !== null && pool?.localData === 'Protect' && leftBehind({ machine, member }, swarm).length > 0;
   const mayPause = (n: Node): boolean =>
-    n.stage === 'serving' && !leaving.has(n) && keptByLabel(n.member) === null && !hasData(n);
+    n.stage === 'serving' && !leaving.has(n) && holdLabelOf(n.member) === null && !hasData(n);
   const paused = !isWanted
     ? []
     : pools.flatMap(({ pool, outdated: old }) => (pool.availability === 'drain' ? [] : [...old].filter(mayPause)));
@@ -43,12 +43,12 @@ export function planHoldBack(
 }
 
 /** Whether a task is pending without a node. It might fit on a held-back node. */
-const isStarved = (swarm: SwarmView): boolean =>
+const hasPendingTasks = (swarm: SwarmView): boolean =>
   swarm.tasks.some((t) => t.desired === 'running' && t.state === 'pending' && t.nodeId === null);
 
 /** Whether all tasks of the leaving nodes fit while the other outdated nodes are paused. */
 function hasRoom(leaving: readonly Member[], outdated: ReadonlySet<Node>, swarm: SwarmView): boolean {
-  if (isStarved(swarm)) return false;
+  if (hasPendingTasks(swarm)) return false;
   const old = new Set([...outdated].map((n) => n.member?.id));
   const members = swarm.members.map((m): Member => (old.has(m.id) ? { ...m, availability: 'pause' } : m));
   return leaving.every((member) => unplaceable(member, { ...swarm, members }, leaving).length === 0);

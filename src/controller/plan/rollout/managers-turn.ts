@@ -1,10 +1,10 @@
 import type { ClusterRecord } from '../../../model/record.ts';
-import { isChanging, raftOf } from '../../../model/swarm/quorum.ts';
+import { isManagerChangeInProgress, raftOf } from '../../../model/swarm/quorum.ts';
 import type { SwarmView } from '../../../model/swarm/swarm-view.ts';
-import { byWorth, type Leaver } from '../members/leavers.ts';
+import { type Leaver, sortByRemovalOrder } from '../members/leavers.ts';
 import { isJoining, type Node } from '../nodes.ts';
-import type { PoolNow } from './pools-now.ts';
-import { isDemoted } from './under-way.ts';
+import { isDemoted } from './in-progress.ts';
+import type { PoolSnapshot } from './pool-snapshots.ts';
 import { OUTDATED } from './workers-turn.ts';
 
 interface ManagersTurn {
@@ -23,19 +23,19 @@ interface ManagersTurn {
  * @param isAborted no further manager is replaced
  */
 export function planManagersTurn(
-  now: PoolNow,
+  now: PoolSnapshot,
   swarm: SwarmView,
   record: ClusterRecord,
   { mayPrepare, isAborted }: { readonly mayPrepare: boolean; readonly isAborted: boolean },
 ): ManagersTurn {
   const { pool, here, outdated } = now;
-  const order = byWorth(here, outdated);
+  const order = sortByRemovalOrder(here, outdated);
   const inRaft = order.filter(({ member }) => member?.manager || member?.role === 'manager');
   const retiring = [...inRaft.filter((n) => !isLeader(n)), ...inRaft.filter(isLeader)]
     .sort((a, b) => Number(outdated.has(b)) - Number(outdated.has(a)))
     .filter((n, i) => outdated.has(n) || i < inRaft.length - pool.count);
   const demoted = order.filter(isDemoted);
-  const fresh = order.filter((n) => neverManaged(n, record));
+  const fresh = order.filter((n) => wasNeverManager(n, record));
   const hasOutdated = inRaft.some((n) => outdated.has(n));
   // While an outdated manager remains, one extra manager is needed to replace it.
   const wanted = Math.max(0, pool.count + (hasOutdated && !isAborted ? 1 : 0) - inRaft.length);
@@ -54,14 +54,14 @@ export function planManagersTurn(
     ...tooMany.map((node): Leaver => ({ node, why: `${pool.name}: ${pool.count} declared`, intent: 'remove' })),
   ];
   const raft = raftOf(swarm.members);
-  const isWhole = raft.n === pool.count && raft.reachable === raft.n && !isChanging(raft);
+  const isWhole = raft.n === pool.count && raft.reachable === raft.n && !isManagerChangeInProgress(raft);
   const surge = mayPrepare && isWhole && here.length === pool.count && now.replaceable.length > 0 ? 1 : 0;
   return { leavers, retiring, surge };
 }
 
 const isLeader = ({ member }: Node): boolean => member?.manager?.leader === true;
 
-function neverManaged({ machine, member }: Node, record: ClusterRecord): boolean {
+function wasNeverManager({ machine, member }: Node, record: ClusterRecord): boolean {
   if (machine.engine === null || machine.engine.isManager) return false;
   if (record.swarmId === null && machine.id === record.founder) return false;
   if (member === null) return machine.engine.swarm === 'inactive';

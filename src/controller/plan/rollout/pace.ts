@@ -1,7 +1,7 @@
 import { SKEP } from '../../../model/commands.ts';
 import type { DesiredPool } from '../../../model/desired.ts';
 import type { Hold } from '../../../model/hold.ts';
-import { timeInWords } from '../../../model/iso-time.ts';
+import { formatUtcTime } from '../../../model/iso-time.ts';
 import type { Wait } from '../../../model/plan.ts';
 import { windowAt } from '../../../model/policy/maintenance.ts';
 import type { ClusterRecord, Intent, Rollout } from '../../../model/record.ts';
@@ -9,8 +9,8 @@ import type { SwarmView } from '../../../model/swarm/swarm-view.ts';
 import { isOutage, lastingFaults } from '../network/faults.ts';
 import { isJoining, isLeaving } from '../nodes.ts';
 import type { LiveSituation, Situation } from '../situation.ts';
-import type { PoolNow } from './pools-now.ts';
-import { sparesIn } from './under-way.ts';
+import { sparesIn } from './in-progress.ts';
+import type { PoolSnapshot } from './pool-snapshots.ts';
 
 /** Operator requests about the current rollout: `skep abort` and `skep rollout --now`. The latest intent wins. */
 
@@ -21,7 +21,7 @@ export function isAborted(record: ClusterRecord): Intent | null {
 }
 
 /** Whether an operator asked to skip the maintenance window and the remaining settle time. */
-export const isNow = (record: ClusterRecord): boolean => nowOf(record) !== null;
+export const isRolloutForced = (record: ClusterRecord): boolean => forcedRolloutIntent(record) !== null;
 
 interface After {
   /** The hash of the effective spec after this reconciliation. */
@@ -34,12 +34,12 @@ interface After {
  * Whether an abort or rollout intent no longer applies: it was superseded or completed, or a spec other than its own
  * was accepted. An intent submitted together with a spec change may be read before that change.
  */
-export function isSpentIntent(intent: Intent, record: ClusterRecord, { specHash, asDeclared }: After): boolean {
-  if (intent !== isAborted(record) && intent !== nowOf(record)) return true;
+export function isRolloutIntentDone(intent: Intent, record: ClusterRecord, { specHash, asDeclared }: After): boolean {
+  if (intent !== isAborted(record) && intent !== forcedRolloutIntent(record)) return true;
   return asDeclared || (specHash !== record.specHash && specHash !== intent.specHash);
 }
 
-function nowOf(record: ClusterRecord): Intent | null {
+function forcedRolloutIntent(record: ClusterRecord): Intent | null {
   const intent = lastOf(record, ['abort', 'rollout']);
   return intent?.kind === 'rollout' ? intent : null;
 }
@@ -51,7 +51,7 @@ const lastOf = ({ intents }: ClusterRecord, kinds: readonly Intent['kind'][]): I
  * Replicated services that run fewer tasks than declared. Counts only tasks whose actual and desired state is running,
  * on Ready nodes that are not drained. Excludes services that do not always restart, because they are expected to exit.
  */
-export function weakServices(swarm: SwarmView): readonly { readonly id: string; readonly what: string }[] {
+export function underReplicatedServices(swarm: SwarmView): readonly { readonly id: string; readonly what: string }[] {
   const serving = new Set<string | null>(
     swarm.members.filter((m) => m.state === 'ready' && m.availability !== 'drain').map((m) => m.id),
   );
@@ -80,8 +80,8 @@ export interface RolloutHealth {
   readonly weak: readonly string[];
 }
 
-export function bearingOf(
-  pools: readonly PoolNow[],
+export function rolloutHealthOf(
+  pools: readonly PoolSnapshot[],
   { swarm, record, infrastructure, now }: Pick<LiveSituation, 'swarm' | 'record' | 'infrastructure' | 'now'>,
 ): RolloutHealth {
   const all = pools.flatMap((p) => p.here);
@@ -89,20 +89,20 @@ export function bearingOf(
   const unreached = lastingFaults(infrastructure, now)
     .filter(isOutage)
     .map(({ key, saw }) => ({ id: key, what: saw }));
-  const weak = [...weakServices(swarm), ...unreached];
+  const weak = [...underReplicatedServices(swarm), ...unreached];
   const known = new Set(record.rollout?.weak ?? weak.map((s) => s.id));
   const unsure =
     all.some((n) => n.machine.state === 'unknown' || n.member?.state === 'unknown') ||
     swarm.members.some((m) => m.state === 'unknown' && !isJoining(m));
   return {
-    moving: pools.map(movement).find((text) => text !== null) ?? null,
-    dip: pools.flatMap(sickIn)[0] ?? weak.find((s) => !known.has(s.id))?.what ?? null,
+    moving: pools.map(describeNodeTransition).find((text) => text !== null) ?? null,
+    dip: pools.flatMap(unhealthyNodesIn)[0] ?? weak.find((s) => !known.has(s.id))?.what ?? null,
     unsure,
     weak: weak.map((s) => s.id),
   };
 }
 
-function movement(now: PoolNow): string | null {
+function describeNodeTransition(now: PoolSnapshot): string | null {
   const { pool } = now;
   const spares = sparesIn(now);
   const here = now.here.filter((n) => !spares.includes(n));
@@ -114,7 +114,7 @@ function movement(now: PoolNow): string | null {
 }
 
 /** Unhealthy admitted nodes. A manual drain, pause or hold does not make a node unhealthy. */
-function sickIn({ pool, here }: PoolNow): readonly string[] {
+function unhealthyNodesIn({ pool, here }: PoolSnapshot): readonly string[] {
   return here.flatMap(({ machine, member }) => {
     if (member === null || isJoining(member) || member.state === 'unknown') return [];
     if (machine.state === 'stopped') return [`${machine.id} is stopped`];
@@ -160,10 +160,10 @@ export type Gate =
 
 const RECHECK_MS = 1_000;
 /** A window may be years away, and timers cannot wait longer than 24 days. */
-const LONGEST_MS = 3_600_000;
+const MAX_RECHECK_MS = 3_600_000;
 
 /** The state of the rollout and of the pool that is next. */
-export interface NextUp {
+export interface GateInput {
   readonly seen: RolloutHealth;
   readonly pool: DesiredPool;
   /** True if the pool has no node with the current spec yet. */
@@ -174,7 +174,7 @@ export interface NextUp {
   readonly isAsked?: boolean;
 }
 
-export function gateOf(at: Situation, next: NextUp): Gate {
+export function gateOf(at: Situation, next: GateInput): Gate {
   const { record, now } = at;
   // Use the persisted state. Anything newer has not been observed for long enough.
   const { rollout } = record;
@@ -191,12 +191,12 @@ export function gateOf(at: Situation, next: NextUp): Gate {
   if (rollout === null) return waitFor('the rollout begins');
   if (seen.unsure) return waitFor('the swarm does not know all its members yet');
   if (seen.moving !== null) return { open: false };
-  if (isNow(record)) return { open: true };
-  if (seen.dip !== null) return dipped(at, next, rollout, seen.dip);
+  if (isRolloutForced(record)) return { open: true };
+  if (seen.dip !== null) return regressionGate(at, next, rollout, seen.dip);
   if (rollout.state === 'moving' || rollout.state === 'dipped') return waitFor('all is well again; it has to settle');
   const settledAt = rollout.since + pool.rollout.settleMs;
   if (rollout.state === 'well' && now < settledAt) {
-    const what = `the next node of ${pool.name} follows at ${timeInWords(settledAt)}, if all stays well`;
+    const what = `the next node of ${pool.name} follows at ${formatUtcTime(settledAt)}, if all stays well`;
     const isOpenThen = outsideWindow({ ...at, now: settledAt }, '') === null;
     return { ...waitFor(what, settledAt - now), mayPrepare: isOpenThen && !next.isCanaryNewest };
   }
@@ -207,11 +207,13 @@ export function gateOf(at: Situation, next: NextUp): Gate {
 
 /** Returns a hold outside maintenance windows, or null if healthy nodes may be removed now. */
 export function outsideWindow({ desired, record, now }: Situation, what: string): Hold | null {
-  if (isNow(record)) return null;
+  if (isRolloutForced(record)) return null;
   const { open, changesAt } = windowAt(desired.maintenance, now);
   if (open) return null;
   const opens =
-    changesAt === null ? 'no window of spec.maintenance opens any more' : `the next opens at ${timeInWords(changesAt)}`;
+    changesAt === null
+      ? 'no window of spec.maintenance opens any more'
+      : `the next opens at ${formatUtcTime(changesAt)}`;
   return {
     reason: 'OutsideWindow',
     what,
@@ -223,11 +225,16 @@ export function outsideWindow({ desired, record, now }: Situation, what: string)
 
 const waitFor = (what: string, ms = RECHECK_MS): Gate & { open: false } => ({
   open: false,
-  wait: { what, recheckMs: Math.max(50, Math.min(ms, LONGEST_MS)) },
+  wait: { what, recheckMs: Math.max(50, Math.min(ms, MAX_RECHECK_MS)) },
 });
 
 /** A regression gets the same grace period as an unhealthy node, and then becomes a hold. */
-function dipped({ record, now }: Situation, { pool, isCanary }: NextUp, rollout: Rollout, dip: string): Gate {
+function regressionGate(
+  { record, now }: Situation,
+  { pool, isCanary }: GateInput,
+  rollout: Rollout,
+  dip: string,
+): Gate {
   const since = rollout.state === 'dipped' ? rollout.since : now;
   const heldAt = since + pool.health.unhealthyAfterMs;
   if (now < heldAt) return waitFor(`the next node of ${pool.name} is replaced once all is well: ${dip}`);
@@ -236,7 +243,7 @@ function dipped({ record, now }: Situation, { pool, isCanary }: NextUp, rollout:
     hold: {
       reason: isCanary ? 'CanaryFailed' : 'ReplacementHeld',
       what: `replace outdated nodes of ${pool.name}`,
-      why: `${dip}, since ${timeInWords(since)}`,
+      why: `${dip}, since ${formatUtcTime(since)}`,
       release: `it is well again, or a changed document, or ${SKEP.rolloutNow(record.cluster)}`,
       ask: 'rollout',
     },

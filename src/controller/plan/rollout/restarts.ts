@@ -1,19 +1,19 @@
-import { CURES, SKEP } from '../../../model/commands.ts';
+import { REMEDIATION_COMMANDS, SKEP } from '../../../model/commands.ts';
 import type { Hold } from '../../../model/hold.ts';
 import { MANAGERS } from '../../../model/ids.ts';
-import { timeInWords } from '../../../model/iso-time.ts';
+import { formatUtcTime } from '../../../model/iso-time.ts';
 import type { Wait } from '../../../model/plan.ts';
-import { isInVain, type Restart } from '../../../model/restart.ts';
+import { isRebootFutile, type Restart } from '../../../model/restart.ts';
 import type { Step } from '../../../model/step.ts';
 import { type Drain, planDrain } from '../drains/drain.ts';
-import { awayMeanwhile } from '../drains/strength.ts';
+import { servicesDownDuringDrain } from '../drains/task-counts.ts';
 import { isRestarting, waitFor } from '../healing/symptoms.ts';
-import { asideHold, type Leaver } from '../members/leavers.ts';
+import { type Leaver, manualAvailabilityHold } from '../members/leavers.ts';
 import { intentOf, isAvailable, isLeaving, type Node } from '../nodes.ts';
 import type { LiveSituation, Situation } from '../situation.ts';
 import { type Gate, isAborted } from './pace.ts';
-import type { PoolNow } from './pools-now.ts';
-import { isStale, mayBeSpared, noneSpared, objectionTo, quorumWait } from './upgrade-in-place.ts';
+import type { PoolSnapshot } from './pool-snapshots.ts';
+import { budgetExhausted, fitsDisruptionBudget, isStale, maintenanceHold, quorumWait } from './upgrade-in-place.ts';
 
 /**
  * Reboots servers, one at a time per cluster. The choice of server and the completion of its drain are both persisted
@@ -22,15 +22,15 @@ import { isStale, mayBeSpared, noneSpared, objectionTo, quorumWait } from './upg
  */
 
 /** Minimum interval between automatic reboots of one server. */
-const UNASKED_MS = 24 * 3_600_000;
+const MIN_AUTO_REBOOT_INTERVAL_MS = 24 * 3_600_000;
 /** The reboot command is repeated if the server still responds after this long. Its processes need time to exit. */
-const TOLD_AGAIN_MS = 180_000;
-const SOON_MS = 50;
+const REBOOT_RETRY_MS = 180_000;
+const REQUEUE_MS = 50;
 
 interface PendingRestart {
   readonly node: Node;
   /** Its pool. */
-  readonly now: PoolNow;
+  readonly now: PoolSnapshot;
   readonly why: string;
   readonly isAsked: boolean;
   /** The server's reason for needing a reboot. Undefined if there is none or it is unknown. */
@@ -38,22 +38,22 @@ interface PendingRestart {
 }
 
 /** The reboot state before planning. */
-export interface RestartsNow {
+export interface RestartsSnapshot {
   /** The reboot in progress, or null. */
   readonly open: Restart | null;
   readonly wanted: readonly PendingRestart[];
 }
 
-export function restartsNow(at: Situation, pools: readonly PoolNow[]): RestartsNow {
-  const isOfManagers = ({ pool }: PoolNow): boolean => pool.name === MANAGERS;
+export function observeRestarts(at: Situation, pools: readonly PoolSnapshot[]): RestartsSnapshot {
+  const isOfManagers = ({ pool }: PoolSnapshot): boolean => pool.name === MANAGERS;
   const workersFirst = [...pools.filter((now) => !isOfManagers(now)), ...pools.filter(isOfManagers)];
   return {
     open: at.record.restarts?.find(({ state }) => state !== 'over') ?? null,
-    wanted: workersFirst.flatMap((now) => now.here.flatMap((node) => wantedOf(node, now, at) ?? [])),
+    wanted: workersFirst.flatMap((now) => now.here.flatMap((node) => pendingRestartOf(node, now, at) ?? [])),
   };
 }
 
-function wantedOf(node: Node, pool: PoolNow, { desired, record, now }: Situation): PendingRestart | null {
+function pendingRestartOf(node: Node, pool: PoolSnapshot, { desired, record, now }: Situation): PendingRestart | null {
   const { id, signs = [] } = node.machine;
   const last = record.restarts?.find(({ machine }) => machine === id);
   const asked = record.intents.findLast(({ kind, machines }) => kind === 'reboot' && machines?.includes(id));
@@ -61,8 +61,8 @@ function wantedOf(node: Node, pool: PoolNow, { desired, record, now }: Situation
   const needed = signs.find(({ sign }) => sign === 'RebootNeeded');
   const wanted = { node, now: pool, ...(needed && { needed: needed.what }) };
   if (isAwaited) return { ...wanted, why: `${asked.by} asked for its restart`, isAsked: true };
-  if (desired.spec.spec.care?.reboot !== 'WhenNeeded' || !needed || isInVain(needed, last)) return null;
-  if (last && now - last.at < UNASKED_MS) return null;
+  if (desired.spec.spec.care?.reboot !== 'WhenNeeded' || !needed || isRebootFutile(needed, last)) return null;
+  if (last && now - last.at < MIN_AUTO_REBOOT_INTERVAL_MS) return null;
   return { ...wanted, why: `it needs a restart${needed.what ? ` for ${needed.what}` : ''}`, isAsked: false };
 }
 
@@ -84,38 +84,38 @@ const NONE: Restarts = { leavers: [], holds: [], waits: [] };
  */
 export function planRestarts(
   at: LiveSituation,
-  pools: readonly PoolNow[],
-  { open, wanted }: RestartsNow,
+  pools: readonly PoolSnapshot[],
+  { open, wanted }: RestartsSnapshot,
   isUpgrading: boolean,
-  gate: (pool: PoolNow, isAsked: boolean) => Gate,
+  gate: (pool: PoolSnapshot, isAsked: boolean) => Gate,
 ): Restarts {
-  if (open) return goOn(at, pools, open);
+  if (open) return advanceRestart(at, pools, open);
   if (wanted.length === 0 || !at.mayShrink) return NONE;
   const inHand = wanted.find(({ node }) => node.member && intentOf(node.member) === 'replace' && !isStale(node));
-  if (inHand && !isAborted(at.record) && objection(inHand, at) === null) return begin(at, inHand, true);
+  if (inHand && !isAborted(at.record) && restartHold(inHand, at) === null) return begin(at, inHand, true);
   if (isUpgrading) return NONE;
   const judged = wanted
     .filter(({ node, isAsked }) => isAvailable(node) || (isAsked && node.stage === 'aside'))
-    .map((one) => ({ one, hold: objection(one, at) }));
+    .map((one) => ({ one, hold: restartHold(one, at) }));
   const holds = judged.flatMap(({ hold }) => hold ?? []);
   const free = judged.flatMap(({ one, hold }) => (hold === null ? [one] : []));
-  const spared = free.filter(({ node, now }) => mayBeSpared(now, node));
+  const spared = free.filter(({ node, now }) => fitsDisruptionBudget(now, node));
   const next = spared.find(({ node }) => node.member?.manager?.leader !== true) ?? spared[0] ?? free[0];
   if (!next) return { ...NONE, holds };
-  const not = notYet(at, next, gate);
+  const not = restartBlocker(at, next, gate);
   return not ? { ...NONE, holds: [...holds, ...not.holds], waits: not.waits } : { ...begin(at, next, false), holds };
 }
 
 /** Why this node may not be drained now, or null if it may. */
-function notYet(
+function restartBlocker(
   at: LiveSituation,
   { node, now, isAsked }: PendingRestart,
-  gate: (pool: PoolNow, isAsked: boolean) => Gate,
+  gate: (pool: PoolSnapshot, isAsked: boolean) => Gate,
 ): Pick<Restarts, 'holds' | 'waits'> | null {
   const what = `restart ${node.machine.id}`;
   const may = gate(now, isAsked);
   if (!may.open) return { holds: may.hold ? [{ ...may.hold, what }] : [], waits: may.wait ? [may.wait] : [] };
-  if (!mayBeSpared(now, node)) return noneSpared(now, what);
+  if (!fitsDisruptionBudget(now, node)) return budgetExhausted(now, what);
   const wait = node.member?.manager ? quorumWait(at) : null;
   return wait && { holds: [], waits: [wait] };
 }
@@ -125,7 +125,7 @@ function notYet(
  */
 function begin(at: LiveSituation, { node, isAsked, needed, ...wanted }: PendingRestart, isDrained: boolean): Restarts {
   const { id } = node.machine;
-  const away = node.member && !isDrained ? awayMeanwhile(node.member, at.swarm) : [];
+  const away = node.member && !isDrained ? servicesDownDuringDrain(node.member, at.swarm) : [];
   const why = away.length > 0 ? `${wanted.why}; until it is back nothing runs of ${away.join(', ')}` : wanted.why;
   const note: Restart = {
     machine: id,
@@ -139,7 +139,7 @@ function begin(at: LiveSituation, { node, isAsked, needed, ...wanted }: PendingR
   return {
     ...NONE,
     leavers,
-    waits: [{ what: `${id} restarts next: ${why}`, recheckMs: SOON_MS }],
+    waits: [{ what: `${id} restarts next: ${why}`, recheckMs: REQUEUE_MS }],
     notes: noted(at, note),
   };
 }
@@ -153,7 +153,7 @@ const noted = ({ record, infrastructure }: Situation, note: Restart): readonly R
 const without = ({ record }: Situation, note: Restart): readonly Restart[] =>
   (record.restarts ?? []).filter((other) => other !== note);
 
-function objection({ node, isAsked }: PendingRestart, at: LiveSituation): Hold | null {
+function restartHold({ node, isAsked }: PendingRestart, at: LiveSituation): Hold | null {
   const { machine, member } = node;
   const what = `restart ${machine.id}`;
   const barred = machine.signs?.find(({ sign, atConsole }) => sign === 'RebootBarred' && !(atConsole && isAsked));
@@ -165,9 +165,9 @@ function objection({ node, isAsked }: PendingRestart, at: LiveSituation): Hold |
   }
   if (member?.manager && at.swarm.security?.autolock) {
     const why = 'autolock is on, so it would wait for the unlock key of the swarm';
-    return { reason: 'ReplacementHeld', what, why, release: CURES.endAutolock() };
+    return { reason: 'ReplacementHeld', what, why, release: REMEDIATION_COMMANDS.endAutolock() };
   }
-  return asideHold(node, what)[0] ?? objectionTo(node, at, { what, maySpare: true });
+  return manualAvailabilityHold(node, what)[0] ?? maintenanceHold(node, at, { what, maySpare: true });
 }
 
 const leaverOf = (node: Node, restart: Restart): Leaver => ({
@@ -178,7 +178,7 @@ const leaverOf = (node: Node, restart: Restart): Leaver => ({
   restart,
 });
 
-function goOn(at: LiveSituation, pools: readonly PoolNow[], open: Restart): Restarts {
+function advanceRestart(at: LiveSituation, pools: readonly PoolSnapshot[], open: Restart): Restarts {
   const pool = pools.find(({ here }) => here.some(({ machine }) => machine.id === open.machine));
   const node = pool?.here.find(({ machine }) => machine.id === open.machine);
   const { record, desired, now } = at;
@@ -186,12 +186,12 @@ function goOn(at: LiveSituation, pools: readonly PoolNow[], open: Restart): Rest
   if (open.state === 'drains' || (node && isRefused(node, open))) {
     const isWanted = open.isAsked || desired.spec.spec.care?.reboot === 'WhenNeeded';
     // The controller that persisted the reboot may have died before the drain, and the pool may have changed since.
-    const isSpared = pool !== undefined && node !== undefined && (isLeaving(node) || mayBeSpared(pool, node));
+    const isSpared = pool !== undefined && node !== undefined && (isLeaving(node) || fitsDisruptionBudget(pool, node));
     if (!node?.member || !isSpared || !isWanted || !at.mayShrink || isAborted(record))
       return { ...NONE, notes: without(at, open) };
-  } else if (isGivenUp(node, open, at)) return over;
+  } else if (isRestartAbandoned(node, open, at)) return over;
   else if (!node) return { ...NONE, holds: [lostHold(at, open)] };
-  else if (isBack(node, open) || isLetGo(node)) return over;
+  else if (isBack(node, open) || isDrainMarkGone(node)) return over;
   // An operator reactivated the node before the reboot command was sent.
   else if (node.member?.availability !== 'drain' && !hasRestarted(node, open))
     return { ...NONE, notes: without(at, open) };
@@ -210,7 +210,7 @@ const isRefused = ({ machine: { restart } }: Node, { at }: Restart): boolean =>
 /**
  * The engine responds but the node no longer has skep's drain, because it was reinstalled or its labels were removed.
  */
-const isLetGo = (node: Node): boolean =>
+const isDrainMarkGone = (node: Node): boolean =>
   node.machine.engine !== null && (node.member ? !isLeaving(node) : node.machine.engine.swarm === 'inactive');
 
 /** An unreachable engine counts as rebooted, because it may have been. */
@@ -218,7 +218,7 @@ const hasRestarted = ({ machine: { engine, restart } }: Node, { at }: Restart): 
   engine === null || (restart?.at === at && restart.is !== 'asked');
 
 /** Whether an operator asked to continue without a server that is overdue. */
-function isGivenUp(node: Node | undefined, open: Restart, { nodes, desired, record }: Situation): boolean {
+function isRestartAbandoned(node: Node | undefined, open: Restart, { nodes, desired, record }: Situation): boolean {
   const isAway = node === undefined || node.machine.engine === null;
   // Healing may have removed the node from its pool.
   const pool = nodes.find(({ machine }) => machine.id === open.machine)?.pool ?? desired.pools[0];
@@ -248,7 +248,7 @@ export function planRestart(at: LiveSituation, node: Node, restart: Restart): re
     if (drain.kind === 'begin') return [drain.step];
     if (drain.kind === 'held') return [{ ...drain.hold, what: `restart ${id}` }];
     if (drain.kind === 'running') return [drain.wait];
-    return [(member?.manager ? quorumWait(at) : null) ?? { what: `${id} restarts next`, recheckMs: SOON_MS }];
+    return [(member?.manager ? quorumWait(at) : null) ?? { what: `${id} restarts next`, recheckMs: REQUEUE_MS }];
   }
   const said = machine.restart?.at === restart.at ? machine.restart : null;
   const lasted = at.now - restart.at;
@@ -258,7 +258,7 @@ export function planRestart(at: LiveSituation, node: Node, restart: Restart): re
   if (said?.is === 'back') return [step];
   if (said?.is === 'over') return [waits];
   if (machine.engine === null) return isRestarting(node, at) ? [waits] : [lostHold(at, restart)];
-  if (said?.is === 'asked' && lasted < TOLD_AGAIN_MS) return [waits];
+  if (said?.is === 'asked' && lasted < REBOOT_RETRY_MS) return [waits];
   // Another manager may have failed since the drain ended.
   return [(member?.manager ? quorumWait(at) : null) ?? step];
 }
@@ -273,6 +273,6 @@ const failedHold = ({ record }: Situation, { machine }: Restart, why: string, is
 const lostHold = ({ record }: Situation, { machine, at }: Restart): Hold => ({
   reason: 'CanaryFailed',
   what: 'restart other servers',
-  why: `${machine} was restarted at ${timeInWords(at)} and does not answer`,
+  why: `${machine} was restarted at ${formatUtcTime(at)} and does not answer`,
   release: `look at its console; it is back, or, to go on without it: ${SKEP.retry(record.cluster)}`,
 });

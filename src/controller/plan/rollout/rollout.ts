@@ -3,24 +3,32 @@ import { MANAGERS } from '../../../model/ids.ts';
 import type { Wait } from '../../../model/plan.ts';
 import type { Rollout } from '../../../model/record.ts';
 import type { Restart } from '../../../model/restart.ts';
-import type { Checked } from '../healing/brake.ts';
-import { asideHold, type Leaver } from '../members/leavers.ts';
+import type { CheckedNode } from '../healing/circuit-breaker.ts';
+import { type Leaver, manualAvailabilityHold } from '../members/leavers.ts';
 import type { Retiring } from '../members/managers.ts';
 import { isReturning } from '../network/returning.ts';
 import { isAdmitted, type Node } from '../nodes.ts';
 import type { LiveSituation, Part, Situation } from '../situation.ts';
 import { planHoldBack } from './hold-back.ts';
+import { isCanaryNewest, isReplacementInProgress, sparesIn } from './in-progress.ts';
 import { planManagersTurn } from './managers-turn.ts';
-import { bearingOf, type Gate, gateOf, isAborted, nextRollout, outsideWindow, type RolloutHealth } from './pace.ts';
-import { type PoolNow, poolsNow } from './pools-now.ts';
-import { planRestarts, restartsNow } from './restarts.ts';
-import { isCanaryNewest, isInHand, sparesIn } from './under-way.ts';
+import {
+  type Gate,
+  gateOf,
+  isAborted,
+  nextRollout,
+  outsideWindow,
+  type RolloutHealth,
+  rolloutHealthOf,
+} from './pace.ts';
+import { type PoolSnapshot, poolSnapshotsOf } from './pool-snapshots.ts';
+import { observeRestarts, planRestarts } from './restarts.ts';
 import { isStale, NO_UPGRADES, planInPlaceUpgrades } from './upgrade-in-place.ts';
-import { planWorkers, type WorkersMay } from './workers-turn.ts';
+import { planWorkers, type WorkerRolloutLimits } from './workers-turn.ts';
 
 /** The next pool to roll out, and how many of its replacements may start together. */
 export interface NextPool {
-  readonly now: PoolNow;
+  readonly now: PoolSnapshot;
   readonly most: number;
   /** True if the pool has no node with the current spec yet. */
   readonly isCanary: boolean;
@@ -30,7 +38,7 @@ export interface NextPool {
  * Chooses the next pool: one worker as a canary, then the managers, then the worker pools in spec order. Null if no
  * replacement can start.
  */
-export function nextPoolOf(pools: readonly PoolNow[]): NextPool | null {
+export function nextPoolOf(pools: readonly PoolSnapshot[]): NextPool | null {
   const ready = pools.filter((p) => p.replaceable.length > 0);
   const managers = ready.find((p) => p.pool.name === MANAGERS);
   const workers = ready.filter((p) => p !== managers);
@@ -59,14 +67,14 @@ export interface Turnover extends Part, Retiring {
  * @param nodes excluding those that healing removes
  * @param checked all nodes, with their health
  */
-export function planTurnover(at: LiveSituation, nodes: readonly Node[], checked: readonly Checked[]): Turnover {
+export function planTurnover(at: LiveSituation, nodes: readonly Node[], checked: readonly CheckedNode[]): Turnover {
   const { desired, record, now, mayShrink } = at;
-  const pools = poolsNow(at, nodes);
-  const restartsSeen = restartsNow(at, pools);
+  const pools = poolSnapshotsOf(at, nodes);
+  const restartsSeen = observeRestarts(at, pools);
   const isRestarting = restartsSeen.open !== null || restartsSeen.wanted.length > 0;
   const isOutdated =
     isRestarting || pools.some((p) => p.outdated.size > 0 || p.here.some((node) => isStale(node) || isReturning(node)));
-  const seen = bearingOf(pools, at);
+  const seen = rolloutHealthOf(pools, at);
   const isAnew = record.specHash !== desired.specHash;
   const rollout = isOutdated ? nextRollout(record.rollout, seen, { isAnew, now }) : null;
   const next = nextPoolOf(pools);
@@ -116,14 +124,19 @@ export function planTurnover(at: LiveSituation, nodes: readonly Node[], checked:
 }
 
 /** A new manager has already joined to replace an outdated one, so the replacement completes even outside a window. */
-const isFinishing = (now: PoolNow): boolean =>
+const isFinishing = (now: PoolSnapshot): boolean =>
   now.pool.name === MANAGERS && now.outdated.size > 0 && now.here.length - sparesIn(now).length === now.pool.count + 1;
 
 const CLOSED: Gate = { open: false };
 /** In an undeclared pool, every active node counts as serving. */
 const isServing = (node: Node): boolean => node.member?.state === 'ready' && node.member.availability === 'active';
 
-function gateFor(at: Situation, { now, isCanary }: NextPool, pools: readonly PoolNow[], seen: RolloutHealth): Gate {
+function gateFor(
+  at: Situation,
+  { now, isCanary }: NextPool,
+  pools: readonly PoolSnapshot[],
+  seen: RolloutHealth,
+): Gate {
   return gateOf(at, { seen, pool: now.pool, isCanary, isCanaryNewest: isCanaryNewest(pools) });
 }
 
@@ -139,8 +152,8 @@ interface Turn {
 
 function turnOf(
   { record, swarm, mayShrink }: LiveSituation,
-  now: PoolNow,
-  checked: readonly Checked[],
+  now: PoolSnapshot,
+  checked: readonly CheckedNode[],
   { next, gate, isWindowOpen }: { next: NextPool | null; gate: Gate; isWindowOpen: boolean },
 ): Turn {
   const { name } = now.pool;
@@ -148,17 +161,19 @@ function turnOf(
   const mayBegin = isNext && gate.open;
   const mayPrepare = isNext && (gate.open || gate.mayPrepare === true);
   const aborted = isAborted(record) !== null;
-  const waiting = mayBegin || isInHand(now) ? [] : sparesIn(now);
+  const waiting = mayBegin || isReplacementInProgress(now) ? [] : sparesIn(now);
   if (name === MANAGERS)
     return {
       pool: name,
       waiting,
       kept: 0,
       holds:
-        now.replaceable.length > 0 ? [] : [...now.outdated].flatMap((n) => asideHold(n, `replace ${n.machine.id}`)),
+        now.replaceable.length > 0
+          ? []
+          : [...now.outdated].flatMap((n) => manualAvailabilityHold(n, `replace ${n.machine.id}`)),
       ...planManagersTurn(now, swarm, record, { mayPrepare, isAborted: aborted }),
     };
-  const may: WorkersMay = {
+  const may: WorkerRolloutLimits = {
     // A replacement that started within a window is completed: one old node leaves for each new one.
     shrink: isWindowOpen || (record.rollout !== null && now.hasGood && now.outdated.size > 0),
     begin: mayBegin ? next.most : 0,
@@ -175,7 +190,7 @@ function turnOf(
  */
 function planUndeclared(
   nodes: readonly Node[],
-  pools: readonly PoolNow[],
+  pools: readonly PoolSnapshot[],
   isWindowOpen: boolean,
 ): { leavers: readonly Leaver[]; kept: number; waits: readonly Wait[] } {
   const here = nodes.filter((n) => n.pool === null);

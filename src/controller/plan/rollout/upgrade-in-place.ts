@@ -1,17 +1,17 @@
 import { SKEP } from '../../../model/commands.ts';
 import type { Hold } from '../../../model/hold.ts';
 import { MANAGERS } from '../../../model/ids.ts';
-import { timeInWords } from '../../../model/iso-time.ts';
+import { formatUtcTime } from '../../../model/iso-time.ts';
 import type { Wait } from '../../../model/plan.ts';
 import type { Step } from '../../../model/step.ts';
-import { isChanging, majority, raftOf } from '../../../model/swarm/quorum.ts';
-import { drainObjection, planDrain } from '../drains/drain.ts';
+import { isManagerChangeInProgress, majority, raftOf } from '../../../model/swarm/quorum.ts';
+import { drainSafetyHold, planDrain } from '../drains/drain.ts';
 import { tasksOn } from '../drains/placement.ts';
-import { asideHold, type Leaver } from '../members/leavers.ts';
-import { isAvailable, isBeingUpgraded, isLeaving, keptByLabel, type Node } from '../nodes.ts';
+import { type Leaver, manualAvailabilityHold } from '../members/leavers.ts';
+import { holdLabelOf, isAvailable, isBeingUpgraded, isLeaving, type Node } from '../nodes.ts';
 import { type LiveSituation, labelHold, SLOW_RECHECK_MS } from '../situation.ts';
 import type { Gate } from './pace.ts';
-import type { PoolNow } from './pools-now.ts';
+import type { PoolSnapshot } from './pool-snapshots.ts';
 
 /**
  * Machines that skep cannot recreate are upgraded in place: drain, upgrade, reactivate. Their disks are retained, so an
@@ -36,20 +36,22 @@ export const isStale = ({ machine, pool }: Node): boolean => machine.stale !== u
 /** @param gate whether the next node of a pool may start */
 export function planInPlaceUpgrades(
   at: LiveSituation,
-  pools: readonly PoolNow[],
-  gate: (pool: PoolNow) => Gate,
+  pools: readonly PoolSnapshot[],
+  gate: (pool: PoolSnapshot) => Gate,
 ): InPlaceUpgrades {
   const stale = pools.flatMap(({ here }) => here.filter(isStale));
   if (stale.length === 0 || !at.mayShrink) return NO_UPGRADES;
   // A blocked node whose old engine is still running serves in the meantime, because a node that is not a leaver is
   // reactivated.
-  const begun = stale.filter((node) => isBeingUpgraded(node) && (isChanged(node) || !node.machine.stale?.hindrance));
+  const begun = stale.filter(
+    (node) => isBeingUpgraded(node) && (hasUpgradeStarted(node) || !node.machine.stale?.hindrance),
+  );
   if (begun.length > 0) return { ...NO_UPGRADES, leavers: begun.map(upgraded) };
   // The spec lists the managers first.
   const next = pools.find(({ here }) => here.some(isStale));
   if (next === undefined) return NO_UPGRADES;
   const hindered = stale.filter(({ machine }) => machine.stale?.hindrance);
-  if (hindered.length > 0) return { ...NO_UPGRADES, holds: [hinderedHold(at, hindered)] };
+  if (hindered.length > 0) return { ...NO_UPGRADES, holds: [preflightHold(at, hindered)] };
   const asked = stale.flatMap(({ machine: { id, stale: is } }) => (is?.awaits ? [`${id} ${is.awaits}`] : []));
   if (asked.length > 0) return { ...NO_UPGRADES, waits: [{ what: asked.join('; '), recheckMs: SLOW_RECHECK_MS }] };
   const open = gate(next);
@@ -61,41 +63,44 @@ export function planInPlaceUpgrades(
   const order = [...next.here.filter(isStale)].sort((a, b) => Number(leads(a)) - Number(leads(b)));
   const judged = order.map((node) => ({
     node,
-    hold: objectionTo(node, at, { what: `bring ${node.machine.id} up to date` }),
+    hold: maintenanceHold(node, at, { what: `bring ${node.machine.id} up to date` }),
   }));
   const free = judged.flatMap(({ node, hold }) => (hold === null ? [node] : []));
   if (free.length === 0) return { ...NO_UPGRADES, holds: judged.flatMap(({ hold }) => hold ?? []) };
   if (next.pool.name === MANAGERS) return { ...NO_UPGRADES, leavers: free.slice(0, 1).map(upgraded) };
-  const spared = sparedNow(next, free);
+  const spared = workersWithinBudget(next, free);
   return spared.length > 0
     ? { ...NO_UPGRADES, leavers: spared.map(upgraded) }
-    : noneSpared(next, `bring the engines of ${next.pool.name} up to date`);
+    : budgetExhausted(next, `bring the engines of ${next.pool.name} up to date`);
 }
 
 /**
  * The workers that may be down together. At least one is allowed regardless of the spec, because skep cannot surge.
  * Unavailable workers already count as down, so they use no further budget.
  */
-function sparedNow({ pool, available }: PoolNow, free: readonly Node[]): readonly Node[] {
+function workersWithinBudget({ pool, available }: PoolSnapshot, free: readonly Node[]): readonly Node[] {
   const idle = free.filter((node) => !available.has(node));
-  const room = mostAway(pool) - (pool.count - available.size);
-  return [...idle, ...free.filter((node) => available.has(node)).slice(0, Math.max(0, room))].slice(0, mostAway(pool));
+  const room = maxUnavailableOf(pool) - (pool.count - available.size);
+  return [...idle, ...free.filter((node) => available.has(node)).slice(0, Math.max(0, room))].slice(
+    0,
+    maxUnavailableOf(pool),
+  );
 }
 
 /** Whether the pool has enough available nodes without this one. Managers are checked against the quorum instead. */
-export const mayBeSpared = (now: PoolNow, node: Node): boolean =>
-  now.pool.name === MANAGERS || sparedNow(now, [node]).length > 0;
+export const fitsDisruptionBudget = (now: PoolSnapshot, node: Node): boolean =>
+  now.pool.name === MANAGERS || workersWithinBudget(now, [node]).length > 0;
 
-const mostAway = ({ rollout }: PoolNow['pool']): number => Math.max(1, rollout.maxUnavailable);
+const maxUnavailableOf = ({ rollout }: PoolSnapshot['pool']): number => Math.max(1, rollout.maxUnavailable);
 
-export function noneSpared({ pool, here, available }: PoolNow, what: string): InPlaceUpgrades {
-  const aside = here.flatMap((node) => asideHold(node, what));
+export function budgetExhausted({ pool, here, available }: PoolSnapshot, what: string): InPlaceUpgrades {
+  const aside = here.flatMap((node) => manualAvailabilityHold(node, what));
   if (aside.length > 0) return { ...NO_UPGRADES, holds: aside };
   const missing = `${pool.count - available.size} of ${pool.count} nodes of ${pool.name} do not serve`;
   const isComing = here.some((node) => !available.has(node) && node.machine.engine !== null);
   if (isComing)
     return { ...NO_UPGRADES, waits: [{ what: `${missing}; then skep goes on`, recheckMs: SLOW_RECHECK_MS }] };
-  const why = `${missing}, and rollout.maxUnavailable allows ${mostAway(pool)}`;
+  const why = `${missing}, and rollout.maxUnavailable allows ${maxUnavailableOf(pool)}`;
   const release = 'these nodes serve again, or a higher rollout.maxUnavailable, or a lower count';
   return { ...NO_UPGRADES, holds: [{ reason: 'ReplacementHeld', what, why, release }] };
 }
@@ -104,7 +109,7 @@ export function noneSpared({ pool, here, available }: PoolNow, what: string): In
  * All machines must pass the preflight check before the first is changed, because a half-upgraded swarm is worse than
  * an old one.
  */
-function hinderedHold(at: LiveSituation, hindered: readonly Node[]): Hold {
+function preflightHold(at: LiveSituation, hindered: readonly Node[]): Hold {
   const times = hindered.flatMap(({ machine }) => machine.stale?.triesAgainAt ?? []);
   const next = nextTry(at, times.length > 0 ? Math.max(...times) : undefined);
   return {
@@ -126,25 +131,25 @@ const upgraded = (node: Node): Leaver => ({
 export function quorumWait({ swarm }: LiveSituation): Wait | null {
   const raft = raftOf(swarm.members);
   const isSafe = raft.n === 1 || raft.reachable - 1 >= majority(raft.n);
-  if (isSafe && raft.reachable === raft.n && !isChanging(raft)) return null;
+  if (isSafe && raft.reachable === raft.n && !isManagerChangeInProgress(raft)) return null;
   return { what: 'skep stops no manager before all managers are reachable', recheckMs: SLOW_RECHECK_MS };
 }
 
 /** @param how the held action, and whether downtime is accepted for services that fit nowhere else */
-export function objectionTo(
+export function maintenanceHold(
   node: Node,
   { swarm }: LiveSituation,
   { what, maySpare }: { readonly what: string; readonly maySpare?: true },
 ): Hold | null {
   const { machine, member, pool } = node;
   if (!member || !pool) return null;
-  const kept = keptByLabel(member);
+  const kept = holdLabelOf(member);
   if (kept !== null) return labelHold(what, machine.id, kept);
   // A manually drained node has no tasks to lose, and stays drained. A paused node has tasks, and a drain would hide
   // the operator's pause.
-  if (member.availability === 'pause') return asideHold(node, what)[0] ?? null;
+  if (member.availability === 'pause') return manualAvailabilityHold(node, what)[0] ?? null;
   if (!isAvailable(node)) return null;
-  const objection = drainObjection({
+  const objection = drainSafetyHold({
     machine,
     member,
     swarm,
@@ -165,7 +170,7 @@ function failedHold(at: LiveSituation, machine: string, why: string, triesAgainA
 const nextTry = ({ desired: { cluster } }: LiveSituation, triesAgainAt?: number): string =>
   triesAgainAt === undefined
     ? 'twice a minute'
-    : `at ${timeInWords(triesAgainAt)}, or at once after: ${SKEP.retry(cluster)}`;
+    : `at ${formatUtcTime(triesAgainAt)}, or at once after: ${SKEP.retry(cluster)}`;
 
 /** The next steps, holds and waits for a machine being upgraded. */
 export function planInPlaceUpgrade(at: LiveSituation, leaver: Leaver): readonly (Step | Hold | Wait)[] {
@@ -174,11 +179,11 @@ export function planInPlaceUpgrade(at: LiveSituation, leaver: Leaver): readonly 
   if (hindrance !== null) return [failedHold(at, machine.id, hindrance, triesAgainAt)];
   const next = planNext(at, leaver);
   // The hold lasts until an attempt succeeds.
-  return isChanged(leaver.node) && failed !== undefined ? [next, failedHold(at, machine.id, failed)] : [next];
+  return hasUpgradeStarted(leaver.node) && failed !== undefined ? [next, failedHold(at, machine.id, failed)] : [next];
 }
 
 /** Whether the engine's packages have changed, or the engine is stopped for the upgrade. */
-const isChanged = ({ machine }: Node): boolean => machine.engine === null || machine.stale?.isBegun === true;
+const hasUpgradeStarted = ({ machine }: Node): boolean => machine.engine === null || machine.stale?.isBegun === true;
 
 function planNext(at: LiveSituation, { node, why }: Leaver): Step | Hold | Wait {
   const { machine, member, pool } = node;
@@ -189,7 +194,7 @@ function planNext(at: LiveSituation, { node, why }: Leaver): Step | Hold | Wait 
   const upgrade = (member?.manager ? quorumWait(at) : null) ?? begun;
   if (!member || !pool) return upgrade;
   // The hold label may be set after the drain has started.
-  const kept = isChanged(node) ? null : keptByLabel(member);
+  const kept = hasUpgradeStarted(node) ? null : holdLabelOf(member);
   if (kept !== null) return labelHold(`bring ${machine.id} up to date`, machine.id, kept);
   const isByHand = member.availability === 'drain' && !isLeaving(node);
   if (isByHand && tasksOn(member.id, at.swarm).every(({ state }) => state !== 'running')) return upgrade;

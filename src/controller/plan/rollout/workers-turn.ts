@@ -1,12 +1,12 @@
 import type { Hold } from '../../../model/hold.ts';
-import { brakeOn, type Checked } from '../healing/brake.ts';
-import { asideHold, byWorth, type Leaver } from '../members/leavers.ts';
+import { type CheckedNode, circuitBreakerReason } from '../healing/circuit-breaker.ts';
+import { type Leaver, manualAvailabilityHold, sortByRemovalOrder } from '../members/leavers.ts';
 import { isJoining, isLeaving, type Node } from '../nodes.ts';
-import type { PoolNow } from './pools-now.ts';
-import { isInHand, sparesIn } from './under-way.ts';
+import { isReplacementInProgress, sparesIn } from './in-progress.ts';
+import type { PoolSnapshot } from './pool-snapshots.ts';
 
 /** The actions currently allowed in this pool. */
-export interface WorkersMay {
+export interface WorkerRolloutLimits {
   /** Healthy nodes beyond the declared count may be removed. */
   readonly shrink: boolean;
   /** Maximum number of replacements that may start now. */
@@ -33,9 +33,9 @@ interface WorkersTurn {
  * Chooses the workers to remove from a pool. Removing surplus nodes must leave the declared count available. Removing
  * outdated nodes must leave that count minus `maxUnavailable`. Nodes that are already unavailable use no budget.
  */
-export function planWorkers(now: PoolNow, may: WorkersMay, all: readonly Checked[]): WorkersTurn {
+export function planWorkers(now: PoolSnapshot, may: WorkerRolloutLimits, all: readonly CheckedNode[]): WorkersTurn {
   const { pool, here, available, outdated } = now;
-  const order = byWorth(here, outdated);
+  const order = sortByRemovalOrder(here, outdated);
   let spare = available.size - pool.count;
   let kept = 0;
   const leavers = new Map<Node, Leaver>();
@@ -45,15 +45,15 @@ export function planWorkers(now: PoolNow, may: WorkersMay, all: readonly Checked
     if (available.has(node)) spare -= 1;
   };
   for (const node of now.excess) {
-    if (isUnsure(node)) continue;
-    const silent = isSilent(node);
+    if (isMemberStateUnknown(node)) continue;
+    const silent = isEngineUnreachable(node);
     if (!available.has(node) && !silent) leave(node);
     else if (!may.shrink) kept += 1;
     else if (silent ? spare >= 0 : spare > 0) leave(node);
   }
   if (!may.keepSpares) for (const node of sparesIn(now)) leave(node);
   const rest = order.filter((n) => outdated.has(n) && !leavers.has(n));
-  for (const node of rest) if (isLeaving(node) || (may.clear && isFree(now, node, all))) leave(node);
+  for (const node of rest) if (isLeaving(node) || (may.clear && isFreelyRemovable(now, node, all))) leave(node);
   let begun = 0;
   const room = (): number => spare + pool.rollout.maxUnavailable;
   for (const node of now.replaceable) {
@@ -64,38 +64,38 @@ export function planWorkers(now: PoolNow, may: WorkersMay, all: readonly Checked
   const left = now.replaceable.filter((n) => !leavers.has(n)).length;
   const due = Math.max(may.begin - begun, may.prepare);
   const surge = here.length > pool.count ? 0 : Math.min(pool.rollout.maxSurge, due, left);
-  const isDue = may.begin > 0 || isInHand(now);
+  const isDue = may.begin > 0 || isReplacementInProgress(now);
   const holds =
     isDue && left > 0 && surge <= 0 && leavers.size === 0
-      ? here.flatMap((n) => asideHold(n, `replace outdated nodes of ${pool.name}`))
+      ? here.flatMap((n) => manualAvailabilityHold(n, `replace outdated nodes of ${pool.name}`))
       : [];
   return { leavers: [...leavers.values()], surge: Math.max(0, surge), kept, holds };
 }
 
 export const OUTDATED = 'it was made from another machine spec';
 
-const tooMany = ({ pool, here }: PoolNow): string => `${pool.name}: ${pool.count} declared, ${here.length} there`;
+const tooMany = ({ pool, here }: PoolSnapshot): string => `${pool.name}: ${pool.count} declared, ${here.length} there`;
 
 /** A new leader has not heard from the node yet. Its state is unknown, so skep leaves it alone. */
-const isUnsure = (node: Node): boolean =>
+const isMemberStateUnknown = (node: Node): boolean =>
   node.member?.state === 'unknown' && !isJoining(node.member) && !isLeaving(node);
 
 /**
  * The engine is unreachable although the swarm lists the node as ready. Its tasks may be running, but it does not count
  * as available.
  */
-const isSilent = ({ machine, member }: Node): boolean =>
+const isEngineUnreachable = ({ machine, member }: Node): boolean =>
   machine.state === 'running' && machine.engine === null && member?.state === 'ready' && !isJoining(member);
 
 /**
  * Whether an outdated node can be removed without using budget: it was never admitted, or it is down and the circuit
  * breaker is closed.
  */
-function isFree({ pool, available }: PoolNow, node: Node, all: readonly Checked[]): boolean {
+function isFreelyRemovable({ pool, available }: PoolSnapshot, node: Node, all: readonly CheckedNode[]): boolean {
   const { machine, member } = node;
   if (available.has(node) || machine.state === 'unknown') return false;
   if (member === null) return machine.engine === null || machine.engine.swarm !== 'pending';
   if (isJoining(member)) return member.state !== 'unknown';
   const isDown = machine.state === 'stopped' || member.state === 'down' || member.state === 'disconnected';
-  return isDown && brakeOn(node, pool, all) === null;
+  return isDown && circuitBreakerReason(node, pool, all) === null;
 }

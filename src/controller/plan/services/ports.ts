@@ -5,7 +5,7 @@ import { NOTHING, type Part, type Situation } from '../situation.ts';
 /** Retry delay for a port that could not be opened. */
 const RETRY_MS = 60_000;
 /** Polling interval for a change in progress. A load balancer takes minutes. */
-const UNDER_WAY_RECHECK_MS = 3_000;
+const IN_PROGRESS_RECHECK_MS = 3_000;
 
 /**
  * Opens and closes ports to match those that services publish. Readiness does not depend on them, so nothing waits for
@@ -14,7 +14,7 @@ const UNDER_WAY_RECHECK_MS = 3_000;
 export function planPorts({ desired, infrastructure: { ports }, swarm, nodes, now }: Situation): Part {
   const forwardTo = readyAddresses(nodes);
   if (!ports || swarm === null || forwardTo.length === 0) return NOTHING;
-  if (ports.underWay) return { ...NOTHING, waits: [{ what: ports.underWay, recheckMs: UNDER_WAY_RECHECK_MS }] };
+  if (ports.underWay) return { ...NOTHING, waits: [{ what: ports.underWay, recheckMs: IN_PROGRESS_RECHECK_MS }] };
   const wanted = followedPorts(desired.spec, swarm.services)?.open.map((one) => one.as) ?? [];
   const resting = ports.closed.filter(({ triedAt }) => now - triedAt < RETRY_MS).map(({ port }) => port);
   const isMissing = wanted.some((port) => !ports.open.includes(port) && !resting.includes(port));

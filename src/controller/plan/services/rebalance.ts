@@ -5,7 +5,14 @@ import type { Step } from '../../../model/step.ts';
 import { meetsConstraints } from '../../../model/swarm/constraints.ts';
 import type { Member, ServiceView, SwarmView, TaskView } from '../../../model/swarm/swarm-view.ts';
 import { leftBehind } from '../drains/left-behind.ts';
-import { endOfPause, isThere, isUpdatePaused, nodesFor, takesTasks, tasksOn } from '../drains/placement.ts';
+import {
+  acceptsTasks,
+  isUpdatePaused,
+  nodesFor,
+  occupiesNode,
+  pausedUpdateRemedy,
+  tasksOn,
+} from '../drains/placement.ts';
 import { latestIntent } from '../record.ts';
 import { outsideWindow } from '../rollout/pace.ts';
 import { NOTHING, type Part, type Situation } from '../situation.ts';
@@ -19,7 +26,7 @@ export interface Rebalancing extends Part {
 const RECHECK_MS = 1_000;
 
 /** The initial state of a rebalance. Null if there are no replicated services. */
-export function rebalanceAfter({ services }: SwarmView): Rebalance | null {
+export function initialRebalance({ services }: SwarmView): Rebalance | null {
   const replicated = services.filter(({ mode }) => mode === 'replicated');
   if (replicated.length === 0) return null;
   return { services: replicated.map(({ id, forceUpdate }) => ({ id, forceUpdate })), begunAt: null };
@@ -62,7 +69,7 @@ export function planRebalance(
       reason: 'Unplaceable',
       what: `spread service ${service.name} anew`,
       why: 'its update is paused, and spreading the service would restart that update',
-      release: endOfPause(service),
+      release: pausedUpdateRemedy(service),
     }),
   );
   return { steps: [], holds, waits: [], next: later.length > 0 ? { services: later, begunAt: null } : null };
@@ -88,13 +95,13 @@ function isBusy({ id, updating, replicas }: ServiceView, { tasks }: SwarmView): 
 export function isUneven(service: ServiceView, swarm: SwarmView): boolean {
   const alone = { ...swarm, services: [service] };
   if (swarm.members.some((member) => leftBehind({ machine: null, member }, alone).length > 0)) return false;
-  const eligible = swarm.members.filter((m) => takesTasks(m) && meetsConstraints(service.constraints, m));
+  const eligible = swarm.members.filter((m) => acceptsTasks(m) && meetsConstraints(service.constraints, m));
   const load = ({ id }: Member): number => tasksOn(id, swarm).filter((t) => isOf(t, service)).length;
   const most = Math.max(0, ...eligible.map(load));
   return Math.min(...nodesFor(service, swarm).map(load)) <= most - 2;
 }
 
-const isOf = (task: TaskView, { id }: ServiceView): boolean => task.serviceId === id && isThere(task);
+const isOf = (task: TaskView, { id }: ServiceView): boolean => task.serviceId === id && occupiesNode(task);
 
 export interface Spreading extends Rebalancing {
   /** True if the requested rebalance has finished. */
@@ -116,7 +123,7 @@ export function planSpreading(at: Situation, rollout: Rollout | null, isCalm: bo
   const hasEnded = rebalance && record.rollout !== null && record.rollout.state !== 'fresh';
   const isAnew = hasEnded || (asked !== null && record.rebalance === null);
   if (isAnew && swarm !== null) {
-    const next = rebalanceAfter(swarm);
+    const next = initialRebalance(swarm);
     const waits = next ? [{ what: 'services are spread anew', recheckMs: RECHECK_MS }] : [];
     return { ...nothing, waits, next, isOver: next === null };
   }

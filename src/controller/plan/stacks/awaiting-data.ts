@@ -1,18 +1,21 @@
 import { SKEP } from '../../../model/commands.ts';
 import { pendingRequests } from '../../../model/data/requests.ts';
-import { AWAITING_RESTORE, isAwaitingRestore, withHome } from '../../../model/policy/home.ts';
+import { AWAITING_RESTORE, isAwaitingRestore, withPinnedNode } from '../../../model/policy/pinned-node.ts';
 import type { LiveSettings } from '../../../model/stack.ts';
 import { servicesToHoldBack } from '../backups/awaiting.ts';
-import { type StackPlan, type StackSituation, UNDER_WAY_MS } from './verdict.ts';
+import { STACK_RECHECK_MS, type StackPlan, type StackSituation } from './verdict.ts';
 
-/** Restore before start, as it concerns a stack: deployments pin the services that wait, and the stack says why. */
+/**
+ * Applies restore-before-start to a stack: a deployment pins the services that await a restore, and the stack's state
+ * reports why.
+ */
 export function withRestoreGate(one: StackSituation, verdict: StackPlan): StackPlan {
   const { steps = [] } = verdict;
   if (!steps.some(({ kind }) => kind === 'deploy')) return { ...verdict, ...waitingState(one, verdict) };
   const held = servicesToHoldBack(one.desired, one.at);
   if (held === null) {
     const because = 'skep is checking the backup repository for the data of its new services';
-    return { state: 'Waiting', because, recheckMs: UNDER_WAY_MS, needsListing: true };
+    return { state: 'Waiting', because, recheckMs: STACK_RECHECK_MS, needsListing: true };
   }
   return {
     ...verdict,
@@ -23,7 +26,7 @@ export function withRestoreGate(one: StackSituation, verdict: StackPlan): StackP
 function withPins(kept: LiveSettings, held: readonly string[]): LiveSettings {
   const pinned = held.map((name) => {
     const before = kept[name] ?? { constraints: [], labels: {} };
-    return [name, { ...before, ...withHome(before, AWAITING_RESTORE) }] as const;
+    return [name, { ...before, ...withPinnedNode(before, AWAITING_RESTORE) }] as const;
   });
   return { ...kept, ...Object.fromEntries(pinned) };
 }
@@ -38,7 +41,7 @@ function waitingState({ seen, at, look, desired }: StackSituation, { state }: St
     ...pendingRequests(at.record).flatMap(({ ref, service }) => (ref.kind === 'Backup' ? [] : [service])),
   ].filter((name) => seen.some((service) => service.name === name));
   if (requested.length > 0 && state !== 'Healthy')
-    return { state: 'Waiting', because: `${requested[0]} is being restored`, recheckMs: UNDER_WAY_MS };
+    return { state: 'Waiting', because: `${requested[0]} is being restored`, recheckMs: STACK_RECHECK_MS };
   const waiting = seen.filter(isAwaitingRestore).map(({ name }) => name);
   if (waiting.length === 0) return {};
   const remedy = at.desired.spec.spec.backups

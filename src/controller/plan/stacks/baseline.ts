@@ -100,7 +100,7 @@ export function baselineDuring(
  * Accepts changes after which a service still matches its files, such as a label that skep advised. Adds what earlier
  * versions of skep did not record.
  */
-export function refreshed(one: StackSituation, note: StackRecord): StackRecord {
+export function refreshBaseline(one: StackSituation, note: StackRecord): StackRecord {
   const { services: hashes, verified: known, mismatches: failed, ...rest } = note;
   const [services, verified, mismatches] = [{ ...hashes }, { ...known }, { ...failed }];
   const isAgreed = inheritedDrift(one, note)?.isGiven;

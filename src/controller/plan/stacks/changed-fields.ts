@@ -6,9 +6,9 @@ import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
  * The fields whose values are shown, with their defaults. Other fields appear by name only, because plans are widely
  * shared.
  */
-const SHOWN: Readonly<Record<string, string>> = { image: 'none', replicas: '1' };
+const FIELDS_WITH_VALUES: Readonly<Record<string, string>> = { image: 'none', replicas: '1' };
 /** Maximum number of field names listed per service. The rest are counted. */
-const NAMED = 8;
+const MAX_LISTED_FIELDS = 8;
 const VARIABLE = 'variable ';
 
 /**
@@ -18,22 +18,22 @@ const VARIABLE = 'variable ';
 export function changedFields({ labels }: ServiceView, { fields }: DesiredService): string | null {
   const before = fieldsIn(labels[LABEL.fields]);
   if (before === null || fields === undefined) return null;
-  const changed = [...new Set([...Object.keys(SHOWN), ...Object.keys(before), ...Object.keys(fields)])].filter(
-    (name) => before[name] !== fields[name],
-  );
+  const changed = [
+    ...new Set([...Object.keys(FIELDS_WITH_VALUES), ...Object.keys(before), ...Object.keys(fields)]),
+  ].filter((name) => before[name] !== fields[name]);
   // Only externally supplied values can have changed.
   if (changed.length === 0) return 'values from env or env_file';
   const variables = changed.flatMap((name) => (name.startsWith(VARIABLE) ? name.slice(VARIABLE.length) : []));
   const others = changed
     .filter((name) => !name.startsWith(VARIABLE))
     .map((name) => {
-      const none = SHOWN[name];
+      const none = FIELDS_WITH_VALUES[name];
       return none === undefined ? name : `${name} ${before[name] ?? none} → ${fields[name] ?? none}`;
     });
   const named = [...others, ...variables.map((name, i) => (i === 0 ? `variable ${name}` : name))];
   if (variables.length > 1) named[others.length] = `variables ${variables[0]}`;
-  const more = named.length - NAMED;
-  return more > 0 ? `${named.slice(0, NAMED).join(', ')} and ${more} more` : named.join(', ');
+  const more = named.length - MAX_LISTED_FIELDS;
+  return more > 0 ? `${named.slice(0, MAX_LISTED_FIELDS).join(', ')} and ${more} more` : named.join(', ');
 }
 
 /** Whether the image in the files has changed since the deployment. */

@@ -1,6 +1,6 @@
 import { isScheduled } from '../../../model/jobs/schedule.ts';
-import { withoutHome } from '../../../model/policy/home.ts';
-import { keptOff, withSurge } from '../../../model/policy/surge.ts';
+import { withoutPinnedNode } from '../../../model/policy/pinned-node.ts';
+import { excludedNodesOf, withSurge } from '../../../model/policy/surge.ts';
 import { isSimulated } from '../../../model/provider-traits.ts';
 import type { DeclaredSpec, DesiredService, VerifiedService } from '../../../model/stack.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
@@ -28,7 +28,7 @@ export const isFromOlderAgent = ({ name, deployment }: ServiceView, { look, at }
   deployment?.spec === undefined && look.specs?.[name] !== undefined && !isSimulated(at.desired.spec.spec.provider);
 
 /** Notices for services on real engines that skep could not compare. */
-export function uncompared(one: StackSituation): readonly string[] {
+export function unverifiedServiceNotices(one: StackSituation): readonly string[] {
   const services = pairsOf(one).map(([, service]) => service);
   const notice = (some: readonly ServiceView[], why: string): readonly string[] =>
     some.length === 0 ? [] : [`only the image of ${some.map(({ name }) => name).join(', ')} is verified: ${why}`];
@@ -121,7 +121,10 @@ export function isSameImage(declared: string | undefined, running: string | unde
 
 /** Ignores skep's own constraints: permanent pins, deployment pins and surge constraints. */
 function hasOtherConstraints({ constraints }: DeclaredSpec, service: ServiceView): boolean {
-  const own = keptOff(service.labels).reduce((rest, node) => withSurge(rest, node, false), withoutHome(service));
+  const own = excludedNodesOf(service.labels).reduce(
+    (rest, node) => withSurge(rest, node, false),
+    withoutPinnedNode(service),
+  );
   return (
     own.constraints.some((one) => !constraints.includes(one)) ||
     constraints.some((one) => !service.constraints.includes(one))

@@ -1,7 +1,7 @@
 import { SKEP } from '../../../model/commands.ts';
 import { describeDisplacement } from '../../../model/data/volume-locations.ts';
-import { homeIn } from '../../../model/policy/home.ts';
-import { placesOf } from './data-places.ts';
+import { pinnedNodeFromConstraints } from '../../../model/policy/pinned-node.ts';
+import { locateServiceData } from './data-places.ts';
 import { confirmation, type StackSituation } from './verdict.ts';
 
 /** Data that a deployment would leave behind, because the new compose files exclude the nodes that have it. */
@@ -23,9 +23,9 @@ export function dataLeftBy(one: StackSituation, names: readonly string[], agreed
   const left = desired.services.flatMap(({ name, data }) => {
     if (!data || !names.includes(name)) return [];
     const service = seen.find((other) => other.name === name);
-    const { isUsed, places } = placesOf(data, service, at);
+    const { isUsed, places } = locateServiceData(data, service, at);
     const away = places.filter(({ isAllowed }) => !isAllowed);
-    const goal = homeIn(data);
+    const goal = pinnedNodeFromConstraints(data);
     const isLeft = isUsed || away.length === places.length;
     return isLeft ? away.map((place) => ({ ...place, name, goal, displaced: service?.displaced })) : [];
   });

@@ -1,12 +1,12 @@
 import type { NodeId } from '../../../model/ids.ts';
-import { homeOf, isAway, NOWHERE } from '../../../model/policy/home.ts';
+import { lacksPinConstraint, NOWHERE, pinnedNodeFromLabels } from '../../../model/policy/pinned-node.ts';
 import type { DeclaredData } from '../../../model/stack.ts';
 import { type ConstrainedNode, meetsConstraints } from '../../../model/swarm/constraints.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
-import { isDiscarded } from '../../../model/swarm/local-thing.ts';
+import { isDiscarded } from '../../../model/swarm/local-data-item.ts';
 import type { Member, ServiceView } from '../../../model/swarm/swarm-view.ts';
-import { isNamed } from '../drains/local-data.ts';
-import { isThere, tasksOn } from '../drains/placement.ts';
+import { matchesMountName } from '../drains/local-data.ts';
+import { occupiesNode, tasksOn } from '../drains/placement.ts';
 import { isJoining, type Node } from '../nodes.ts';
 import type { LiveSituation } from '../situation.ts';
 
@@ -31,7 +31,8 @@ export interface Places {
  * unpins it.
  */
 export const hasHome = (data: DeclaredData, service: ServiceView | undefined): boolean =>
-  data.hasHome === true || (service !== undefined && !isAway(service) && service.labels[LABEL.data] !== 'home');
+  data.hasHome === true ||
+  (service !== undefined && !lacksPinConstraint(service) && service.labels[LABEL.data] !== 'home');
 
 type MemberNode = Node & { readonly member: Member };
 
@@ -39,7 +40,7 @@ type MemberNode = Node & { readonly member: Member };
  * Locates a service's data: the nodes that run its tasks and its pinned node, or else every node that has the volumes.
  * @param service the live service, or undefined if it is new
  */
-export function placesOf(
+export function locateServiceData(
   data: DeclaredData,
   service: ServiceView | undefined,
   { nodes, swarm }: LiveSituation,
@@ -54,10 +55,13 @@ export function placesOf(
   );
   const isUser = ({ member }: MemberNode): boolean =>
     tasksOn(member.id, swarm).some(
-      (task) => task.serviceId === service?.id && task.desired === 'running' && isThere(task),
+      (task) => task.serviceId === service?.id && task.desired === 'running' && occupiesNode(task),
     );
   const using = keeping.filter(isUser);
-  const home = service && hasHome(data, service) && homeOf(service.labels) !== NOWHERE ? homeOf(service.labels) : null;
+  const home =
+    service && hasHome(data, service) && pinnedNodeFromLabels(service.labels) !== NOWHERE
+      ? pinnedNodeFromLabels(service.labels)
+      : null;
   const placeAt = (node: MemberNode, sources: readonly string[]): readonly Place[] =>
     sources.length === 0
       ? []
@@ -74,7 +78,7 @@ export function placesOf(
   const stored = keeping.flatMap((node) =>
     placeAt(
       node,
-      data.sources.filter((one) => kindsOf(node, one).some(isKept)),
+      data.sources.filter((one) => kindsOf(node, one).some(isPersistentKind)),
     ),
   );
   const allowed = keeping.filter(({ member }) => meetsConstraints(data.constraints, member));
@@ -83,7 +87,7 @@ export function placesOf(
 }
 
 /** A placeholder node with no known attributes. */
-const NAMELESS: ConstrainedNode = {
+const UNKNOWN_NODE: ConstrainedNode = {
   id: '' as NodeId,
   hostname: '',
   address: null,
@@ -99,19 +103,19 @@ function placeNamed(hostname: string, { constraints, sources }: DeclaredData, no
   const named = constraints.filter((constraint) => /^\s*node\.hostname\b/i.test(constraint));
   const isAllowed = node
     ? meetsConstraints(constraints, node.member)
-    : meetsConstraints(named, { ...NAMELESS, hostname });
+    : meetsConstraints(named, { ...UNKNOWN_NODE, hostname });
   return { hostname, sources, isAllowed };
 }
 
 const kindsOf = ({ machine }: Pick<Node, 'machine'>, source: string) =>
-  (machine.things ?? []).flatMap(({ kind, name }) => (isNamed(name, source) ? [kind] : []));
+  (machine.things ?? []).flatMap(({ kind, name }) => (matchesMountName(name, source) ? [kind] : []));
 
-const isKept = (kind: string): boolean => kind === 'volume' || kind === 'folder';
+const isPersistentKind = (kind: string): boolean => kind === 'volume' || kind === 'folder';
 
 /**
  * A task may have started after the engine was queried, so its volumes count unless the engine reports them as free.
  */
 function uses(node: Pick<Node, 'machine'>, source: string, service: ServiceView | undefined): boolean {
   const kinds = kindsOf(node, source);
-  return kinds.some(isKept) || (!kinds.includes('free') && service?.localData.includes(source) === true);
+  return kinds.some(isPersistentKind) || (!kinds.includes('free') && service?.localData.includes(source) === true);
 }

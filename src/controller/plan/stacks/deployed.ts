@@ -8,14 +8,28 @@ import { isJob } from '../drains/placement.ts';
 import { recheckAfter } from '../situation.ts';
 import { lastRestoredAt } from './awaiting-data.ts';
 import { deploy } from './deploying.ts';
-import { judgeDrift } from './drift.ts';
-import { explained, isShort, mayLackLogin, mustBeginAnew, strengthOf, undone, weakest } from './health.ts';
-import { unsettled } from './homes.ts';
+import { evaluateDrift } from './drift.ts';
+import {
+  explainTaskError,
+  firstHealthProblem,
+  firstJobProblem,
+  isUnderReplicated,
+  mayLackLogin,
+  needsForceUpdate,
+  taskCountsOf,
+} from './health.ts';
+import { servicesAwaitingPin } from './homes.ts';
 import { withUnpinning } from './pins.ts';
-import { isAskedAgain, pauseOf, type StackPlan, type StackSituation, UNDER_WAY_MS } from './verdict.ts';
+import {
+  isRetryRequested,
+  remainingBackoffMs,
+  STACK_RECHECK_MS,
+  type StackPlan,
+  type StackSituation,
+} from './verdict.ts';
 
 /** How often registry credentials are resent to nodes that cannot pull an image. Registry logins last a few hours. */
-const LOGIN_MS = 3_600_000;
+const LOGIN_RENEWAL_MS = 3_600_000;
 
 /**
  * Resends registry credentials, because a node that joins later cannot pull a private image once the credentials from
@@ -27,69 +41,69 @@ export function renewLogin({ look, declared, seen, at }: StackSituation, note: S
   );
   // A retry also covers stopped updates, which only a deployment fixes. A task that lacks its image spends half its
   // time in the restart delay, which is no reason to restart the running ones.
-  const isAsked = isAskedAgain(note, at);
+  const isAsked = isRetryRequested(note, at);
   const isStuck = (one: ServiceView) =>
-    services.includes(one.name) ? Boolean(one.deployment?.givenUp) : mustBeginAnew(one, at.swarm);
+    services.includes(one.name) ? Boolean(one.deployment?.givenUp) : needsForceUpdate(one, at.swarm);
   if (isAsked && seen.some((one) => one.deployment?.stopped || isStuck(one))) return null;
-  const isDue = isAsked || at.now - (note.loginAt ?? 0) >= LOGIN_MS;
+  const isDue = isAsked || at.now - (note.loginAt ?? 0) >= LOGIN_RENEWAL_MS;
   const isWanted = declared.registryAuth || seen.some(({ labels }) => labels['swarm.cronjob.registry-auth'] === 'true');
   if (!isWanted || services.length === 0 || !isDue || look.doing !== null) return null;
   const why = `nodes have no image for ${services.join(', ')}, and get the registry login of where skep runs`;
   return {
     state: note.isClean ? 'Degraded' : 'Deploying',
     because: why,
-    recheckMs: UNDER_WAY_MS,
+    recheckMs: STACK_RECHECK_MS,
     steps: [{ kind: 'renew-login', stack: look.name, hash: note.hash, services, why }],
     note: { ...note, at: at.now, loginAt: at.now },
   };
 }
 
 /** Evaluates the health and drift of a stack whose current files have been deployed. */
-export function judgeDeployed(one: StackSituation, before: StackRecord): StackPlan {
+export function evaluateDeployedStack(one: StackSituation, before: StackRecord): StackPlan {
   const { rolledBack: _, ...rest } = before;
   const rolledBack = rolledBackOf(one, before);
   const note = Object.keys(rolledBack).length > 0 ? { ...rest, rolledBack } : rest;
-  return { note, ...withUnpinning(one, judgeServices(one, note)) };
+  return { note, ...withUnpinning(one, evaluateServices(one, note)) };
 }
 
-function judgeServices(one: StackSituation, note: StackRecord): StackPlan {
+function evaluateServices(one: StackSituation, note: StackRecord): StackPlan {
   const { look, desired, seen, at, declared } = one;
   const all = seen.filter(({ name }) => desired.services.some((service) => service.name === name));
   const jobs = all.filter(({ labels }) => isScheduled(labels));
   const own = all.filter((service) => !jobs.includes(service));
-  const stopped = judgeStopped(one, own, note);
+  const stopped = evaluateStoppedUpdates(one, own, note);
   if (stopped !== null) return stopped;
-  const drifted = judgeDrift(one, note);
+  const drifted = evaluateDrift(one, note);
   if (drifted !== null) return drifted;
-  const settled = settle(one, all, note);
+  const settled = pinToFirstNode(one, all, note);
   if (settled !== null) return settled;
-  const strength = strengthOf(own, at.swarm);
+  const strength = taskCountsOf(own, at.swarm);
   const lastedMs = at.now - Math.max(note.at, lastRestoredAt(one));
-  const weak = weakest(own, note.at, one);
+  const weak = firstHealthProblem(own, note.at, one);
   if (weak !== null) {
     const recheckMs = recheckAfter(lastedMs);
     const cure = own.some(({ deployment }) => deployment?.givenUp) ? `; ${SKEP.retry('NAME')} starts them` : '';
     if (note.isClean) return { state: 'Degraded', because: weak + cure, recheckMs };
     if (lastedMs < durationMs(declared.timeout)) return { state: 'Deploying', because: weak, recheckMs };
-    const because = `not healthy after ${declared.timeout}: ${weak}; ${whatTriesAgain(declared)}`;
+    const because = `not healthy after ${declared.timeout}: ${weak}; ${retryHint(declared)}`;
     return { state: 'Failed', because, recheckMs };
   }
   const { running, declared: wanted } = strength;
   const run = wanted === 0 ? 'none of its tasks has to run on' : `${running} of ${wanted} tasks run`;
-  const left = undone(jobs, one);
+  const left = firstJobProblem(jobs, one);
   const healthy =
     left === null ? ({ state: 'Healthy', because: run } as const) : ({ state: 'Degraded', because: left } as const);
   if (note.isClean) return healthy;
   const { last, doing } = look;
   const cleaned = last?.kind === 'clean-deployment' && last.hash === desired.hash ? last : null;
   if (cleaned?.problem === null) return { ...healthy, note: { ...note, isClean: true } };
-  const dueMs = cleaned ? pauseOf(look.name, desired.hash, at) : 0;
+  const dueMs = cleaned ? remainingBackoffMs(look.name, desired.hash, at) : 0;
   const services = seen.filter((service) => !all.includes(service)).map(({ name }) => name);
   const state = services.length > 0 ? awaitingRemoval(services, cleaned?.problem) : healthy;
-  if (doing !== null || dueMs > 0) return { ...state, recheckMs: doing ? UNDER_WAY_MS : dueMs };
+  if (doing !== null || dueMs > 0) return { ...state, recheckMs: doing ? STACK_RECHECK_MS : dueMs };
   const why = services.length > 0 ? `its files no longer have ${services.join(', ')}` : 'it is healthy';
   const step = { kind: 'clean-deployment', stack: look.name, hash: desired.hash, services, why } as const;
-  return { ...state, recheckMs: UNDER_WAY_MS, steps: [step], isAgain: cleaned !== null };
+  return { ...state, recheckMs: STACK_RECHECK_MS, steps: [step], isAgain: cleaned !== null };
 }
 
 /** A stack is not Healthy while it has services that its files no longer declare. */
@@ -118,7 +132,7 @@ function rolledBackOf({ desired, seen }: StackSituation, note: StackRecord): Rea
 }
 
 /** Reports a paused update or a rollback. Null if there is neither. */
-function judgeStopped(
+function evaluateStoppedUpdates(
   { declared, desired, at }: StackSituation,
   own: readonly ServiceView[],
   note: StackRecord,
@@ -138,21 +152,21 @@ function judgeStopped(
     others > 0 ? `; the other ${others === 1 ? 'service has' : `${others} services have`} the new version` : '';
   const what = paused ? `the update of ${name} stopped` : `${name} was rolled back`;
   // With start-first, Docker stops no old task before a new one is healthy.
-  const goesOn = paused && !isJob(paused) && !isShort(paused, at.swarm) ? '; it still has all its tasks' : '';
-  const because = `${what}${why && `: ${explained(why, declared)}`}${goesOn}${rest}; ${whatTriesAgain(declared)}`;
+  const goesOn = paused && !isJob(paused) && !isUnderReplicated(paused, at.swarm) ? '; it still has all its tasks' : '';
+  const because = `${what}${why && `: ${explainTaskError(why, declared)}`}${goesOn}${rest}; ${retryHint(declared)}`;
   return { state: paused ? 'Failed' : 'RolledBack', because };
 }
 
-function whatTriesAgain({ images }: StackSituation['declared']): string {
+function retryHint({ images }: StackSituation['declared']): string {
   const moved = images === 'Follow' ? 'another image behind its tag, ' : '';
   return `${moved}a new commit or ${SKEP.retry('NAME')} tries again`;
 }
 
 /** Pins services with `skep.data: home` to the node where they first started. Null if there is nothing to pin now. */
-function settle(one: StackSituation, own: readonly ServiceView[], note: StackRecord): StackPlan | null {
+function pinToFirstNode(one: StackSituation, own: readonly ServiceView[], note: StackRecord): StackPlan | null {
   const { look, desired, at } = one;
-  const names = unsettled(one);
+  const names = servicesAwaitingPin(one);
   const isBusy = look.doing !== null || own.some(({ updating }) => updating);
-  if (names.length === 0 || isBusy || pauseOf(look.name, desired.hash, at) > 0) return null;
+  if (names.length === 0 || isBusy || remainingBackoffMs(look.name, desired.hash, at) > 0) return null;
   return { ...deploy(one, names, `${names.join(', ')} stay where their data is`, note), isAgain: true };
 }

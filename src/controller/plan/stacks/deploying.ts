@@ -1,51 +1,55 @@
 import { SKEP } from '../../../model/commands.ts';
-import { timeInWords } from '../../../model/iso-time.ts';
+import { formatUtcTime } from '../../../model/iso-time.ts';
 import { isScheduled } from '../../../model/jobs/schedule.ts';
-import { keptAt } from '../../../model/policy/home.ts';
 import { pinOf, withPin } from '../../../model/policy/pin.ts';
+import { pinToNode } from '../../../model/policy/pinned-node.ts';
 import { surgeOf } from '../../../model/policy/surge.ts';
 import { takeoverDigest } from '../../../model/policy/takeover.ts';
 import type { LiveSettings, StackRecord, StackState } from '../../../model/stack.ts';
 import type { StackStep } from '../../../model/step.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
-import { isJob, isThere } from '../drains/placement.ts';
+import { isJob, occupiesNode } from '../drains/placement.ts';
 import type { LiveSituation } from '../situation.ts';
 import { baselineAfter, baselineDuring, imagesToRestore, inheritedDrift, inheritedDriftHold } from './baseline.ts';
 import { advisedLabels } from './comparison.ts';
 import { dataLeftBy } from './data-left.ts';
-import { describeDifferent, differing, leftoversOf, restartsOf } from './differences.ts';
-import { isShort, mustBeginAnew } from './health.ts';
+import { changedServices, describeChangedServices, leftoversOf, restartsOf } from './differences.ts';
+import { isUnderReplicated, needsForceUpdate } from './health.ts';
 import { homesOf } from './homes.ts';
 import { displacementHold, obstacleHold, onlyGrows, pinsOf } from './pins.ts';
 import {
+  backoffKeyOf,
   confirmation,
-  isAskedAgain,
-  pauseOf,
+  isRetryRequested,
+  remainingBackoffMs,
+  STACK_RECHECK_MS,
   type StackPlan,
   type StackSituation,
-  subjectOf,
-  UNDER_WAY_MS,
 } from './verdict.ts';
 
 /**
  * After this many failed attempts (about 7 s) the stack is Failed, although retries continue. Earlier failures may be
  * transient.
  */
-const TRIES = 4;
+const ATTEMPTS_BEFORE_FAILED = 4;
 /** Delay for an immediate requeue. */
-const SOON_MS = 50;
+const REQUEUE_MS = 50;
 
 /** Plans a stack whose files are undeployed or partly deployed, or for which a retry was requested. */
-export function judgeNew(one: StackSituation, note: StackRecord | undefined, before: readonly StackState[]): StackPlan {
+export function evaluatePendingDeployment(
+  one: StackSituation,
+  note: StackRecord | undefined,
+  before: readonly StackState[],
+): StackPlan {
   const { look, declared, desired, seen, at } = one;
   const { doing, last } = look;
   const mismatched = Object.keys(note?.mismatches ?? {});
-  const again = note !== undefined && isAskedAgain(note, at) ? [...unwell(seen, at), ...mismatched] : [];
+  const again = note !== undefined && isRetryRequested(note, at) ? [...unhealthyServices(seen, at), ...mismatched] : [];
   // Another controller may have deployed a different version since, in which case the record has that hash.
   const isDone = note?.hash === '' && last?.kind === 'deploy' && last.hash === desired.hash && last.problem === null;
-  const all = differing(one, note?.services);
-  const different = all.filter(({ name }) => !isAtWork(name, one));
+  const all = changedServices(one, note?.services);
+  const different = all.filter(({ name }) => !isScheduledJobRunning(name, one));
   const isDeployed =
     isDone && different.every(({ name }) => last.services === undefined || last.services.includes(name));
   if (doing === null && all.length > different.length && (isDeployed || different.length + again.length === 0)) {
@@ -53,14 +57,19 @@ export function judgeNew(one: StackSituation, note: StackRecord | undefined, bef
     return {
       state: 'Deploying',
       because: `its run goes on; after that the new version comes: ${names.join(', ')}`,
-      recheckMs: UNDER_WAY_MS,
+      recheckMs: STACK_RECHECK_MS,
     };
   }
   // The controller may have died right after deploying. The services' labels then show that the deployment is done.
   if (doing === null && (isDeployed || different.length + again.length === 0))
-    return { state: 'Deploying', because: 'its services were updated', recheckMs: SOON_MS, note: noteOf(one, note) };
+    return {
+      state: 'Deploying',
+      because: 'its services were updated',
+      recheckMs: REQUEUE_MS,
+      note: deployedRecordOf(one, note),
+    };
   if (doing?.kind === 'deploy' && doing.hash === desired.hash)
-    return { state: 'Deploying', because: 'docker updates its services', recheckMs: UNDER_WAY_MS };
+    return { state: 'Deploying', because: 'docker updates its services', recheckMs: STACK_RECHECK_MS };
   const unready = declared.after.filter((name) => !isSettled(before.find((other) => other.name === name)));
   if (unready.length > 0) return { state: 'Waiting', because: `it is deployed when ${unready.join(', ')} is healthy` };
   const isTheirs = !note && seen.length > 0 && seen.every(({ labels }) => labels[LABEL.deployed] === undefined);
@@ -68,15 +77,16 @@ export function judgeNew(one: StackSituation, note: StackRecord | undefined, bef
     const held = takeover(one);
     if (held !== null) return held;
   }
-  const why = different.length === 0 ? 'an operator asked for it' : describeDifferent(different, desired, seen, note);
+  const why =
+    different.length === 0 ? 'an operator asked for it' : describeChangedServices(different, desired, seen, note);
   const failure = last?.kind === 'deploy' && last.hash === desired.hash ? last.problem : null;
-  const dueMs = failure === null ? 0 : pauseOf(look.name, desired.hash, at);
+  const dueMs = failure === null ? 0 : remainingBackoffMs(look.name, desired.hash, at);
   if (dueMs > 0) {
-    const { count = 0 } = at.record.corrections[subjectOf({ stack: look.name, hash: desired.hash })] ?? {};
-    const because = `${failure}; tried again at ${timeInWords(at.now + dueMs)}`;
-    return { state: count < TRIES ? 'Deploying' : 'Failed', because, recheckMs: dueMs };
+    const { count = 0 } = at.record.corrections[backoffKeyOf({ stack: look.name, hash: desired.hash })] ?? {};
+    const because = `${failure}; tried again at ${formatUtcTime(at.now + dueMs)}`;
+    return { state: count < ATTEMPTS_BEFORE_FAILED ? 'Deploying' : 'Failed', because, recheckMs: dueMs };
   }
-  const names = [...different.map(({ name }) => name), ...again, ...unwell(seen, at), ...touchedBy(one)];
+  const names = [...different.map(({ name }) => name), ...again, ...unhealthyServices(seen, at), ...touchedBy(one)];
   return { ...deploy(one, names, why, note), isAgain: failure !== null };
 }
 
@@ -87,9 +97,11 @@ const isSettled = (state: StackState | undefined): boolean =>
  * Unhealthy services, which a new version or a retry redeploys. Jobs never count as lacking tasks, because Docker would
  * rerun an unchanged job.
  */
-export const unwell = (seen: readonly ServiceView[], { swarm }: LiveSituation): readonly string[] =>
+export const unhealthyServices = (seen: readonly ServiceView[], { swarm }: LiveSituation): readonly string[] =>
   seen
-    .filter((service) => !isScheduled(service.labels) && (service.deployment?.stopped || isShort(service, swarm)))
+    .filter(
+      (service) => !isScheduled(service.labels) && (service.deployment?.stopped || isUnderReplicated(service, swarm)),
+    )
     .map(({ name }) => name);
 
 /**
@@ -149,9 +161,9 @@ export function deploy(
       !isJob(service),
   );
   const wanted = new Set(desired.services.flatMap(({ ports }) => ports));
-  const changed = differing({ desired, seen }).map(({ name }) => name);
+  const changed = changedServices({ desired, seen }).map(({ name }) => name);
   const anew = seen.filter(
-    (one) => !changed.includes(one.name) && names.includes(one.name) && mustBeginAnew(one, at.swarm),
+    (one) => !changed.includes(one.name) && names.includes(one.name) && needsForceUpdate(one, at.swarm),
   );
   const images = imagesToRestore(one, names, before);
   const missing = names.filter((name) => before?.verified?.[name] && !seen.some((service) => service.name === name));
@@ -160,7 +172,7 @@ export function deploy(
     stack: look.name,
     hash: desired.hash,
     services: desired.services.flatMap(({ name }) => (names.includes(name) ? name : [])),
-    kept: withPins({ ...keptFor(one), ...atHome(one, homes.at) }, pins.constraints, one),
+    kept: withPins({ ...preservedSettingsOf(one), ...pinnedSettingsOf(one, homes.at) }, pins.constraints, one),
     first: leftoversOf({ desired, seen })
       .filter(({ ports = [] }) => ports.some((port) => wanted.has(port)))
       .map(({ name }) => name),
@@ -172,7 +184,7 @@ export function deploy(
   };
   // The record has no hash until the deployment finishes, so that everything is rechecked after a crash. An operator's
   // retry request is preserved.
-  const isRetry = before !== undefined && isAskedAgain(before, at);
+  const isRetry = before !== undefined && isRetryRequested(before, at);
   const note: StackRecord = {
     hash: '',
     at: isRetry ? before.at : at.now,
@@ -182,11 +194,11 @@ export function deploy(
     ...(before?.images && { images: before.images }),
     ...(agreed && { agreed }),
   };
-  return { state: 'Deploying', because: why, recheckMs: UNDER_WAY_MS, steps: [step], note };
+  return { state: 'Deploying', because: why, recheckMs: STACK_RECHECK_MS, steps: [step], note };
 }
 
 /** The live settings that a deployment preserves. */
-const keptFor = ({ look, desired, seen }: StackSituation): LiveSettings =>
+const preservedSettingsOf = ({ look, desired, seen }: StackSituation): LiveSettings =>
   Object.fromEntries(
     seen.map((service) => {
       const isLeft = desired.services.some(({ name, isLive: is }) => name === service.name && is);
@@ -203,12 +215,12 @@ const keptFor = ({ look, desired, seen }: StackSituation): LiveSettings =>
   );
 
 /** The preserved settings of permanently pinned services, including the pin. */
-const atHome = (one: StackSituation, homes: ReadonlyMap<string, string>): LiveSettings => {
-  const kept = keptFor(one);
+const pinnedSettingsOf = (one: StackSituation, homes: ReadonlyMap<string, string>): LiveSettings => {
+  const kept = preservedSettingsOf(one);
   return Object.fromEntries(
     [...homes].map(([name, hostname]) => {
       const { constraints = [], labels = {}, ...rest } = kept[name] ?? {};
-      const home = keptAt(hostname);
+      const home = pinToNode(hostname);
       return [
         name,
         { ...rest, constraints: [...constraints, ...home.constraints], labels: { ...labels, ...home.labels } },
@@ -232,16 +244,16 @@ function withPins(
 }
 
 /** Whether a scheduled job is running. A deployment would interrupt it. */
-export function isAtWork(name: string, { seen, at }: Pick<StackSituation, 'seen' | 'at'>): boolean {
+export function isScheduledJobRunning(name: string, { seen, at }: Pick<StackSituation, 'seen' | 'at'>): boolean {
   const service = seen.find((one) => one.name === name);
   return (
     service !== undefined &&
     isScheduled(service.labels) &&
-    at.swarm.tasks.some((task) => task.serviceId === service.id && isThere(task))
+    at.swarm.tasks.some((task) => task.serviceId === service.id && occupiesNode(task))
   );
 }
 
-function noteOf(one: StackSituation, before: StackRecord | undefined): StackRecord {
+function deployedRecordOf(one: StackSituation, before: StackRecord | undefined): StackRecord {
   const {
     look: { last },
     desired,

@@ -10,14 +10,14 @@ import {
 } from '../../../model/stack.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import type { ServiceView, SwarmView } from '../../../model/swarm/swarm-view.ts';
-import { timesInWords } from '../jobs/who-starts.ts';
+import { describeJobSchedule } from '../jobs/who-starts.ts';
 import { changedFields, hasOtherImage } from './changed-fields.ts';
 import { isSameImage, SHORT_DIGEST } from './comparison.ts';
 import type { StackSituation } from './verdict.ts';
 
 /** How a stack's services differ from their compose files or from the last deployment. */
 
-interface Different {
+interface ChangedService {
   readonly name: string;
   readonly isThere: boolean;
 }
@@ -29,10 +29,10 @@ export const servicesOf = (stack: string, { services }: SwarmView): readonly Ser
  * The services that are missing or were not deployed from the current files.
  * @param noted the recorded spec hashes. A service with a different hash was changed externally, and also differs
  */
-export const differing = (
+export const changedServices = (
   { desired, seen }: { readonly desired: Pick<DeclaredStack, 'services'>; readonly seen: readonly ServiceView[] },
   noted: StackRecord['services'] = {},
-): readonly Different[] =>
+): readonly ChangedService[] =>
   desired.services.flatMap(({ name, hash }) => {
     const service = seen.find((one) => one.name === name);
     const specHash = service?.deployment?.specHash ?? '';
@@ -45,8 +45,8 @@ export const leftoversOf = ({ desired, seen }: Pick<StackSituation, 'desired' | 
   seen.filter(({ name }) => !desired.services.some((service) => service.name === name));
 
 /** @param before the last deployment */
-export function describeDifferent(
-  different: readonly Different[],
+export function describeChangedServices(
+  different: readonly ChangedService[],
   { services, followed }: DeclaredStack,
   seen: readonly ServiceView[],
   before: Pick<StackRecord, 'images'> = {},
@@ -80,7 +80,7 @@ export function describeDifferent(
 function changeOf(service: ServiceView, desired: DesiredService, followed: DeclaredStack['followed']): string {
   const { labels } = service;
   if (labels[LABEL.deployed] === undefined) {
-    const why = whyRestarted(service, desired);
+    const why = takeoverRestartReason(service, desired);
     if (why !== '') return `taken over and restarted: ${why}`;
     return desired.otherwise?.length === 0
       ? 'taken over without a restart'
@@ -103,7 +103,7 @@ function changeOf(service: ServiceView, desired: DesiredService, followed: Decla
  * The known reasons why a takeover restarts a service: changed fields, a job, or configs and secrets that skep renames.
  * If empty, only an undetected difference would restart it.
  */
-function whyRestarted(
+function takeoverRestartReason(
   { labels, mode, image: living, digests = [] }: ServiceView,
   { image, renamed = [], otherwise = [] }: DesiredService,
 ): string {
@@ -126,7 +126,7 @@ function whyRestarted(
 export const restartsOf = ({ desired, seen }: Pick<StackSituation, 'desired' | 'seen'>): readonly string[] =>
   desired.services.flatMap((one) => {
     const service = seen.find(({ name, labels }) => name === one.name && labels[LABEL.deployed] === undefined);
-    const why = service ? whyRestarted(service, one) : '';
+    const why = service ? takeoverRestartReason(service, one) : '';
     return why === '' ? [] : [`${one.name} (${why})`];
   });
 
@@ -139,7 +139,7 @@ export function serviceDifferences(stacks: readonly ObservedStack[], swarm: Swar
     const seen = swarm ? servicesOf(name, swarm) : [];
     if (desired?.ok === false) return [{ sign: '!', subject: `stack ${name}`, change: desired.problem }];
     const services = desired?.value.services ?? [];
-    const differences = differing({ desired: { services }, seen }).map(({ name: service }): Difference => {
+    const differences = changedServices({ desired: { services }, seen }).map(({ name: service }): Difference => {
       const [living, declared] = [
         seen.find((one) => one.name === service),
         services.find((one) => one.name === service),
@@ -149,7 +149,7 @@ export function serviceDifferences(stacks: readonly ObservedStack[], swarm: Swar
         : {
             sign: '+',
             subject: `service ${service}`,
-            change: `new in stack ${name}${declared ? timesInWords(declared, swarm) : ''}`,
+            change: `new in stack ${name}${declared ? describeJobSchedule(declared, swarm) : ''}`,
           };
     });
     const gone = seen.filter((one) => !services.some((service) => service.name === one.name));

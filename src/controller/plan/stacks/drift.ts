@@ -1,15 +1,15 @@
 import { SKEP } from '../../../model/commands.ts';
-import { timeInWords } from '../../../model/iso-time.ts';
+import { formatUtcTime } from '../../../model/iso-time.ts';
 import type { Difference } from '../../../model/plan.ts';
 import type { StackRecord } from '../../../model/stack.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import { REPLICAS_FIELD } from '../../../model/swarm/spec-fields.ts';
 import type { LiveSituation } from '../situation.ts';
-import { inheritedDrift, inheritedDriftHold, refreshed } from './baseline.ts';
+import { inheritedDrift, inheritedDriftHold, refreshBaseline } from './baseline.ts';
 import { differingFields, isComparable, pairsOf } from './comparison.ts';
-import { deploy, isAtWork } from './deploying.ts';
+import { deploy, isScheduledJobRunning } from './deploying.ts';
 import { servicesOf } from './differences.ts';
-import { pauseOf, type StackPlan, type StackSituation, subjectOf, UNDER_WAY_MS } from './verdict.ts';
+import { backoffKeyOf, remainingBackoffMs, STACK_RECHECK_MS, type StackPlan, type StackSituation } from './verdict.ts';
 
 /** Services that differ from their files although the files did not change. */
 
@@ -54,12 +54,12 @@ function describe(drifted: readonly Drifted[]): string {
 }
 
 /** Returns null if no service has drifted. */
-export function judgeDrift(one: StackSituation, note: StackRecord): StackPlan | null {
+export function evaluateDrift(one: StackSituation, note: StackRecord): StackPlan | null {
   const { look, desired, at, declared } = one;
   const inherited = inheritedDrift(one, note);
   const drifted = driftedServices(one, note).filter(({ name }) => !inherited?.names.includes(name));
   const isUpdating = one.seen.some((service) => service.updating && !hasUnschedulableTask(service.id, at));
-  const count = at.record.corrections[subjectOf({ stack: look.name, hash: desired.hash })]?.count ?? 0;
+  const count = at.record.corrections[backoffKeyOf({ stack: look.name, hash: desired.hash })]?.count ?? 0;
   const report = (difference: string, answer: string) => ({ what: `stack ${look.name}`, difference, answer, count });
   if (declared.drift === 'Report' && inherited) {
     const why = describe([...drifted, { name: inherited.what, fields: [], mismatches: 0 }]);
@@ -68,7 +68,7 @@ export function judgeDrift(one: StackSituation, note: StackRecord): StackPlan | 
   if (drifted.length === 0 || (isUpdating && !note.isClean))
     return inherited && { ...inheritedDriftHold(inherited), drift: report(inherited.what, 'held for confirmation') };
   const why = describe(drifted);
-  const hint = drifted.some((service) => mayBeScaled(service, one)) ? LEFT_TO_OTHERS : '';
+  const hint = drifted.some((service) => mayBeScaled(service, one)) ? AUTOSCALER_HINT : '';
   if (declared.drift === 'Report') return { state: 'Drifted', because: why, drift: report(why, ONLY_REPORTED + hint) };
   const waiting = (answer: string, recheckMs?: number): StackPlan => ({
     ...{ state: 'Drifted', because: `${why}; ${answer}`, drift: report(why, answer) },
@@ -77,17 +77,17 @@ export function judgeDrift(one: StackSituation, note: StackRecord): StackPlan | 
   const names = drifted.flatMap(({ name, mismatches }) => (mismatches < MAX_MISMATCHES ? name : []));
   if (names.length === 0)
     return waiting(`the engine may not support the setting: correct the file, or run ${SKEP.retry('NAME')}`);
-  if (isUpdating || names.some((name) => isAtWork(name, one)))
-    return waiting(`skep deploys the stack again after the current ${isUpdating ? 'update' : 'run'}`, UNDER_WAY_MS);
-  const dueMs = pauseOf(look.name, desired.hash, at);
-  if (dueMs > 0) return waiting(`skep deploys the stack again at ${timeInWords(at.now + dueMs)}${hint}`, dueMs);
+  if (isUpdating || names.some((name) => isScheduledJobRunning(name, one)))
+    return waiting(`skep deploys the stack again after the current ${isUpdating ? 'update' : 'run'}`, STACK_RECHECK_MS);
+  const dueMs = remainingBackoffMs(look.name, desired.hash, at);
+  if (dueMs > 0) return waiting(`skep deploys the stack again at ${formatUtcTime(at.now + dueMs)}${hint}`, dueMs);
   const correction = deploy(one, names, why, note);
   if (correction.state === 'Held') return { ...correction, drift: report(why, 'the correction is held') };
   return { ...correction, isAgain: true, drift: report(why, `skep deploys the stack again${hint}`) };
 }
 
 const ONLY_REPORTED = 'skep only reports it: drift is Report';
-const LEFT_TO_OTHERS = `; if an autoscaler sets the replicas, add the label ${LABEL.replicas}: live to the file`;
+const AUTOSCALER_HINT = `; if an autoscaler sets the replicas, add the label ${LABEL.replicas}: live to the file`;
 
 const mayBeScaled = ({ name, fields }: Drifted, one: StackSituation): boolean =>
   fields?.includes(REPLICAS_FIELD) || one.seen.some((service) => service.name === name && !isComparable(service, one));
@@ -107,7 +107,7 @@ export function driftDifferences(at: LiveSituation): readonly Difference[] {
     if (!declared || !look.desired?.ok) return [];
     const one = { look, declared, desired: look.desired.value, seen: servicesOf(look.name, at.swarm), at };
     const before = at.record.deployments?.[look.name];
-    const note = before && refreshed(one, before);
+    const note = before && refreshBaseline(one, before);
     const drifted = note ? driftedServices(one, note).filter(({ name }) => name in note.services) : [];
     const inherited = inheritedDrift(one, note)?.names ?? [];
     return pairsOf(one).flatMap(([wanted, service]): readonly Difference[] => {

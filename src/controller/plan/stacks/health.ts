@@ -1,62 +1,62 @@
 import type { StackDeclaration } from '../../../model/cluster-spec/stacks-schema.ts';
 import { SKEP } from '../../../model/commands.ts';
-import { homeOf } from '../../../model/policy/home.ts';
 import { pinOf } from '../../../model/policy/pin.ts';
+import { pinnedNodeFromLabels } from '../../../model/policy/pinned-node.ts';
 import type { ServiceView, SwarmView, TaskView } from '../../../model/swarm/swarm-view.ts';
-import { isJob, isThere, takesTasks } from '../drains/placement.ts';
+import { acceptsTasks, isJob, occupiesNode } from '../drains/placement.ts';
 import type { LiveSituation } from '../situation.ts';
 
 /** The health of a stack's services, as task counts and messages. */
 
 /** Docker may take this long to start an update, and the old tasks appear healthy meanwhile. */
-const BEGINS_MS = 1_000;
+const UPDATE_START_DELAY_MS = 1_000;
 /** How long a job may take to pull its image before it is reported as waiting. */
-const STARTS_MS = 120_000;
+const JOB_START_TIMEOUT_MS = 120_000;
 /**
  * Matches a missing image or a denied pull. Until Docker 29.5, a task reports only "No such image". Later versions
  * include the registry's error (moby, daemon/cluster/executor/container/controller.go), as worded by moby
  * (distribution/errors.go) or containerd.
  */
-const REFUSED =
+const PULL_DENIED =
   /No such image|pull access denied|requested access to the resource is denied|no basic auth credentials|unauthorized|authorization failed|failed to authorize|manifest( for \S+)? (not found|unknown)|repository \S+ not found|failed to resolve reference.*(: not found|40[134] )/i;
 /** Matches Go's network errors for an unreachable registry or token server. */
-const UNREACHED =
+const REGISTRY_UNREACHABLE =
   /(failed to (resolve reference|authorize)|\/v2\/).*(no such host|server misbehaving|timeout|deadline exceeded|connection refused|no route to host|network is unreachable)/i;
 
 /** Whether new registry credentials may fix this task error. */
-export const mayLackLogin = (why: string): boolean => REFUSED.test(why) && !UNREACHED.test(why);
+export const mayLackLogin = (why: string): boolean => PULL_DENIED.test(why) && !REGISTRY_UNREACHABLE.test(why);
 
-interface Judged {
+interface HealthContext {
   readonly declared: StackDeclaration;
   readonly at: LiveSituation;
 }
 
 /** Docker's error, with a remediation if an image pull failed. */
-export function explained(why: string, { registryAuth }: StackDeclaration): string {
-  if (UNREACHED.test(why)) return `${why}: the node does not reach the registry`;
+export function explainTaskError(why: string, { registryAuth }: StackDeclaration): string {
+  if (REGISTRY_UNREACHABLE.test(why)) return `${why}: the node does not reach the registry`;
   if (!mayLackLogin(why)) return why;
   const cure = registryAuth ? `log in where skep runs, then ${SKEP.retry('NAME')}` : 'declare registryAuth: true';
   return `${why}: the registry does not have it, or refuses the nodes; for a private image ${cure}`;
 }
 
 /** Describes the first unhealthy service, or returns null if the stack is healthy. */
-export function weakest(
+export function firstHealthProblem(
   services: readonly ServiceView[],
   since: number,
-  { declared: stack, at: { swarm, now } }: Judged,
+  { declared: stack, at: { swarm, now } }: HealthContext,
 ): string | null {
-  if (now >= since && now - since < BEGINS_MS) return 'its services were updated';
+  if (now >= since && now - since < UPDATE_START_DELAY_MS) return 'its services were updated';
   for (const service of services) {
     const { startedAt = null, monitorMs = 0, error } = service.deployment ?? {};
     // Ignore errors of tasks that were created from a different spec.
-    const why = error && (error.at > since || error.isOfThis) ? explained(error.why, stack) : null;
+    const why = error && (error.at > since || error.isOfThis) ? explainTaskError(error.why, stack) : null;
     if (isJob(service) && why !== null) return `${service.name} has not done its work (${why})`;
-    if (isShort(service, swarm)) {
-      const { running, declared } = strengthOf([service], swarm);
+    if (isUnderReplicated(service, swarm)) {
+      const { running, declared } = taskCountsOf([service], swarm);
       const waiting = swarm.tasks.find(
         (t) => t.serviceId === service.id && t.desired === 'running' && t.state !== 'running',
       );
-      const detail = awaitedHome(service, swarm) ?? why ?? withPinNamed(waiting, service);
+      const detail = describePinnedWait(service, swarm) ?? why ?? withPinNamed(waiting, service);
       const end = service.deployment?.givenUp ? ', and Docker does not start them again' : '';
       return `${service.name} runs ${running} of ${declared} tasks${detail ? ` (${detail})` : ''}${end}`;
     }
@@ -69,9 +69,9 @@ export function weakest(
 }
 
 /** Describes the first scheduled job whose last run failed or is stuck, or returns null. */
-export function undone(
+export function firstJobProblem(
   jobs: readonly ServiceView[],
-  { declared: stack, at: { swarm, now, record } }: Judged,
+  { declared: stack, at: { swarm, now, record } }: HealthContext,
 ): string | null {
   for (const { id, name, deployment } of jobs) {
     const { run, error } = deployment ?? {};
@@ -81,10 +81,10 @@ export function undone(
       const note = record.jobs?.[name];
       const isOurs = note !== undefined && !note.byOthers;
       const cure = isOurs && !run?.open ? `; ${SKEP.retry('NAME')} runs it now` : '';
-      return `${name} has not done its work (${explained(why, stack)})${cure}`;
+      return `${name} has not done its work (${explainTaskError(why, stack)})${cure}`;
     }
-    const waiting = swarm.tasks.find((t) => t.serviceId === id && isThere(t) && t.state !== 'running');
-    if (run && waiting && now - run.madeAt > STARTS_MS)
+    const waiting = swarm.tasks.find((t) => t.serviceId === id && occupiesNode(t) && t.state !== 'running');
+    if (run && waiting && now - run.madeAt > JOB_START_TIMEOUT_MS)
       return `${name} waits to run${waiting.detail ? ` (${waiting.detail})` : ''}`;
   }
   return null;
@@ -94,9 +94,9 @@ export function undone(
  * Explains that a pinned service is waiting for the only node that has its data. Null if that node accepts tasks or the
  * service is not pinned.
  */
-function awaitedHome({ labels }: ServiceView, { members }: SwarmView): string | null {
-  const home = homeOf(labels);
-  if (home === null || members.some((member) => member.hostname === home && takesTasks(member))) return null;
+function describePinnedWait({ labels }: ServiceView, { members }: SwarmView): string | null {
+  const home = pinnedNodeFromLabels(labels);
+  if (home === null || members.some((member) => member.hostname === home && acceptsTasks(member))) return null;
   return `it waits for ${home}, where its data is; if that is lost for good, name another node in its file: node.hostname==NODE under deploy.placement.constraints`;
 }
 
@@ -109,8 +109,8 @@ function withPinNamed(task: TaskView | undefined, { labels }: ServiceView): stri
 }
 
 /** Whether the service lacks tasks. */
-export function isShort(service: ServiceView, swarm: SwarmView): boolean {
-  const { running, declared } = strengthOf([service], swarm);
+export function isUnderReplicated(service: ServiceView, swarm: SwarmView): boolean {
+  const { running, declared } = taskCountsOf([service], swarm);
   return running < declared;
 }
 
@@ -118,7 +118,7 @@ export function isShort(service: ServiceView, swarm: SwarmView): boolean {
  * Whether missing tasks return only after a forced update, because Docker has stopped restarting them or is waiting out
  * the restart delay.
  */
-export const mustBeginAnew = (service: ServiceView, { tasks }: SwarmView): boolean =>
+export const needsForceUpdate = (service: ServiceView, { tasks }: SwarmView): boolean =>
   !isJob(service) &&
   ((service.deployment?.givenUp ?? 0) > 0 ||
     tasks.some(({ serviceId, desired }) => serviceId === service.id && desired === 'ready'));
@@ -127,7 +127,7 @@ export const mustBeginAnew = (service: ServiceView, { tasks }: SwarmView): boole
  * Counts running and desired tasks, excluding finished jobs and completed tasks. A global service's desired count is
  * its existing tasks, including those awaiting a restart and those that Docker no longer restarts.
  */
-export function strengthOf(
+export function taskCountsOf(
   services: readonly ServiceView[],
   { tasks }: SwarmView,
 ): { running: number; declared: number } {

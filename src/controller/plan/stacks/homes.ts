@@ -1,6 +1,6 @@
 import { isScheduled } from '../../../model/jobs/schedule.ts';
-import { homeOf, isAway, NOWHERE } from '../../../model/policy/home.ts';
-import { hasHome, placesOf } from './data-places.ts';
+import { lacksPinConstraint, NOWHERE, pinnedNodeFromLabels } from '../../../model/policy/pinned-node.ts';
+import { hasHome, locateServiceData } from './data-places.ts';
 import type { StackSituation } from './verdict.ts';
 
 /**
@@ -19,15 +19,15 @@ export function homesOf({ desired, seen, at }: StackSituation, names: readonly s
   for (const { name, data } of desired.services) {
     const service = seen.find((one) => one.name === name);
     if (!data || !names.includes(name)) continue;
-    if (service && homeOf(service.labels) === NOWHERE) {
+    if (service && pinnedNodeFromLabels(service.labels) === NOWHERE) {
       found.set(name, NOWHERE);
       continue;
     }
     if (!hasHome(data, service)) continue;
-    const { places, unknown } = placesOf(data, service, at);
+    const { places, unknown } = locateServiceData(data, service, at);
     const hostnames = [...new Set(places.filter(({ isAllowed }) => isAllowed).map(({ hostname }) => hostname))];
     const [home] = hostnames;
-    if (hostnames.length > 1) return { at: found, because: whichOf(name, hostnames) };
+    if (hostnames.length > 1) return { at: found, because: ambiguousHomeMessage(name, hostnames) };
     if (home === undefined && places.length === 0 && unknown.length > 0) {
       const because = `${name} starts only where its data is, and ${unknown.join(', ')} has not said whether it is there; it goes on when each node has answered, or when its files name one`;
       return { at: found, because };
@@ -41,14 +41,14 @@ export function homesOf({ desired, seen, at }: StackSituation, names: readonly s
   return { at: found, because: null };
 }
 
-const whichOf = (name: string, hostnames: readonly string[]): string =>
+const ambiguousHomeMessage = (name: string, hostnames: readonly string[]): string =>
   `${hostnames.join(' and ')} have data of ${name}, and it may have one home: say which, as node.hostname==${hostnames[0]} under deploy.placement.constraints in its file`;
 
 /** Running services that should be pinned but are not yet, or whose constraint was removed. */
-export const unsettled = (one: StackSituation): readonly string[] =>
+export const servicesAwaitingPin = (one: StackSituation): readonly string[] =>
   one.desired.services.flatMap(({ name, data }) => {
     const service = data?.hasHome && one.seen.find((other) => other.name === name);
-    if (!service || !isAway(service)) return [];
+    if (!service || !lacksPinConstraint(service)) return [];
     // A deployment would interrupt a running job.
     const runs = isScheduled(service.labels)
       ? service.deployment?.run?.open === 0

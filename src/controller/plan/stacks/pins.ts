@@ -1,20 +1,20 @@
 import { SKEP } from '../../../model/commands.ts';
 import { describeDisplacement, nodesRunning } from '../../../model/data/volume-locations.ts';
-import { isAwaitingRestore } from '../../../model/policy/home.ts';
 import { pinOf } from '../../../model/policy/pin.ts';
+import { isAwaitingRestore } from '../../../model/policy/pinned-node.ts';
 import { isKeptOff, surgeOf } from '../../../model/policy/surge.ts';
 import type { DeclaredData, StackRecord } from '../../../model/stack.ts';
 import { meetsConstraints } from '../../../model/swarm/constraints.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
-import { isDiscarded } from '../../../model/swarm/local-thing.ts';
+import { isDiscarded } from '../../../model/swarm/local-data-item.ts';
 import { REPLICAS_FIELD } from '../../../model/swarm/spec-fields.ts';
 import type { Member, ServiceView } from '../../../model/swarm/swarm-view.ts';
-import { isJob, takesTasks } from '../drains/placement.ts';
+import { acceptsTasks, isJob } from '../drains/placement.ts';
 import type { LiveSituation } from '../situation.ts';
 import { differingFields, isFromOlderAgent, pairsOf } from './comparison.ts';
-import { placesOf } from './data-places.ts';
-import { isShort } from './health.ts';
-import { confirmation, pauseOf, type StackPlan, type StackSituation, UNDER_WAY_MS } from './verdict.ts';
+import { locateServiceData } from './data-places.ts';
+import { isUnderReplicated } from './health.ts';
+import { confirmation, remainingBackoffMs, STACK_RECHECK_MS, type StackPlan, type StackSituation } from './verdict.ts';
 import { acceptanceOf } from './volume-locations.ts';
 
 /** Keeps services with local data on their nodes during a deployment. See `model/policy/pin.ts`. */
@@ -54,7 +54,7 @@ export function pinsOf(one: StackSituation, names: readonly string[]): Pins {
 export function onlyGrows(name: string, one: StackSituation, note: StackRecord | undefined): boolean {
   const [declared, service] = pairsOf(one).find(([other]) => other.name === name) ?? [];
   // A new registry login replaces tasks.
-  if (!declared || !service || one.declared.registryAuth || isShort(service, one.at.swarm)) return false;
+  if (!declared || !service || one.declared.registryAuth || isUnderReplicated(service, one.at.swarm)) return false;
   const isGrowing = (service.replicas ?? 0) > 0 && (declared.data?.replicas ?? 1) > (service.replicas ?? 0);
   return isGrowing && differingFields(declared, service, one, note?.verified?.[name]).join() === REPLICAS_FIELD;
 }
@@ -66,7 +66,7 @@ function nodesWithData(
   service: ServiceView | undefined,
   at: LiveSituation,
 ): readonly string[] {
-  const { isUsed, places } = placesOf(data, service, at);
+  const { isUsed, places } = locateServiceData(data, service, at);
   const found = places
     .filter(({ sources }) => isUsed || sources.some((source) => !source.startsWith('/')))
     .map(({ hostname }) => hostname);
@@ -88,7 +88,7 @@ function obstacleTo(
 ): string | null {
   const list = (some: readonly Member[]): string => [...new Set(some.map(({ hostname }) => hostname))].join(', ');
   const running = service ? nodesRunning(service, swarm) : [];
-  const closed = nodes.filter((node) => !takesTasks(node) || (service && isKeptOff(surgeOf(service), node.id)));
+  const closed = nodes.filter((node) => !acceptsTasks(node) || (service && isKeptOff(surgeOf(service), node.id)));
   if (closed.length === nodes.length || closed.some(({ hostname }) => running.includes(hostname)))
     return `${name} has its data on ${list(closed)}, which accepts no tasks: make the node active and ready`;
   const copies = new Set(nodes.map(({ hostname }) => hostname)).size;
@@ -140,8 +140,8 @@ export function withUnpinning(one: StackSituation, plan: StackPlan): StackPlan {
   const pinned = seen.filter((service) => mayUnpin(service, at) && !isFromOlderAgent(service, one));
   if (pinned.length === 0 || plan.steps?.length || look.doing !== null) return plan;
   const isAgain = look.last?.kind === 'unpin-services';
-  const dueMs = isAgain ? pauseOf(look.name, desired.hash, at) : 0;
-  const recheckMs = Math.min(plan.recheckMs ?? Number.POSITIVE_INFINITY, dueMs > 0 ? dueMs : UNDER_WAY_MS);
+  const dueMs = isAgain ? remainingBackoffMs(look.name, desired.hash, at) : 0;
+  const recheckMs = Math.min(plan.recheckMs ?? Number.POSITIVE_INFINITY, dueMs > 0 ? dueMs : STACK_RECHECK_MS);
   const services = pinned.map(({ name }) => name);
   const problem = isAgain && look.last?.problem;
   const because = problem ? `${plan.because}; could not unpin ${services.join(', ')}: ${problem}` : plan.because;

@@ -38,22 +38,22 @@ export interface StackSituation {
 }
 
 /** Fallback polling interval for work that sends a hint when it finishes. */
-export const UNDER_WAY_MS = 5_000;
+export const STACK_RECHECK_MS = 5_000;
 
 /** When `skep retry` was last run for the cluster, or 0. */
 export const askedAt = ({ record }: Pick<Situation, 'record'>): number => latestIntent(record, 'retry')?.at ?? 0;
 
 /** Whether a `skep retry`, which redeploys unhealthy services, is still unhandled. */
-export const isAskedAgain = (note: StackRecord, at: Situation): boolean =>
+export const isRetryRequested = (note: StackRecord, at: Situation): boolean =>
   askedAt(at) > Math.max(note.at, note.askedAt ?? 0);
 
 /** The backoff key on the record. It includes the hash, so changed files reset the backoff. */
-export const subjectOf = ({ stack, hash }: Pick<StackStep, 'stack' | 'hash'>): string =>
+export const backoffKeyOf = ({ stack, hash }: Pick<StackStep, 'stack' | 'hash'>): string =>
   `stack ${stack} ${hash.slice(0, 8)}`.trim();
 
 /** The remaining backoff in ms. An operator's retry clears it. */
-export function pauseOf(stack: string, hash: string, at: Situation): number {
-  const last = at.record.corrections[subjectOf({ stack, hash })];
+export function remainingBackoffMs(stack: string, hash: string, at: Situation): number {
+  const last = at.record.corrections[backoffKeyOf({ stack, hash })];
   return last && askedAt(at) > last.at ? 0 : dueAt(last, at.now) - at.now;
 }
 

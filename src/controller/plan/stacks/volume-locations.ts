@@ -1,16 +1,21 @@
-import { movingWith } from '../../../model/data/move.ts';
+import { servicesInMove } from '../../../model/data/move.ts';
 import { nodesRunning, type VolumeLocations } from '../../../model/data/volume-locations.ts';
-import { homeIn, homeOf, isAway, withoutHome } from '../../../model/policy/home.ts';
-import { keptOff, withSurge } from '../../../model/policy/surge.ts';
+import {
+  lacksPinConstraint,
+  pinnedNodeFromConstraints,
+  pinnedNodeFromLabels,
+  withoutPinnedNode,
+} from '../../../model/policy/pinned-node.ts';
+import { excludedNodesOf, withSurge } from '../../../model/policy/surge.ts';
 import { meetsConstraints } from '../../../model/swarm/constraints.ts';
-import { isDiscarded } from '../../../model/swarm/local-thing.ts';
+import { isDiscarded } from '../../../model/swarm/local-data-item.ts';
 import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
-import { isKeeper, isNamed } from '../drains/local-data.ts';
+import { hasProtectedData, matchesMountName } from '../drains/local-data.ts';
 import { isJob } from '../drains/placement.ts';
-import { isStandingStill } from '../moves/move.ts';
+import { isStoppedByMove } from '../moves/move.ts';
 import type { Node } from '../nodes.ts';
 import { isLive, type LiveSituation, type Situation } from '../situation.ts';
-import { isShort } from './health.ts';
+import { isUnderReplicated } from './health.ts';
 import { confirmation } from './verdict.ts';
 
 type Location = VolumeLocations[string];
@@ -37,7 +42,7 @@ export const acceptanceOf = ({ name, displaced }: ServiceView, at: Situation): R
 
 function locationOf(service: ServiceView, before: Location | undefined, at: LiveSituation): Location | null {
   const volumes = service.localData.filter((source) => !source.startsWith('/'));
-  if (volumes.length === 0 || !isKeeper(service) || isJob(service) || isRelocating(service, at)) return null;
+  if (volumes.length === 0 || !hasProtectedData(service) || isJob(service) || isRelocating(service, at)) return null;
   const running = nodesRunning(service, at.swarm);
   const using = hasSettled(service, at) ? running.filter((node) => protects(nodeNamed(node, at), volumes)) : [];
   const isSameData = before?.volumes.some((volume) => volumes.includes(volume));
@@ -49,7 +54,7 @@ function locationOf(service: ServiceView, before: Location | undefined, at: Live
     .filter((node) => (nodeNamed(node, at) ? mayHave(nodeNamed(node, at), volumes) : before.nodes.length === 1))
     .filter((node) => running.length === 0 || mayReturnTo(node, service, at));
   const stayed = before.nodes.filter((node) => running.includes(node) && protects(nodeNamed(node, at), volumes));
-  const isScaledDown = stayed.length > 0 && stayed.length === running.length && !isShort(service, at.swarm);
+  const isScaledDown = stayed.length > 0 && stayed.length === running.length && !isUnderReplicated(service, at.swarm);
   const nodes = left.length === 0 || isScaledDown ? [...stayed, ...using] : [...stayed, ...left];
   return { volumes, nodes: [...new Set(nodes)].sort() };
 }
@@ -66,7 +71,7 @@ function hasSettled({ updating, deployment }: ServiceView, { now }: LiveSituatio
 /** A move or a restore gives the service its data on the node that the operator chose. */
 function isRelocating({ name }: ServiceView, { record }: LiveSituation): boolean {
   const { move, operation } = record.backups ?? {};
-  if (move && isStandingStill(move) && movingWith(move).includes(name)) return true;
+  if (move && isStoppedByMove(move) && servicesInMove(move).includes(name)) return true;
   return (
     operation?.kind === 'restore' &&
     operation.data === 'new' &&
@@ -81,13 +86,13 @@ const nodeNamed = (hostname: string, { nodes }: LiveSituation): Node | undefined
 function protects(node: Node | undefined, volumes: readonly string[]): boolean {
   if (!node || isDiscarded(node.member?.labels) || node.pool?.localData === 'Discard') return false;
   const free = (node.machine.things ?? []).filter(({ kind }) => kind === 'free');
-  return volumes.some((volume) => !free.some(({ name }) => isNamed(name, volume)));
+  return volumes.some((volume) => !free.some(({ name }) => matchesMountName(name, volume)));
 }
 
 /** True also when the node's engine does not respond. */
 function mayHave(node: Node | undefined, volumes: readonly string[]): boolean {
   const things = node?.machine.things;
-  const isListed = !things || things.some(({ name }) => volumes.some((volume) => isNamed(name, volume)));
+  const isListed = !things || things.some(({ name }) => volumes.some((volume) => matchesMountName(name, volume)));
   return protects(node, volumes) && isListed;
 }
 
@@ -96,13 +101,18 @@ function mayHave(node: Node | undefined, volumes: readonly string[]): boolean {
  * stack only its files and skep's own pin count: skep reverts any other constraint.
  */
 function mayReturnTo(hostname: string, service: ServiceView, at: LiveSituation): boolean {
-  if (!isAway(service)) return homeOf(service.labels) === hostname;
+  if (!lacksPinConstraint(service)) return pinnedNodeFromLabels(service.labels) === hostname;
   const declared = at.stacks
     .flatMap(({ desired }) => (desired?.ok ? desired.value.services : []))
     .find(({ name }) => name === service.name)?.data;
-  const own = keptOff(service.labels).reduce((rest, node) => withSurge(rest, node, false), withoutHome(service));
+  const own = excludedNodesOf(service.labels).reduce(
+    (rest, node) => withSurge(rest, node, false),
+    withoutPinnedNode(service),
+  );
   const member = nodeNamed(hostname, at)?.member;
   const allows = ({ constraints }: { readonly constraints: readonly string[] }): boolean =>
-    member ? meetsConstraints(constraints, member) : (homeIn({ constraints }) ?? hostname) === hostname;
+    member
+      ? meetsConstraints(constraints, member)
+      : (pinnedNodeFromConstraints({ constraints }) ?? hostname) === hostname;
   return allows(declared ?? own);
 }

@@ -1,7 +1,7 @@
 import { isNoClient, type RunProgram } from '../../../base/run-program.ts';
 import { placeIn, readCompose } from '../compose-text.ts';
 import type { StackFile } from '../stack-file.ts';
-import { clientRefusals } from './ask-client.ts';
+import { clientRefusals } from './dry-run.ts';
 import type { Refusal } from './refusal.ts';
 import { stackRefusals } from './stack-rules.ts';
 

@@ -1,4 +1,4 @@
-import { bytesIn } from '../bytes.ts';
+import { parseDockerSize } from '../bytes.ts';
 import { imageProblem } from '../registry/images.ts';
 import type { ComposeService } from '../stack-file.ts';
 
@@ -24,10 +24,10 @@ export function* serviceRefusals(stack: string, key: string, service: ComposeSer
       path,
       why: `service ${key} has a name that Docker refuses: letters, digits, - and _ are allowed, and - and _ not at its end`,
     };
-  if (name.length > LONGEST_NAME)
+  if (name.length > MAX_SERVICE_NAME_LENGTH)
     yield {
       path,
-      why: `service ${key} has a name that Docker refuses: ${name} has more than ${LONGEST_NAME} characters`,
+      why: `service ${key} has a name that Docker refuses: ${name} has more than ${MAX_SERVICE_NAME_LENGTH} characters`,
     };
 
   if (image === '')
@@ -63,9 +63,10 @@ export function* serviceRefusals(stack: string, key: string, service: ComposeSer
 
   for (const kind of ['limits', 'reservations'] as const) {
     const { memory = 0, cpus = 0 } = (valueAt(deploy, `resources.${kind}`) ?? {}) as Resources;
-    const bytes = bytesIn(String(memory));
-    if (bytes > 0 && bytes < LEAST_MEMORY) yield at(`deploy.resources.${kind}.memory`, 'gets less than 4M of memory');
-    if (Number(cpus) > 0 && Number(cpus) < LEAST_CPUS)
+    const bytes = parseDockerSize(String(memory));
+    if (bytes > 0 && bytes < MIN_MEMORY_BYTES)
+      yield at(`deploy.resources.${kind}.memory`, 'gets less than 4M of memory');
+    if (Number(cpus) > 0 && Number(cpus) < MIN_CPUS)
       yield at(`deploy.resources.${kind}.cpus`, 'gets less than 0.001 cpus');
   }
 
@@ -112,9 +113,9 @@ interface Resources {
 }
 
 /** The length limit of a DNS label. */
-const LONGEST_NAME = 63;
-const LEAST_MEMORY = 4 * 1024 ** 2;
-const LEAST_CPUS = 0.001;
+const MAX_SERVICE_NAME_LENGTH = 63;
+const MIN_MEMORY_BYTES = 4 * 1024 ** 2;
+const MIN_CPUS = 0.001;
 const ACTIONS = ['pause', 'continue', 'rollback'];
 const PROPAGATIONS = ['private', 'rprivate', 'shared', 'rshared', 'slave', 'rslave'];
 const CHOICES: readonly (readonly [field: string, allowed: readonly string[]])[] = [

@@ -71,10 +71,10 @@ function* networkRefusals({ networks = {}, services }: StackFile): Generator<Ref
 }
 
 /** Exclusive size limits in bytes: swarmkit's `MaxConfigSize` and `MaxSecretSize`. */
-const TOO_LARGE = { config: 1000 * 1024, secret: 500 * 1024 } as const;
+const SIZE_LIMIT_BYTES = { config: 1000 * 1024, secret: 500 * 1024 } as const;
 
 function* contentRefusals(
-  kind: keyof typeof TOO_LARGE,
+  kind: keyof typeof SIZE_LIMIT_BYTES,
   all: Readonly<Record<string, ComposeFile>> = {},
   sizes: ReadonlyMap<string, number | null>,
 ): Generator<Refusal> {
@@ -84,10 +84,10 @@ function* contentRefusals(
     if (size === null) yield { path: [...path, 'file'], why: `there is no file ${file}` };
     if (size === 0)
       yield { path: [...path, 'file'], why: `the file of the ${kind} ${key} is empty, and Docker keeps no empty ones` };
-    if (size && size >= TOO_LARGE[kind])
+    if (size && size >= SIZE_LIMIT_BYTES[kind])
       yield {
         path: [...path, 'file'],
-        why: `the file of the ${kind} ${key} has ${Math.ceil(size / 1024)} KiB, and Docker takes less than ${TOO_LARGE[kind] / 1024}`,
+        why: `the file of the ${kind} ${key} has ${Math.ceil(size / 1024)} KiB, and Docker takes less than ${SIZE_LIMIT_BYTES[kind] / 1024}`,
       };
     if (name !== undefined && !/^[a-z\d]([\w.-]{0,62}[a-z\d])?$/i.test(name))
       yield { path: [...path, 'name'], why: `${kind} ${key} has a name that Docker refuses: ${name}` };

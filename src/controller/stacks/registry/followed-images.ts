@@ -1,6 +1,6 @@
 import type { Clock } from '../../../base/clock.ts';
 import { imageOf } from './images.ts';
-import type { AskTag } from './registry-api.ts';
+import type { ResolveTag } from './registry-api.ts';
 import { type FindLogins, loginFor } from './registry-logins.ts';
 
 /** Tracks the digests of the tags used by stacks with `images: Follow`. */
@@ -34,9 +34,9 @@ interface Followed {
 }
 
 /** Poll interval. About as long as a CI pipeline takes, and far below registry rate limits. */
-const EVERY_MS = 5 * 60_000;
+const POLL_INTERVAL_MS = 5 * 60_000;
 /** Maximum backoff for failing lookups. */
-const LONGEST_MS = 60 * 60_000;
+const MAX_BACKOFF_MS = 60 * 60_000;
 
 interface Tag {
   readonly isInsecure: boolean;
@@ -48,7 +48,7 @@ interface Tag {
   dueAt: number;
 }
 
-interface Told {
+interface LastFollowResult {
   readonly images: readonly string[];
   readonly state: string;
   readonly retriedAt: number;
@@ -70,14 +70,14 @@ interface FollowOptions {
 }
 
 export function createFollowedImages(
-  ask: AskTag,
+  ask: ResolveTag,
   findLogins: FindLogins,
   { clock, random, stampOfLogins = () => '' }: FollowOptions,
 ): FollowedImages {
   const tags = new Map<string, Tag>();
   const registries = new Map<string, Registry>();
   /** Caller's key → the result that it last received. */
-  const told = new Map<string, Told>();
+  const told = new Map<string, LastFollowResult>();
   let logins = stampOfLogins();
   const stop = new AbortController();
 
@@ -96,7 +96,8 @@ export function createFollowedImages(
         .then((logins) => ask({ ...tag, image, login: loginFor(image, logins), now: clock.now() }, stop.signal))
         .catch((error: Error) => ({ ok: false, why: error.message, waitMs: 0 }) as const);
       tag.failures = answer.ok ? 0 : tag.failures + 1;
-      const pauseMs = Math.min(EVERY_MS * 2 ** Math.max(0, tag.failures - 1), LONGEST_MS) * (0.9 + random() / 5);
+      const pauseMs =
+        Math.min(POLL_INTERVAL_MS * 2 ** Math.max(0, tag.failures - 1), MAX_BACKOFF_MS) * (0.9 + random() / 5);
       tag.dueAt = clock.monotonic() + pauseMs;
       tag.problem = answer.ok ? null : answer.why;
       if (answer.ok) tag.digest = answer.digest;

@@ -35,7 +35,7 @@ export function imageProblem(image: string): string | null {
   return isName && /^\w[\w.-]{0,127}$/.test(tag) ? null : 'that is no name of an image';
 }
 
-export interface LivingService {
+export interface RunningService {
   readonly Spec: {
     readonly Name: string;
     readonly Labels?: Readonly<Record<string, string>>;
@@ -60,7 +60,7 @@ const DIGEST = /@sha256:[0-9a-f]+$/;
 export function runningDigests(
   stack: string,
   { services }: StackFile,
-  living: readonly LivingService[],
+  living: readonly RunningService[],
   isResolved = false,
 ): Readonly<Record<string, string>> {
   const all = Object.entries(services).flatMap(([key, { image = '' }]) => {
@@ -91,7 +91,7 @@ export function withDigestsOf(file: StackFile, digests: Readonly<Record<string, 
 }
 
 /** A warning about services whose image has no digest. */
-export function withoutDigest(services: readonly LivingService[]): readonly string[] {
+export function missingDigestWarnings(services: readonly RunningService[]): readonly string[] {
   const names = services.flatMap(({ Spec: { Name, TaskTemplate } }) =>
     TaskTemplate.ContainerSpec?.Image && !DIGEST.test(TaskTemplate.ContainerSpec.Image) ? Name : [],
   );

@@ -8,12 +8,12 @@ import { authorize } from './registry-token.ts';
 
 /** Resolves a tag to a digest through the registry API. Uses HEAD, which registries do not count as a pull. */
 
-export type TagAnswer =
+export type TagLookupResult =
   | { readonly ok: true; readonly digest: string }
   /** `waitMs` is the delay that the registry requested (Retry-After). */
   | { readonly ok: false; readonly why: string; readonly waitMs: number };
 
-interface TagQuestion {
+interface TagLookupRequest {
   /** As written in the Compose file, without a digest. */
   readonly image: string;
   /** Null for anonymous access. */
@@ -27,11 +27,11 @@ interface TagQuestion {
 }
 
 /** Replaced by tests. */
-export type AskTag = (question: TagQuestion, signal: AbortSignal) => Promise<TagAnswer>;
+export type ResolveTag = (question: TagLookupRequest, signal: AbortSignal) => Promise<TagLookupResult>;
 
 /** Docker's certificate directory (docs.docker.com/engine/security/certificates). */
 const CERTIFICATES = '/etc/docker/certs.d';
-const ANSWERS_WITHIN_MS = 15_000;
+const REGISTRY_TIMEOUT_MS = 15_000;
 const MANIFESTS = [
   'application/vnd.oci.image.index.v1+json',
   'application/vnd.docker.distribution.manifest.list.v2+json',
@@ -39,17 +39,17 @@ const MANIFESTS = [
   'application/vnd.docker.distribution.manifest.v2+json',
 ].join(', ');
 /** Registries reject larger manifests: distribution/distribution, `maxManifestBodySize`. */
-const LARGEST_MANIFEST = 4 * 1024 * 1024;
+const MAX_MANIFEST_BYTES = 4 * 1024 * 1024;
 /** Status codes that mean the same for HEAD and GET. */
-const PLAIN_ANSWERS = [401, 403, 404, 429];
+const DEFINITIVE_STATUSES = [401, 403, 404, 429];
 
-export const askTag: AskTag = async (
+export const resolveTag: ResolveTag = async (
   { image, login, isInsecure, certificates: folders = CERTIFICATES, now },
   signal,
 ) => {
   const { host, repository, tag } = imageOf(image);
-  const limit = AbortSignal.any([signal, AbortSignal.timeout(ANSWERS_WITHIN_MS)]);
-  const refused = (why: string, waitMs = 0): TagAnswer => ({ ok: false, why: `${host} ${why}`, waitMs });
+  const limit = AbortSignal.any([signal, AbortSignal.timeout(REGISTRY_TIMEOUT_MS)]);
+  const refused = (why: string, waitMs = 0): TagLookupResult => ({ ok: false, why: `${host} ${why}`, waitMs });
   const secure = { isInsecure, certificates: join(folders, host) };
   let scheme = 'https';
   let authorization: string | null = null;
@@ -78,7 +78,7 @@ export const askTag: AskTag = async (
     let digest = digestIn(answer);
     const { statusCode: status = 0 } = answer;
     // Some registries do not support HEAD or omit the digest header, and Docker still pulls from them.
-    if (digest === null && status < 500 && !PLAIN_ANSWERS.includes(status)) {
+    if (digest === null && status < 500 && !DEFINITIVE_STATUSES.includes(status)) {
       answer = await ask('GET');
       digest = digestIn(answer) ?? (await digestOf(answer));
       answer.resume();
@@ -89,7 +89,7 @@ export const askTag: AskTag = async (
     return refused(limit.aborted ? 'does not answer' : `cannot be reached (${code ?? 'the answer makes no sense'})`);
   }
 
-  function refusal({ statusCode, headers }: IncomingMessage): TagAnswer {
+  function refusal({ statusCode, headers }: IncomingMessage): TagLookupResult {
     if (statusCode === 429) return refused('asks skep to wait: too many requests', retryAfterMs(headers, now));
     if (statusCode === 401 || statusCode === 403)
       return refused(
@@ -115,7 +115,7 @@ async function digestOf(answer: IncomingMessage): Promise<string | null> {
   let size = 0;
   for await (const bytes of answer as AsyncIterable<Buffer>) {
     size += bytes.length;
-    if (size > LARGEST_MANIFEST) return null;
+    if (size > MAX_MANIFEST_BYTES) return null;
     hash.update(bytes);
   }
   return size === 0 ? null : `sha256:${hash.digest('hex')}`;

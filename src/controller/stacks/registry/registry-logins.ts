@@ -3,7 +3,7 @@ import { readFile } from 'node:fs/promises';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 import type { RunProgram } from '../../../base/run-program.ts';
-import { only } from '../../../docker/client-env.ts';
+import { filterEnv } from '../../../docker/client-env.ts';
 import { HUB_HOST, imageOf } from './images.ts';
 
 /** Reads the Docker CLI's registry credentials: `config.json`, its credential helpers, and DOCKER_AUTH_CONFIG. */
@@ -31,7 +31,7 @@ type Env = Readonly<Record<string, string | undefined>>;
 
 /** Docker Hub's name in `config.json`. */
 const HUB = 'https://index.docker.io/v1/';
-const LIMIT_MS = 30_000;
+const HELPER_TIMEOUT_MS = 30_000;
 
 /** The key of the image's registry in `config.json`. */
 export function registryOf(image: string): string {
@@ -49,7 +49,7 @@ export function loginFor(image: string, logins: Logins): Login | null {
 const configOf = (env: Env): string => join(env.DOCKER_CONFIG || join(env.HOME || homedir(), '.docker'), 'config.json');
 
 /** A fingerprint that changes when `docker login` or `docker logout` rewrites `config.json`. */
-export function stampOfLogins(env: Env): string {
+export function loginsFingerprint(env: Env): string {
   const seen = statSync(configOf(env), { throwIfNoEntry: false });
   return seen ? `${seen.ino}:${seen.size}:${seen.mtimeMs}` : '';
 }
@@ -58,7 +58,7 @@ export function stampOfLogins(env: Env): string {
 export function createLogins(run: RunProgram, env: Env): FindLogins {
   async function ask(helper: string, registry: string, signal: AbortSignal): Promise<Login | null> {
     const program = `docker-credential-${helper}`;
-    const options = { env: only(env, () => true), input: registry, limitMs: LIMIT_MS };
+    const options = { env: filterEnv(env, () => true), input: registry, limitMs: HELPER_TIMEOUT_MS };
     const ran = await run(program, ['get'], options, signal).catch((error: NodeJS.ErrnoException) => {
       if (error.code !== 'ENOENT') throw error;
       throw new Error(

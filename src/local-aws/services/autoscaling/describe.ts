@@ -19,7 +19,7 @@ export const describeGroup = (group: Group, caller: Caller): OutputMap => ({
   TargetGroupARNs: group.balancers.targetGroups,
   HealthCheckType: group.healthCheck.type,
   HealthCheckGracePeriod: group.healthCheck.graceS,
-  Instances: group.members.filter(isThere).map((member) => ({
+  Instances: group.members.filter(isNotTerminated).map((member) => ({
     ...describeMember(group, member),
     HealthStatus: member.isHealthy ? 'Healthy' : 'Unhealthy',
   })),
@@ -39,7 +39,7 @@ export const describeGroup = (group: Group, caller: Caller): OutputMap => ({
   NewInstancesProtectedFromScaleIn: group.protectsNew,
 });
 
-export const isThere = ({ goneAt }: Member): boolean => goneAt === null;
+export const isNotTerminated = ({ goneAt }: Member): boolean => goneAt === null;
 
 /** The instance fields shared by DescribeAutoScalingGroups and DescribeAutoScalingInstances. */
 export const describeMember = (group: Group, member: Member): OutputMap => ({
@@ -71,10 +71,10 @@ export const describeHook = (group: Group, { name, transition, timeoutMs, result
 export const activitiesIn = (group: Group) =>
   group.members.flatMap((member) => {
     const isEnding = member.endingAt !== null && member.startedAt !== null;
-    return [launching(group, member), ...(isEnding ? [ending(group, member)] : [])];
+    return [launchActivity(group, member), ...(isEnding ? [terminationActivity(group, member)] : [])];
   });
 
-function launching(group: Group, member: Member) {
+function launchActivity(group: Group, member: Member) {
   const { id, state, failure, begunAt, startedAt, endingAt } = member;
   const progress = state === 'Pending' ? 'InProgress' : state === 'Pending:Wait' ? 'MidLifecycleAction' : 'Successful';
   // `Cancelled` means that the instance started and then failed.
@@ -91,7 +91,7 @@ function launching(group: Group, member: Member) {
   };
 }
 
-export function ending(group: Group, { id, state, endingAt, goneAt }: Member) {
+export function terminationActivity(group: Group, { id, state, endingAt, goneAt }: Member) {
   const code = state === 'Terminating:Wait' ? 'MidTerminatingLifecycleAction' : 'InProgress';
   return {
     ...activity(group, `${id} terminating`, endingAt ?? 0, goneAt),

@@ -28,7 +28,7 @@ export interface Group {
   /** The number of instances ever launched. */
   readonly serial: number;
   /** How outdated instances are replaced. Null if they are left running. */
-  readonly rolling: Rolling | null;
+  readonly rolling: RollingUpdateConfig | null;
 }
 
 export interface Launch {
@@ -59,7 +59,7 @@ export interface Hook {
   readonly result: 'CONTINUE' | 'ABANDON';
 }
 
-export interface Rolling {
+export interface RollingUpdateConfig {
   readonly batch: number;
   readonly leastInService: number;
   /** Whether a new instance is ready only after it sends a signal. Otherwise it is ready after `pauseMs`. */
@@ -86,7 +86,7 @@ export interface Member {
   readonly subnet: Subnet;
   readonly state: State;
   /** The lifecycle actions that block the next state transition. */
-  readonly holds: readonly Hold[];
+  readonly holds: readonly LifecycleAction[];
   /** Whether the container was running when last observed. */
   readonly isRunning: boolean;
   readonly isHealthy: boolean;
@@ -104,7 +104,7 @@ export interface Member {
 }
 
 /** A pending lifecycle action. */
-export interface Hold extends Hook {
+export interface LifecycleAction extends Hook {
   readonly begunAt: number;
   readonly until: number;
 }
@@ -113,14 +113,14 @@ export const LAUNCHING = 'autoscaling:EC2_INSTANCE_LAUNCHING';
 export const TERMINATING = 'autoscaling:EC2_INSTANCE_TERMINATING';
 
 /** Whether an instance counts toward its group's capacity. */
-export const isCounted = ({ state }: Member): boolean => /^(Pending|InService)/.test(state);
+export const countsTowardCapacity = ({ state }: Member): boolean => /^(Pending|InService)/.test(state);
 
 /** Whether a scaling process, such as `Launch`, is not suspended. */
-export const runs = ({ suspended, rolling }: Group, process: string): boolean =>
+export const isProcessActive = ({ suspended, rolling }: Group, process: string): boolean =>
   !Object.hasOwn(suspended, process) && !rolling?.suspends.includes(process);
 
 /** The key of the launch settings for new instances. */
-export const newest = ({ launches }: Group): string => launches.at(-1)?.key ?? '';
+export const currentLaunchKey = ({ launches }: Group): string => launches.at(-1)?.key ?? '';
 
 /** Applies `change` to every instance in a group. */
 export const withMembers = (group: Group, change: (member: Member) => Member): Group => ({

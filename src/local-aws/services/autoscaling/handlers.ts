@@ -4,15 +4,22 @@ import type { ResourceHandler, ResourceHandlers } from '../../template/handler.t
 import { type Json, listAt, textAt } from '../../template/json.ts';
 import type { StackContext } from '../../template/resource-type.ts';
 import type { HandlerResult, StackResource } from '../../template/stack.ts';
-import type { Find } from '../ec2/instance-spec.ts';
+import type { ResourceLookup } from '../ec2/instance-spec.ts';
 import { remarksOn } from '../ec2/remarks.ts';
-import { namesOf, type Signals, signalsAwaited } from '../ec2/signals.ts';
+import { type Signals, signalAddressesOf, signalsAwaited } from '../ec2/signals.ts';
 import { decodeUserData } from '../ec2/user-data.ts';
-import { type Group, isCounted, type Member, type Rolling, runs, withMembers } from './group.ts';
-import { withEnding, withoutHooks } from './lifecycle.ts';
+import {
+  countsTowardCapacity,
+  type Group,
+  isProcessActive,
+  type Member,
+  type RollingUpdateConfig,
+  withMembers,
+} from './group.ts';
+import { withoutHooks, withTerminating } from './lifecycle.ts';
 import { failuresIn, isOutdated } from './reconcile-group.ts';
 import type { GroupReconciler } from './reconciler.ts';
-import { mayFailIn, rollingIn } from './rolling-policy.ts';
+import { rollingIn, toleratedFailuresIn } from './rolling-policy.ts';
 import { createGroup, hookOf, withHook, withSettings } from './settings.ts';
 
 interface GroupHandlersOptions {
@@ -22,7 +29,7 @@ interface GroupHandlersOptions {
 }
 
 /** A stack operation fails after this many consecutive launch failures. */
-const FAILURES = 3;
+const MAX_LAUNCH_FAILURES = 3;
 
 /** Resource handlers for Auto Scaling groups and lifecycle hooks. */
 export function groupHandlers({ clock, reconcilerOf, awaitSignals }: GroupHandlersOptions): ResourceHandlers {
@@ -42,13 +49,19 @@ export function groupHandlers({ clock, reconcilerOf, awaitSignals }: GroupHandle
     const since = clock.now();
     let left = mayFail;
     for (;;) {
-      const next = await reconciler.until(name, (group) => comesTo(group, since), signal);
+      const next = await reconciler.until(name, (group) => convergenceResultOf(group, since), signal);
       if (!next.ok || next.value.length === 0)
         return next.ok ? ok(resultOf(reconciler.get(name), reconciler.context.find)) : next;
       const limitMs = reconciler.get(name)?.rolling?.pauseMs ?? 0;
       // An instance that dies during the wait is replaced, and its replacement must then send the signal.
       const from = () => awaitedIn(reconciler.get(name));
-      const waiting = { to: namesOf(context, resource.name), from, count: next.value.length, mayFail: left, limitMs };
+      const waiting = {
+        to: signalAddressesOf(context, resource.name),
+        from,
+        count: next.value.length,
+        mayFail: left,
+        limitMs,
+      };
       const heard = await awaitSignals(waiting, signal);
       if (!heard.ok) return heard;
       left -= heard.value.failed ?? 0;
@@ -67,7 +80,7 @@ export function groupHandlers({ clock, reconcilerOf, awaitSignals }: GroupHandle
   function settle(
     resource: StackResource,
     context: StackContext,
-    rollingOf: (members: number) => Rolling | null,
+    rollingOf: (members: number) => RollingUpdateConfig | null,
   ): Result<Group, string> {
     const reconciler = reconcilerOf(context);
     const name = resource.returnValues.ref;
@@ -91,7 +104,7 @@ export function groupHandlers({ clock, reconcilerOf, awaitSignals }: GroupHandle
         reconcilerOf(context)
           .get(resource.returnValues.ref)
           ?.members.map(({ id }) => id) ?? [];
-      const heard = await awaitSignals({ to: namesOf(context, resource.name), from, ...awaited }, signal);
+      const heard = await awaitSignals({ to: signalAddressesOf(context, resource.name), from, ...awaited }, signal);
       return heard.ok ? filled : heard;
     },
     async update(resource, signal, context) {
@@ -99,10 +112,10 @@ export function groupHandlers({ clock, reconcilerOf, awaitSignals }: GroupHandle
       const settled = settle(resource, context, (members) => rollingIn(policies, members));
       if (!settled.ok) return settled;
       try {
-        return await fill(resource, signal, context, mayFailIn(policies, settled.value.desired));
+        return await fill(resource, signal, context, toleratedFailuresIn(policies, settled.value.desired));
       } finally {
         // Stop replacing instances after a failure or a rollback.
-        reconcilerOf(context).change(resource.returnValues.ref, (now) => withoutUseless(now, clock.now()));
+        reconcilerOf(context).change(resource.returnValues.ref, (now) => endRollingUpdate(now, clock.now()));
       }
     },
     async delete({ returnValues: { ref }, key }, signal, context) {
@@ -113,9 +126,9 @@ export function groupHandlers({ clock, reconcilerOf, awaitSignals }: GroupHandle
       reconciler.change(ref, (now) => {
         const names = now.hooks.map(({ name }) => name);
         const aside = now.members.filter(({ state }) => state === 'Standby').map(({ id }) => id);
-        return { ...withEnding(withoutHooks(now, names, clock.now()), aside, clock.now()), ...EMPTY };
+        return { ...withTerminating(withoutHooks(now, names, clock.now()), aside, clock.now()), ...SCALED_TO_ZERO };
       });
-      const emptied = await reconciler.until(ref, (now) => emptiesTo(now, reconciler.stuck), signal);
+      const emptied = await reconciler.until(ref, (now) => scaleToZeroResultOf(now, reconciler.stuck), signal);
       if (emptied.ok) reconciler.forget(ref);
       return emptied;
     },
@@ -143,7 +156,7 @@ export function groupHandlers({ clock, reconcilerOf, awaitSignals }: GroupHandle
 }
 
 /** The handler result, with any remarks for the user, for a group that has reached its desired state. */
-function resultOf(group: Group | null, find: Find): HandlerResult {
+function resultOf(group: Group | null, find: ResourceLookup): HandlerResult {
   const userData = decodeUserData(textAt(group?.launches.at(-1)?.properties, 'UserData'));
   const remark = remarksOn({ userData, subnets: group?.subnets.map(({ id }) => id) ?? [] }, find);
   return remark ? { remark } : {};
@@ -153,25 +166,29 @@ function resultOf(group: Group | null, find: Find): HandlerResult {
  * Ends a rolling update. Surplus instances that it launched and that never became ready are terminated first, so that
  * scale-in does not pick a healthy one instead.
  */
-function withoutUseless(group: Group, now: number): Group {
-  const counted = group.members.filter(isCounted);
+function endRollingUpdate(group: Group, now: number): Group {
+  const counted = group.members.filter(countsTowardCapacity);
   const useless = counted.filter(({ isAwaited }) => isAwaited).map(({ id }) => id);
-  return withEnding({ ...group, rolling: null }, useless.slice(0, Math.max(0, counted.length - group.desired)), now);
+  return withTerminating(
+    { ...group, rolling: null },
+    useless.slice(0, Math.max(0, counted.length - group.desired)),
+    now,
+  );
 }
 
-const EMPTY = { min: 0, max: 0, desired: 0, suspended: {}, rolling: null } as const;
+const SCALED_TO_ZERO = { min: 0, max: 0, desired: 0, suspended: {}, rolling: null } as const;
 
 /**
  * The IDs of the instances whose signals are awaited. Empty once the group has reached its desired state; null while it
  * is still converging.
  */
-function comesTo(group: Group | null, since: number): Result<readonly string[], string> | null {
+function convergenceResultOf(group: Group | null, since: number): Result<readonly string[], string> | null {
   if (!group) return fail('the group is gone');
   const failures = failuresIn(group).filter(({ begunAt }) => begunAt >= since);
-  if (failures.length >= FAILURES) return fail(failures[0]?.failure ?? '');
-  const counted = group.members.filter(isCounted);
+  if (failures.length >= MAX_LAUNCH_FAILURES) return fail(failures[0]?.failure ?? '');
+  const counted = group.members.filter(countsTowardCapacity);
   if (!counted.every(({ state }) => state === 'InService')) return null;
-  if (counted.length < group.desired && runs(group, 'Launch')) return null;
+  if (counted.length < group.desired && isProcessActive(group, 'Launch')) return null;
   const awaited = awaitedIn(group);
   const isRolling = group.rolling !== null && counted.some((member) => isOutdated(group, member));
   return isRolling && awaited.length === 0 ? null : ok(awaited);
@@ -186,12 +203,15 @@ function awaitedIn(group: Group | null): readonly string[] {
 }
 
 /** The outcome of scaling a group to zero. Null while instances are still terminating. */
-function emptiesTo(group: Group | null, stuck: ReadonlyMap<string, string>): Result<HandlerResult, string> | null {
+function scaleToZeroResultOf(
+  group: Group | null,
+  stuck: ReadonlyMap<string, string>,
+): Result<HandlerResult, string> | null {
   const left = group?.members.filter(({ goneAt }) => goneAt === null) ?? [];
   if (left.length === 0) return ok({});
   const problem = left.map(({ id }) => stuck.get(id)).find((each) => each !== undefined);
   if (problem !== undefined) return fail(problem);
-  const isKept = left.every((member) => isCounted(member) && member.isProtected);
+  const isKept = left.every((member) => countsTowardCapacity(member) && member.isProtected);
   return isKept ? fail(`protected from scale-in: ${left.map(({ id }) => id).join(', ')}`) : null;
 }
 

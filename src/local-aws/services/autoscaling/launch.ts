@@ -1,16 +1,16 @@
 import type { Caller } from '../../protocol/service.ts';
 import { at, isMap, type JsonMap, own, textAt } from '../../template/json.ts';
-import { type Find, type InstanceSpec, specOf } from '../ec2/instance-spec.ts';
+import { type InstanceSpec, type ResourceLookup, specOf } from '../ec2/instance-spec.ts';
 import type { Group, Launch, Member } from './group.ts';
 
 /** A group's account and region, and the resources that it can reference. */
 export interface GroupContext {
   readonly owner: Caller;
-  readonly find: Find;
+  readonly find: ResourceLookup;
 }
 
 /** Resolves the group's launch template again, because the group may reference `$Latest`. */
-export function withLaunch(group: Group, find: Find): Group {
+export function withLaunch(group: Group, find: ResourceLookup): Group {
   const found = launchOf(group.launched, find);
   if (!found || found.key === group.launches.at(-1)?.key) return group;
   // Reuse the stored copy of a known version, because the launch template may have changed since.
@@ -22,7 +22,7 @@ export function withLaunch(group: Group, find: Find): Group {
 }
 
 /** Returns null if the launch template or launch configuration does not exist. */
-export function launchOf(launched: JsonMap, find: Find): Launch | null {
+export function launchOf(launched: JsonMap, find: ResourceLookup): Launch | null {
   const configuration = textAt(launched, 'LaunchConfigurationName');
   if (configuration) {
     const found = find(configuration);

@@ -1,19 +1,28 @@
-import { type Group, type Hold, type Hook, LAUNCHING, type Member, runs, TERMINATING, withMembers } from './group.ts';
+import {
+  type Group,
+  type Hook,
+  isProcessActive,
+  LAUNCHING,
+  type LifecycleAction,
+  type Member,
+  TERMINATING,
+  withMembers,
+} from './group.ts';
 
 /**
  * Heartbeats can extend a lifecycle action to at most 48 hours or 100 times its timeout, whichever is less (API
  * reference).
  */
-const LONGEST_MS = 48 * 3_600_000;
-const MOST_TIMES = 100;
+const MAX_LIFECYCLE_ACTION_MS = 48 * 3_600_000;
+const MAX_TIMEOUT_MULTIPLE = 100;
 
 /** An instance that exits sooner than this counts as a failed launch. */
-const LIVED_MS = 60_000;
+const MIN_UPTIME_MS = 60_000;
 
 const change = (group: Group, id: string, next: (member: Member) => Member): Group =>
   withMembers(group, (member) => (member.id === id ? next(member) : member));
 
-const held = (hooks: readonly Hook[], transition: string, now: number): readonly Hold[] =>
+const startLifecycleActions = (hooks: readonly Hook[], transition: string, now: number): readonly LifecycleAction[] =>
   hooks
     .filter((hook) => hook.transition === transition)
     .map((hook) => ({ ...hook, begunAt: now, until: now + hook.timeoutMs }));
@@ -25,13 +34,13 @@ export const withStarted = (group: Group, id: string, address: string, now: numb
   change(group, id, (member) => {
     const running = { ...member, address, isRunning: true, startedAt: now };
     if (member.state !== 'Pending') return running;
-    const holds = member.address === '' ? held(group.hooks, LAUNCHING, now) : [];
+    const holds = member.address === '' ? startLifecycleActions(group.hooks, LAUNCHING, now) : [];
     return { ...running, holds, state: holds.length > 0 ? 'Pending:Wait' : 'InService' };
   });
 
 /** Records a failed launch. The instance is terminated and replaced. */
 export const withFailed = (group: Group, id: string, failure: string, now: number): Group =>
-  withEnding(
+  withTerminating(
     change(group, id, (member) => ({ ...member, failure })),
     [id],
     now,
@@ -40,18 +49,24 @@ export const withFailed = (group: Group, id: string, failure: string, now: numbe
 /**
  * Starts terminating these instances. Hooks are skipped for an instance that is not running, since it cannot respond.
  */
-export const withEnding = (group: Group, ids: readonly string[], now: number): Group =>
+export const withTerminating = (group: Group, ids: readonly string[], now: number): Group =>
   withMembers(group, (member) => {
     if (!ids.includes(member.id) || member.endingAt !== null) return member;
-    const holds = member.isRunning ? held(group.hooks, TERMINATING, now) : [];
+    const holds = member.isRunning ? startLifecycleActions(group.hooks, TERMINATING, now) : [];
     return { ...member, holds, endingAt: now, state: holds.length > 0 ? 'Terminating:Wait' : 'Terminating' };
   });
 
-export const withGone = (group: Group, id: string, now: number): Group =>
+export const withTerminated = (group: Group, id: string, now: number): Group =>
   change(group, id, (member) => ({ ...member, isRunning: false, state: 'Terminated', goneAt: now }));
 
 /** Completes a lifecycle action, explicitly or on timeout. An instance whose launch is abandoned is replaced. */
-export function withAnswer(group: Group, id: string, hook: string, result: Hook['result'], now: number): Group {
+export function withLifecycleResult(
+  group: Group,
+  id: string,
+  hook: string,
+  result: Hook['result'],
+  now: number,
+): Group {
   const isComing = group.members.some((one) => one.id === id && one.endingAt === null);
   if (isComing && result === 'ABANDON') return withFailed(group, id, `the lifecycle hook ${hook} gave ${id} up`, now);
   return change(group, id, (member) => {
@@ -66,12 +81,12 @@ export const withHeartbeat = (group: Group, id: string, hook: string, now: numbe
   change(group, id, (member) => ({
     ...member,
     holds: member.holds.map((hold) => {
-      const longest = hold.begunAt + Math.min(LONGEST_MS, MOST_TIMES * hold.timeoutMs);
+      const longest = hold.begunAt + Math.min(MAX_LIFECYCLE_ACTION_MS, MAX_TIMEOUT_MULTIPLE * hold.timeoutMs);
       return hold.name === hook ? { ...hold, until: Math.min(now + hold.timeoutMs, longest) } : hold;
     }),
   }));
 
-interface Look {
+interface InstanceObservation {
   /** The IDs of the running instances. May omit instances that started after the observation began. */
   readonly running: ReadonlySet<string>;
   readonly lookedAt: number;
@@ -80,15 +95,19 @@ interface Look {
 }
 
 /** Updates a group from an observation of its instances. */
-export const withSeen = (group: Group, { running, lookedAt, revives }: Look): Group =>
+export const withObservation = (group: Group, { running, lookedAt, revives }: InstanceObservation): Group =>
   withMembers(group, (member) => {
     const { id, startedAt, state } = member;
     const isRunning = running.has(id);
     if (startedAt === null || startedAt >= lookedAt || state === 'Terminated' || isRunning === member.isRunning)
       return member;
     if (revives && state === 'InService') return { ...member, isRunning, state: 'Pending', startedAt: null };
-    const seen = { ...member, isRunning, isHealthy: runs(group, 'HealthCheck') ? isRunning : member.isHealthy };
-    const isEarly = !isRunning && member.endingAt === null && lookedAt - startedAt < LIVED_MS;
+    const seen = {
+      ...member,
+      isRunning,
+      isHealthy: isProcessActive(group, 'HealthCheck') ? isRunning : member.isHealthy,
+    };
+    const isEarly = !isRunning && member.endingAt === null && lookedAt - startedAt < MIN_UPTIME_MS;
     return isEarly
       ? { ...seen, failure: `${id} ended ${Math.round((lookedAt - startedAt) / 1_000)} s after its start` }
       : seen;
@@ -100,7 +119,8 @@ export function withoutHooks(group: Group, names: readonly string[], now: number
     member.holds.filter(({ name }) => names.includes(name)).map(({ name }) => ({ ...member, name })),
   );
   const answered = waiting.reduce(
-    (next, { id, name, endingAt }) => withAnswer(next, id, name, endingAt === null ? 'ABANDON' : 'CONTINUE', now),
+    (next, { id, name, endingAt }) =>
+      withLifecycleResult(next, id, name, endingAt === null ? 'ABANDON' : 'CONTINUE', now),
     group,
   );
   return { ...answered, hooks: answered.hooks.filter(({ name }) => !names.includes(name)) };
@@ -111,5 +131,5 @@ export const withLost = (group: Group, id: string): Group =>
   change(group, id, (member) => ({
     ...member,
     isRunning: false,
-    isHealthy: member.isHealthy && !runs(group, 'HealthCheck'),
+    isHealthy: member.isHealthy && !isProcessActive(group, 'HealthCheck'),
   }));

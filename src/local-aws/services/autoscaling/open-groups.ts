@@ -4,11 +4,11 @@ import type { Caller, Service } from '../../protocol/service.ts';
 import type { Store } from '../../store.ts';
 import type { ResourceHandlers } from '../../template/handler.ts';
 import type { StackResource } from '../../template/stack.ts';
-import type { Find } from '../ec2/instance-spec.ts';
+import type { ResourceLookup } from '../ec2/instance-spec.ts';
 import type { Machines } from '../ec2/instances.ts';
+import { REDISCOVERY_TIMEOUT_MS } from '../ec2/restart-after-reboot.ts';
 import { ec2 } from '../ec2/service.ts';
 import type { Signals } from '../ec2/signals.ts';
-import { FOUND_MS } from '../ec2/start-again.ts';
 import type { Group } from './group.ts';
 import { groupHandlers } from './handlers.ts';
 import { createGroupReconciler, type GroupReconciler } from './reconciler.ts';
@@ -19,7 +19,7 @@ interface GroupsOptions {
   readonly clock: Clock;
   readonly instances: Machines;
   awaitSignals: Signals['wait'];
-  findIn(caller: Caller): Find;
+  findIn(caller: Caller): ResourceLookup;
   /** The resources of all stacks. */
   resourcesIn(caller: Caller): readonly StackResource[];
   /** Reports unexpected errors. */
@@ -52,7 +52,7 @@ interface Target {
 }
 
 const KIND = 'group';
-const EVERY_MS = 3_000;
+const OBSERVE_INTERVAL_MS = 3_000;
 
 /** Emulates Auto Scaling on one host. Groups are reconciled until this is closed. */
 export function openGroups(options: GroupsOptions): Groups {
@@ -87,7 +87,7 @@ export function openGroups(options: GroupsOptions): Groups {
     for (const owner of store.owners(KIND)) reconcilerOf(owner);
     while (!stop.signal.aborted) {
       await look();
-      await clock.sleep(EVERY_MS, stop.signal).catch(() => {});
+      await clock.sleep(OBSERVE_INTERVAL_MS, stop.signal).catch(() => {});
     }
   }
 
@@ -108,7 +108,7 @@ export function openGroups(options: GroupsOptions): Groups {
       await Promise.all([...reconcilers.values()].map((each) => each.idle()));
     },
     async close() {
-      await withLimit(clock, FOUND_MS, stop.signal, () => found).catch(() => {});
+      await withLimit(clock, REDISCOVERY_TIMEOUT_MS, stop.signal, () => found).catch(() => {});
       stop.abort();
       await Promise.all([...reconcilers.values()].map((each) => each.close()));
       await keeping;

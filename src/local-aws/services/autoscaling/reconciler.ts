@@ -5,7 +5,7 @@ import type { Collection } from '../../store.ts';
 import type { Machines } from '../ec2/instances.ts';
 import type { Group, Member } from './group.ts';
 import { type GroupContext, specFor, withLaunch } from './launch.ts';
-import { withFailed, withGone, withSeen, withStarted } from './lifecycle.ts';
+import { withFailed, withObservation, withStarted, withTerminated } from './lifecycle.ts';
 import { reconcileGroup } from './reconcile-group.ts';
 
 interface GroupReconcilerOptions {
@@ -43,7 +43,7 @@ export interface GroupReconciler {
 }
 
 /** The state change that results from an operation. Null if its outcome is unknown. */
-type Next = ((group: Group) => Group) | null;
+type GroupUpdate = ((group: Group) => Group) | null;
 
 export function createGroupReconciler({
   shelf: collection,
@@ -105,7 +105,7 @@ export function createGroupReconciler({
     busy.set(id, ended.catch(report));
   }
 
-  async function start(group: Group, member: Member): Promise<Next> {
+  async function start(group: Group, member: Member): Promise<GroupUpdate> {
     const { id, launch } = member;
     const spec = specFor(group, member, context);
     const started = await instances.start(id, { group: group.key, launch }, spec, stop.signal).catch(unlessStopped);
@@ -114,10 +114,10 @@ export function createGroupReconciler({
       started.ok ? withStarted(now, id, started.value, clock.now()) : withFailed(now, id, started.problem, clock.now());
   }
 
-  async function remove(id: string): Promise<Next> {
+  async function remove(id: string): Promise<GroupUpdate> {
     stuck.delete(id);
     const removed = await instances.remove(id, stop.signal).catch(unlessStopped);
-    if (removed?.ok) return (now) => withGone(now, id, clock.now());
+    if (removed?.ok) return (now) => withTerminated(now, id, clock.now());
     if (removed) stuck.set(id, removed.problem);
     changes.emit('change');
     return null;
@@ -138,7 +138,7 @@ export function createGroupReconciler({
       return;
     }
     const running = new Set(seen.value.filter(({ isRunning }) => isRunning).map(({ id }) => id));
-    change(group.name, (now) => withSeen(now, { running, lookedAt, revives }));
+    change(group.name, (now) => withObservation(now, { running, lookedAt, revives }));
   }
 
   return {

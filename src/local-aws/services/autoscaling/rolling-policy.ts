@@ -1,7 +1,7 @@
 import { at, type Json, textAt } from '../../template/json.ts';
 import { durationMs, signalsAwaited } from '../ec2/signals.ts';
-import type { Rolling } from './group.ts';
-import { textsIn } from './settings.ts';
+import type { RollingUpdateConfig } from './group.ts';
+import { stringListIn } from './settings.ts';
 
 /** Larger than any group. */
 const ALL = 1_000_000;
@@ -10,11 +10,11 @@ const isReplacing = (policies: Json): boolean =>
   textAt(policies, 'UpdatePolicy', 'AutoScalingReplacingUpdate', 'WillReplace') === 'true';
 
 /** Converts a percentage in a policy to a number of instances, rounding up. */
-const partOf = (members: number, policy: Json | undefined, property: string, standard: number): number =>
+const percentageToCount = (members: number, policy: Json | undefined, property: string, standard: number): number =>
   Math.ceil((members * Number(textAt(policy, property) || standard)) / 100);
 
 /** The settings with which a stack's update policy replaces outdated instances. Null if it does not replace them. */
-export function rollingIn(policies: Json, members: number): Rolling | null {
+export function rollingIn(policies: Json, members: number): RollingUpdateConfig | null {
   if (isReplacing(policies)) {
     // AWS creates a new group, and deletes the old one once the new one is ready.
     const awaited = signalsAwaited(policies);
@@ -28,18 +28,18 @@ export function rollingIn(policies: Json, members: number): Rolling | null {
     batch: Number(textAt(policy, 'MaxBatchSize') || 1),
     leastInService: Math.max(
       Number(textAt(policy, 'MinInstancesInService') || 0),
-      partOf(members, policy, 'MinActiveInstancesPercent', 0),
+      percentageToCount(members, policy, 'MinActiveInstancesPercent', 0),
     ),
     awaitsSignals,
     pauseMs: durationMs(textAt(policy, 'PauseTime') || (awaitsSignals ? 'PT5M' : 'PT0S')),
-    suspends: textsIn(at(policy, 'SuspendProcesses')) ?? [],
+    suspends: stringListIn(at(policy, 'SuspendProcesses')) ?? [],
   };
 }
 
 /** How many new instances may fail without failing the update. */
-export function mayFailIn(policies: Json, members: number): number {
+export function toleratedFailuresIn(policies: Json, members: number): number {
   const policy = isReplacing(policies)
     ? at(policies, 'CreationPolicy', 'AutoScalingCreationPolicy')
     : at(policies, 'UpdatePolicy', 'AutoScalingRollingUpdate');
-  return members - partOf(members, policy, 'MinSuccessfulInstancesPercent', 100);
+  return members - percentageToCount(members, policy, 'MinSuccessfulInstancesPercent', 100);
 }

@@ -1,12 +1,19 @@
 import type { Clock } from '../../../base/clock.ts';
 import { pageOf } from '../../protocol/page.ts';
-import { type Caller, invalid, type Service, type ServiceError } from '../../protocol/service.ts';
+import { type Caller, type Service, type ServiceError, validationError } from '../../protocol/service.ts';
 import { at, type JsonMap, listAt, own, textAt } from '../../template/json.ts';
-import { activitiesIn, describeGroup, describeHook, describeMember, ending, isThere } from './describe.ts';
+import {
+  activitiesIn,
+  describeGroup,
+  describeHook,
+  describeMember,
+  isNotTerminated,
+  terminationActivity,
+} from './describe.ts';
 import { type Group, type Member, withMembers } from './group.ts';
-import { withAnswer, withEnding, withHeartbeat, withoutHooks } from './lifecycle.ts';
+import { withHeartbeat, withLifecycleResult, withoutHooks, withTerminating } from './lifecycle.ts';
 import type { GroupReconciler } from './reconciler.ts';
-import { hookOf, textsIn, withHook, withSettings } from './settings.ts';
+import { hookOf, stringListIn, withHook, withSettings } from './settings.ts';
 
 const PROCESSES = [
   ...['Launch', 'Terminate', 'AddToLoadBalancer', 'AlarmNotification', 'AZRebalance', 'HealthCheck'],
@@ -21,7 +28,7 @@ export function autoScaling(reconcilerOf: (caller: Caller) => GroupReconciler, c
   function change(input: JsonMap, caller: Caller, next: (group: Group) => Group): Record<string, never> {
     const name = nameIn(input);
     if (!reconcilerOf(caller).change(name, next))
-      throw invalid(`AutoScalingGroup name not found - AutoScalingGroup '${name}' not found`);
+      throw validationError(`AutoScalingGroup name not found - AutoScalingGroup '${name}' not found`);
     return {};
   }
 
@@ -29,10 +36,10 @@ export function autoScaling(reconcilerOf: (caller: Caller) => GroupReconciler, c
   function memberIn(input: JsonMap, caller: Caller): readonly [Group, Member] {
     const id = textAt(input, 'InstanceId');
     for (const group of reconcilerOf(caller).list()) {
-      const member = group.members.find((each) => each.id === id && isThere(each));
+      const member = group.members.find((each) => each.id === id && isNotTerminated(each));
       if (member) return [group, member];
     }
-    throw invalid(`Instance Id not found - No managed instance found for instance ID: ${id}`);
+    throw validationError(`Instance Id not found - No managed instance found for instance ID: ${id}`);
   }
 
   /** Updates an instance that has a pending lifecycle action. */
@@ -45,17 +52,17 @@ export function autoScaling(reconcilerOf: (caller: Caller) => GroupReconciler, c
     const isHeld = ({ members }: Group): boolean =>
       members.some((member) => member.id === id && member.holds.some(({ name }) => name === hook));
     return change(input, caller, (group) => {
-      if (!isHeld(group)) throw invalid(`No active Lifecycle Action found with instance ID ${id}`);
+      if (!isHeld(group)) throw validationError(`No active Lifecycle Action found with instance ID ${id}`);
       return next(group, id, hook);
     });
   }
 
   /** Updates the instances that a request lists. */
   const changeMembers = (input: JsonMap, caller: Caller, next: (member: Member) => Member): Record<string, never> => {
-    const ids = textsIn(own(input, 'InstanceIds')) ?? [];
+    const ids = stringListIn(own(input, 'InstanceIds')) ?? [];
     return change(input, caller, (group) => {
-      const strange = ids.find((id) => !group.members.some((member) => member.id === id && isThere(member)));
-      if (strange) throw invalid(`The instance ${strange} is not part of Auto Scaling group ${group.name}.`);
+      const strange = ids.find((id) => !group.members.some((member) => member.id === id && isNotTerminated(member)));
+      if (strange) throw validationError(`The instance ${strange} is not part of Auto Scaling group ${group.name}.`);
       return withMembers(group, (member) => (ids.includes(member.id) ? next(member) : member));
     });
   };
@@ -66,15 +73,15 @@ export function autoScaling(reconcilerOf: (caller: Caller) => GroupReconciler, c
     caller: Caller,
     [from, to]: readonly ['InService' | 'Standby', 'InService' | 'Standby'],
   ) {
-    const ids = textsIn(own(input, 'InstanceIds')) ?? [];
+    const ids = stringListIn(own(input, 'InstanceIds')) ?? [];
     const isSmaller = textAt(input, 'ShouldDecrementDesiredCapacity') === 'true';
     const more = to === 'InService' ? ids.length : isSmaller ? -ids.length : 0;
     change(input, caller, (group) => {
       const { name, min, max, desired } = group;
       const strange = ids.find((id) => !group.members.some((member) => member.id === id && member.state === from));
-      if (strange) throw invalid(`The instance ${strange} is not ${from} in Auto Scaling group ${name}.`);
+      if (strange) throw validationError(`The instance ${strange} is not ${from} in Auto Scaling group ${name}.`);
       if (desired + more < min || desired + more > max)
-        throw invalid(
+        throw validationError(
           `AutoScalingGroup ${name} has min-size=${min}, max-size=${max}, and desired-size=${desired}. Change its sizes first.`,
         );
       const moved = (member: Member): Member => (ids.includes(member.id) ? { ...member, state: to } : member);
@@ -84,9 +91,9 @@ export function autoScaling(reconcilerOf: (caller: Caller) => GroupReconciler, c
   }
 
   function processesIn(input: JsonMap): readonly string[] {
-    const asked = textsIn(own(input, 'ScalingProcesses')) ?? [];
+    const asked = stringListIn(own(input, 'ScalingProcesses')) ?? [];
     const unknown = asked.find((each) => !PROCESSES.includes(each));
-    if (unknown) throw invalid(`There is no scaling process ${unknown}. There are: ${PROCESSES.join(', ')}`);
+    if (unknown) throw validationError(`There is no scaling process ${unknown}. There are: ${PROCESSES.join(', ')}`);
     return asked.length > 0 ? asked : PROCESSES;
   }
 
@@ -96,13 +103,13 @@ export function autoScaling(reconcilerOf: (caller: Caller) => GroupReconciler, c
     next: (before: readonly string[], named: readonly string[]) => readonly string[],
   ): Record<string, never> =>
     change(input, caller, (group) => {
-      const targetGroups = next(group.balancers.targetGroups, textsIn(own(input, 'TargetGroupARNs')) ?? []);
+      const targetGroups = next(group.balancers.targetGroups, stringListIn(own(input, 'TargetGroupARNs')) ?? []);
       return { ...group, balancers: { ...group.balancers, targetGroups } };
     });
 
   return {
     DescribeAutoScalingGroups(input, caller) {
-      const names = textsIn(own(input, 'AutoScalingGroupNames')) ?? [];
+      const names = stringListIn(own(input, 'AutoScalingGroupNames')) ?? [];
       const found = reconcilerOf(caller)
         .list()
         .filter(({ name }) => names.length === 0 || names.includes(name))
@@ -111,10 +118,10 @@ export function autoScaling(reconcilerOf: (caller: Caller) => GroupReconciler, c
       return { AutoScalingGroups: page.map((group) => describeGroup(group, caller)), NextToken };
     },
     DescribeAutoScalingInstances(input, caller) {
-      const ids = textsIn(own(input, 'InstanceIds')) ?? [];
+      const ids = stringListIn(own(input, 'InstanceIds')) ?? [];
       const found = reconcilerOf(caller)
         .list()
-        .flatMap((group) => group.members.filter(isThere).map((member) => ({ group, member })))
+        .flatMap((group) => group.members.filter(isNotTerminated).map((member) => ({ group, member })))
         .filter(({ member }) => ids.length === 0 || ids.includes(member.id));
       const { page, NextToken } = pageIn(input, 50, found, ({ member }) => member.id);
       const AutoScalingInstances = page.map(({ group, member }) => ({
@@ -139,7 +146,7 @@ export function autoScaling(reconcilerOf: (caller: Caller) => GroupReconciler, c
       change(input, caller, (group) => {
         const wanted = Number(textAt(input, 'DesiredCapacity'));
         const refuse = (limit: string): ServiceError =>
-          invalid(`New SetDesiredCapacity value ${wanted} is ${limit} for the AutoScalingGroup.`);
+          validationError(`New SetDesiredCapacity value ${wanted} is ${limit} for the AutoScalingGroup.`);
         if (wanted > group.max) throw refuse(`above max value ${group.max}`);
         if (!(wanted >= group.min)) throw refuse(`below min value ${group.min}`);
         return { ...group, desired: wanted };
@@ -147,7 +154,7 @@ export function autoScaling(reconcilerOf: (caller: Caller) => GroupReconciler, c
     UpdateAutoScalingGroup: (input, caller) =>
       change(input, caller, (group) => {
         const next = withSettings(group, input, reconcilerOf(caller).context);
-        if (!next.ok) throw invalid(next.problem);
+        if (!next.ok) throw validationError(next.problem);
         return next.value;
       }),
     SuspendProcesses: (input, caller) =>
@@ -172,13 +179,13 @@ export function autoScaling(reconcilerOf: (caller: Caller) => GroupReconciler, c
       // A repeated request must not decrement the desired capacity again.
       const isSmaller = textAt(input, 'ShouldDecrementDesiredCapacity') === 'true' && endingAt === null;
       if (isSmaller && desired <= min)
-        throw invalid(
+        throw validationError(
           `Currently, desiredSize equals minSize (${min}). Terminating instance without replacement will violate group's min size constraint. Either set shouldDecrementDesiredCapacity flag to false or lower group's min size.`,
         );
       change({ AutoScalingGroupName: name }, caller, (group) =>
-        withEnding({ ...group, desired: isSmaller ? desired - 1 : desired }, [id], clock.now()),
+        withTerminating({ ...group, desired: isSmaller ? desired - 1 : desired }, [id], clock.now()),
       );
-      return { Activity: ending(...memberIn(input, caller)) };
+      return { Activity: terminationActivity(...memberIn(input, caller)) };
     },
     SetInstanceProtection: (input, caller) =>
       changeMembers(input, caller, (member) => ({
@@ -197,7 +204,7 @@ export function autoScaling(reconcilerOf: (caller: Caller) => GroupReconciler, c
     ExitStandby: (input, caller) => move(input, caller, ['Standby', 'InService']),
 
     DescribeLifecycleHooks(input, caller) {
-      const names = textsIn(own(input, 'LifecycleHookNames')) ?? [];
+      const names = stringListIn(own(input, 'LifecycleHookNames')) ?? [];
       const group = reconcilerOf(caller).get(nameIn(input));
       const found = group?.hooks.filter(({ name }) => names.length === 0 || names.includes(name)) ?? [];
       return { LifecycleHooks: group ? found.map((hook) => describeHook(group, hook)) : [] };
@@ -208,7 +215,7 @@ export function autoScaling(reconcilerOf: (caller: Caller) => GroupReconciler, c
       change(input, caller, (group) => withoutHooks(group, [textAt(input, 'LifecycleHookName')], clock.now())),
     CompleteLifecycleAction(input, caller) {
       const result = textAt(input, 'LifecycleActionResult') === 'CONTINUE' ? 'CONTINUE' : 'ABANDON';
-      return answerHook(input, caller, (group, id, hook) => withAnswer(group, id, hook, result, clock.now()));
+      return answerHook(input, caller, (group, id, hook) => withLifecycleResult(group, id, hook, result, clock.now()));
     },
     RecordLifecycleActionHeartbeat: (input, caller) =>
       answerHook(input, caller, (group, id, hook) => withHeartbeat(group, id, hook, clock.now())),
@@ -219,8 +226,8 @@ export function autoScaling(reconcilerOf: (caller: Caller) => GroupReconciler, c
 function filterIn(input: JsonMap): (group: Group) => boolean {
   const tests = listAt(input, 'Filters').map((each) => {
     const name = textAt(each, 'Name');
-    const values = textsIn(at(each, 'Values')) ?? [];
-    if (!/^tag(-key|-value|:.+)$/.test(name)) throw invalid(`There is no filter ${name}`);
+    const values = stringListIn(at(each, 'Values')) ?? [];
+    if (!/^tag(-key|-value|:.+)$/.test(name)) throw validationError(`There is no filter ${name}`);
     return ({ key, value }: Group['tags'][number]): boolean =>
       name === 'tag-key'
         ? values.includes(key)

@@ -4,7 +4,7 @@ import { specOf } from '../ec2/instance-spec.ts';
 import type { Group, Hook, Subnet } from './group.ts';
 import { type GroupContext, launchOf, withLaunch } from './launch.ts';
 
-const LAUNCHED = ['LaunchConfigurationName', 'LaunchTemplate', 'MixedInstancesPolicy'] as const;
+const LAUNCH_PROPERTIES = ['LaunchConfigurationName', 'LaunchTemplate', 'MixedInstancesPolicy'] as const;
 
 /** An empty, unconfigured group. */
 export const createGroup = (name: string, key: string, createdAt: number): Group => ({
@@ -40,7 +40,7 @@ export function withSettings(group: Group, given: JsonMap, context: GroupContext
   if (!(0 <= min && min <= desired && desired <= max))
     return fail(`Desired capacity:${desired} must be between the specified min size:${min} and max size:${max}`);
   const launched = Object.fromEntries(
-    LAUNCHED.flatMap((name) => {
+    LAUNCH_PROPERTIES.flatMap((name) => {
       const value = own(given, name);
       return value === undefined ? [] : [[name, value]];
     }),
@@ -59,8 +59,8 @@ export function withSettings(group: Group, given: JsonMap, context: GroupContext
       graceS: number('HealthCheckGracePeriod', healthCheck.graceS),
     },
     balancers: {
-      targetGroups: textsIn(own(given, 'TargetGroupARNs')) ?? balancers.targetGroups,
-      classic: textsIn(own(given, 'LoadBalancerNames')) ?? balancers.classic,
+      targetGroups: stringListIn(own(given, 'TargetGroupARNs')) ?? balancers.targetGroups,
+      classic: stringListIn(own(given, 'LoadBalancerNames')) ?? balancers.classic,
     },
     tags:
       own(given, 'Tags') === undefined
@@ -81,9 +81,9 @@ export function withSettings(group: Group, given: JsonMap, context: GroupContext
 }
 
 function subnetsIn(given: JsonMap, { owner, find }: GroupContext): readonly Subnet[] | null {
-  const ids = textsIn(own(given, 'VPCZoneIdentifier')) ?? [];
+  const ids = stringListIn(own(given, 'VPCZoneIdentifier')) ?? [];
   if (ids.length > 0) return ids.map((id) => ({ id, zone: specOf({ SubnetId: id }, owner, find).zone }));
-  const zones = textsIn(own(given, 'AvailabilityZones')) ?? [];
+  const zones = stringListIn(own(given, 'AvailabilityZones')) ?? [];
   return zones.length > 0 ? zones.map((zone) => ({ id: '', zone })) : null;
 }
 
@@ -101,7 +101,7 @@ export const withHook = (group: Group, hook: Hook): Group => ({
 });
 
 /** Parses a list of strings, each of which may itself be comma-separated. */
-export function textsIn(value: Json | undefined): readonly string[] | null {
+export function stringListIn(value: Json | undefined): readonly string[] | null {
   if (value === undefined) return null;
   const texts = (isList(value) ? value : [value]).flatMap((each) => String(each).split(','));
   return texts.map((each) => each.trim()).filter(Boolean);

@@ -1,6 +1,6 @@
 import type { Clock } from '../../../base/clock.ts';
 import type { Random } from '../../../base/random.ts';
-import { type Caller, invalid, ServiceError } from '../../protocol/service.ts';
+import { type Caller, ServiceError, validationError } from '../../protocol/service.ts';
 import { type StackContext, uuid } from '../../template/resource-type.ts';
 import { summarise } from '../../template/summary.ts';
 import { type Plan, type PlanOptions, planStack } from './plan.ts';
@@ -23,9 +23,9 @@ export interface ActionDeps extends Pick<PlanOptions, 'isMade' | 'missing' | 'st
   signal(context: StackContext, resource: string, id: string, isGood: boolean): void;
 }
 
-const LOST =
+const NESTED_TEMPLATE_HINT =
   'Such files are found when the template comes as TemplateURL, e.g. file:///home/me/swarm.yaml, or after aws cloudformation package';
-const NAME = /^[A-Za-z][-A-Za-z0-9]{0,127}$/;
+const STACK_NAME_PATTERN = /^[A-Za-z][-A-Za-z0-9]{0,127}$/;
 
 export function createRecord(
   name: string,
@@ -33,8 +33,8 @@ export function createRecord(
   { account, region }: Caller,
   room: ActionDeps,
 ): StackRecord {
-  if (!NAME.test(name))
-    throw invalid(`StackName ${name}: a letter comes first, then up to 127 letters, digits and hyphens`);
+  if (!STACK_NAME_PATTERN.test(name))
+    throw validationError(`StackName ${name}: a letter comes first, then up to 127 letters, digits and hyphens`);
   // Use the UUID format, because templates split the ID at its hyphens to get a string that is unique to the stack.
   const id = `arn:aws:cloudformation:${region}:${account}:stack/${name}/${uuid(room.random.id(32))}`;
   return newRecord(id, revision, room.clock.now());
@@ -53,7 +53,7 @@ export function plan(
   if (!planned.ok) {
     const { problem } = planned;
     const isLost = revision.url === null && problem.some((each) => each.endsWith('beside the template'));
-    throw invalid([...problem, ...(isLost ? [LOST] : [])].join('\n'));
+    throw validationError([...problem, ...(isLost ? [NESTED_TEMPLATE_HINT] : [])].join('\n'));
   }
   const isAllowed = (needed: string): boolean =>
     [needed, 'CAPABILITY_NAMED_IAM'].some((each) => revision.capabilities.includes(each));
@@ -64,18 +64,18 @@ export function plan(
 }
 
 /** Throws if the stack cannot be updated in its current state. */
-export function expectChangeable(record: StackRecord): void {
+export function assertUpdatable(record: StackRecord): void {
   const { id, name, parent, stack } = record;
-  if (parent !== null) throw invalid(`Stack ${name} is nested: change the stack that it belongs to`);
+  if (parent !== null) throw validationError(`Stack ${name} is nested: change the stack that it belongs to`);
   const status = statusOf(record);
   const isKept =
     stack?.operation.phase === 'over' && stack.operation.kind !== 'delete' && stack.operation.staysOnFailure;
   if (!isKept && !/^(CREATE|UPDATE|UPDATE_ROLLBACK)_COMPLETE$/.test(status))
-    throw invalid(`Stack:${id} is in ${status} state and can not be updated.`);
+    throw validationError(`Stack:${id} is in ${status} state and can not be updated.`);
 }
 
 /** Throws if an earlier request for this stack used the same token. */
-export function expectNewToken(token: string, { id }: StackRecord, records: Records): void {
+export function assertUnusedToken(token: string, { id }: StackRecord, records: Records): void {
   if (token !== '' && records.events(id).some((event) => event.token === token))
     throw new ServiceError('TokenAlreadyExistsException', 'A client request token already exists');
 }

@@ -1,16 +1,17 @@
 import { pageOf } from '../../protocol/page.ts';
-import { type Caller, invalid, type OutputMap, type Service, ServiceError } from '../../protocol/service.ts';
+import { type Caller, type OutputMap, type Service, ServiceError, validationError } from '../../protocol/service.ts';
 import type { Collection, Store } from '../../store.ts';
 import { type JsonMap, textAt } from '../../template/json.ts';
-import { type ActionDeps, createRecord, expectChangeable, expectNewToken, plan } from './action-deps.ts';
+import { type ActionDeps, assertUnusedToken, assertUpdatable, createRecord, plan } from './action-deps.ts';
 import { type ChangeSet, describeChange, executionStatus } from './change-set.ts';
 import { type StackRecord, statusOf, withRequest } from './record.ts';
-import { changeSetsOf } from './records.ts';
-import { isAsked, revisionIn, stackIn, templateIn } from './requests.ts';
+import { changeSetKindOf } from './records.ts';
+import { isFlagSet, revisionIn, stackIn, templateIn } from './requests.ts';
 import { describeRevision } from './responses.ts';
 
-const PAGE = 100;
-const SAME = "The submitted information didn't contain changes. Submit different information to create a change set.";
+const PAGE_SIZE = 100;
+const NO_CHANGES_REASON =
+  "The submitted information didn't contain changes. Submit different information to create a change set.";
 
 interface StoredChangeSet {
   readonly record: StackRecord;
@@ -22,7 +23,7 @@ interface StoredChangeSet {
 export function changeSetActions(store: Store, room: ActionDeps): Service {
   const { recordsOf, reconciler, clock, random, fetch } = room;
   const collectionOf = ({ id }: StackRecord, caller: Caller): Collection<ChangeSet> =>
-    store.collection(changeSetsOf(id), caller);
+    store.collection(changeSetKindOf(id), caller);
 
   /** Finds a change set by name and stack name, or by its ARN alone, which embeds the stack's UUID. */
   function find(input: JsonMap, caller: Caller): StoredChangeSet {
@@ -46,7 +47,7 @@ export function changeSetActions(store: Store, room: ActionDeps): Service {
     CreationTime: new Date(set.createdAt),
     ExecutionStatus: executionStatus(set, record),
     Status: set.isSame ? 'FAILED' : 'CREATE_COMPLETE',
-    StatusReason: set.isSame ? SAME : undefined,
+    StatusReason: set.isSame ? NO_CHANGES_REASON : undefined,
     Description: set.description || undefined,
   });
 
@@ -55,7 +56,7 @@ export function changeSetActions(store: Store, room: ActionDeps): Service {
       const records = recordsOf(caller);
       const [stackName, name] = [textAt(input, 'StackName'), textAt(input, 'ChangeSetName')];
       const type = textAt(input, 'ChangeSetType') || 'UPDATE';
-      if (type !== 'CREATE' && type !== 'UPDATE') throw invalid(`ChangeSetType ${type} is not supported here`);
+      if (type !== 'CREATE' && type !== 'UPDATE') throw validationError(`ChangeSetType ${type} is not supported here`);
       const source = await templateIn(input, records.find(stackName)?.wanted, fetch);
       const gone = await room.goneOf(records.find(stackName), signal);
       const there = type === 'CREATE' ? records.find(stackName) : stackIn(input, records);
@@ -66,9 +67,11 @@ export function changeSetActions(store: Store, room: ActionDeps): Service {
       const token = textAt(input, 'ClientToken');
       if (known && token !== '' && known.token === token) return { Id: known.id, StackId: record.id };
       if (known) throw new ServiceError('AlreadyExistsException', `ChangeSet ${name} already exists`);
-      if (type === 'UPDATE') expectChangeable(record);
+      if (type === 'UPDATE') assertUpdatable(record);
       else if (statusOf(record) !== 'REVIEW_IN_PROGRESS')
-        throw invalid(`Stack [${stackName}] already exists and cannot be created again with the changeSet [${name}].`);
+        throw validationError(
+          `Stack [${stackName}] already exists and cannot be created again with the changeSet [${name}].`,
+        );
       const { changes, isSame } = plan(record, wanted, { staysOnFailure: false, gone }, room, records);
       const uuid = `${record.id.split('/')[2]}-${random.id(8)}`;
       const onFailure = textAt(input, 'OnStackFailure');
@@ -95,7 +98,7 @@ export function changeSetActions(store: Store, room: ActionDeps): Service {
     DescribeChangeSet(input, caller) {
       const found = find(input, caller);
       const numbered = found.set.changes.map((change, i) => ({ change, order: String(99_999 - i) }));
-      const { page, NextToken } = pageOf(numbered, textAt(input, 'NextToken'), PAGE, ({ order }) => order);
+      const { page, NextToken } = pageOf(numbered, textAt(input, 'NextToken'), PAGE_SIZE, ({ order }) => order);
       const Changes = page.map(({ change }) => change);
       return { ...describeRevision(found.set.wanted), ...describe(found), Changes, NextToken };
     },
@@ -118,8 +121,8 @@ export function changeSetActions(store: Store, room: ActionDeps): Service {
           'InvalidChangeSetStatus',
           `ChangeSet [${set.id}] cannot be executed in its current execution status of [${status}]`,
         );
-      expectNewToken(token, record, records);
-      const staysOnFailure = set.staysOnFailure || isAsked(input, 'DisableRollback');
+      assertUnusedToken(token, record, records);
+      const staysOnFailure = set.staysOnFailure || isFlagSet(input, 'DisableRollback');
       const { wanted, isDeletedOnFailure } = set;
       const { stack, remarks } = plan(record, wanted, { staysOnFailure, gone }, room, records);
       const spec = withRequest({ ...record, isDeletedOnFailure }, { stack, wanted, token }, clock.now());

@@ -17,7 +17,7 @@ export const exportsIn = (records: readonly StackRecord[]): readonly Exported[] 
   );
 
 /** The names of the stacks that import an export. */
-export const usersOf = (name: string, records: readonly StackRecord[]): readonly string[] =>
+export const importersOf = (name: string, records: readonly StackRecord[]): readonly string[] =>
   records
     .filter(({ stack }) => [stack?.desired, stack?.before].some((design) => design?.imports.includes(name)))
     .map((record) => record.name);
@@ -25,10 +25,10 @@ export const usersOf = (name: string, records: readonly StackRecord[]): readonly
 /**
  * Why a stack cannot be deleted: another stack imports one of its exports, or an export of one of its nested stacks.
  */
-export function objectionToDeletion({ id }: StackRecord, all: readonly StackRecord[]): string | null {
+export function reasonCannotDelete({ id }: StackRecord, all: readonly StackRecord[]): string | null {
   const isOfIt = (record: StackRecord): boolean => rootOf(record, all) === id;
   const others = all.filter((record) => !isOfIt(record));
-  const objections = all.filter(isOfIt).map((record) => objectionToExports(record, null, others));
+  const objections = all.filter(isOfIt).map((record) => exportConflictOf(record, null, others));
   return objections.find((each) => each !== null) ?? null;
 }
 
@@ -37,7 +37,7 @@ export function objectionToDeletion({ id }: StackRecord, all: readonly StackReco
  *
  * @param end the resulting stack, or null for a deletion
  */
-export function objectionToExports(
+export function exportConflictOf(
   { id, stack }: StackRecord,
   end: Stack | null,
   all: readonly StackRecord[],
@@ -46,7 +46,7 @@ export function objectionToExports(
   const after = end ? exportsOf(end) : [];
   for (const { exported, value } of stack ? exportsOf(stack) : []) {
     const kept = after.find((one) => one.exported === exported);
-    const [user] = kept?.value === value ? [] : usersOf(exported, others);
+    const [user] = kept?.value === value ? [] : importersOf(exported, others);
     const what = kept ? 'updated' : 'deleted';
     if (user !== undefined) return `Export ${exported} cannot be ${what} as it is in use by ${user}`;
   }

@@ -5,14 +5,14 @@ import type { Bundle } from '../../template/bundle.ts';
 import type { ResourceHandler } from '../../template/handler.ts';
 import { isMap, own } from '../../template/json.ts';
 import { outputsOf } from '../../template/outputs.ts';
-import { TEMPLATE } from '../../template/resolve-template.ts';
+import { TEMPLATE_METADATA_KEY } from '../../template/resolve-template.ts';
 import { deleteStack } from '../../template/stack.ts';
 import type { ActionDeps } from './action-deps.ts';
 import { type PlanOptions, planStack } from './plan.ts';
 import type { StackReconciler } from './reconciler.ts';
 import { newRecord, withRequest } from './record.ts';
 import type { Records } from './records.ts';
-import { revise } from './revision.ts';
+import { createRevision } from './revision.ts';
 
 interface NestingOptions
   extends Pick<PlanOptions, 'isMade' | 'missing' | 'storedIn'>,
@@ -37,7 +37,13 @@ export function nestedStacks({ recordsOf, goneOf, begin, work, now, ...options }
     const given = Object.fromEntries(
       Object.entries(isMap(parameters) ? parameters : {}).map(([name, value]) => [name, String(value)]),
     );
-    const wanted = revise({ template: own(metadata, TEMPLATE) as Bundle, url, given, tags, capabilities });
+    const wanted = createRevision({
+      template: own(metadata, TEMPLATE_METADATA_KEY) as Bundle,
+      url,
+      given,
+      tags,
+      capabilities,
+    });
     const record = records.find(ref) ?? newRecord(ref, wanted, now(), outer.id);
     // This may be a retry after a crash. Resume an operation that already started, and do not repeat one that finished.
     const last = record.stack?.operation;

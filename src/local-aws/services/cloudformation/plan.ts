@@ -1,12 +1,18 @@
 import { fail, ok, type Result } from '../../../base/result.ts';
 import { isSameJson } from '../../../model/same-json.ts';
 import type { Caller } from '../../protocol/service.ts';
-import { complaintsAbout } from '../../template/bundle.ts';
+import { validateNestedTemplates } from '../../template/bundle.ts';
 import { type Change, previewChanges } from '../../template/preview-changes.ts';
 import { resolveTemplate } from '../../template/resolve-template.ts';
 import type { ResolvedTemplate } from '../../template/resolved-template.ts';
-import { createStack, type Stack, type StackResource, updateStack, withGone } from '../../template/stack.ts';
-import { exportsIn, objectionToExports } from './exports.ts';
+import {
+  createStack,
+  type Stack,
+  type StackResource,
+  updateStack,
+  withMissingResources,
+} from '../../template/stack.ts';
+import { exportConflictOf, exportsIn } from './exports.ts';
 import { contextOf, type StackRecord } from './record.ts';
 import type { Revision } from './revision.ts';
 
@@ -60,16 +66,16 @@ export function planStack(
   });
   const made = all.flatMap(({ stack }) => stack?.resources ?? []);
   const lacks = missing(resolved?.resources ?? [], url, made);
-  const wrong = [...complaints, ...complaintsAbout(template, isMade), ...lacks];
+  const wrong = [...complaints, ...validateNestedTemplates(template, isMade), ...lacks];
   if (!resolved || wrong.length > 0) return fail(wrong);
   // A stack that was never created successfully has no state to roll back to.
   const stack = record.stack
-    ? updateStack(withGone(record.stack, gone), resolved, staysOnFailure || record.stack.before === null)
+    ? updateStack(withMissingResources(record.stack, gone), resolved, staysOnFailure || record.stack.before === null)
     : createStack(context, resolved, staysOnFailure);
   const foreseen = previewChanges(stack);
   if (typeof foreseen === 'string') return fail([foreseen]);
   const { changes, end } = foreseen;
-  const objection = end && objectionToExports(record, end, all);
+  const objection = end && exportConflictOf(record, end, all);
   if (objection) return fail([objection]);
   const isSame =
     changes.length === 0 && isSameJson(record.stack?.before, resolved) && isSameJson(record.wanted.tags, tags);

@@ -1,10 +1,10 @@
 import { pageOf } from '../../protocol/page.ts';
-import { type Caller, invalid, type OutputMap, type Service } from '../../protocol/service.ts';
+import { type Caller, type OutputMap, type Service, validationError } from '../../protocol/service.ts';
 import { type JsonMap, listAt, own, textAt } from '../../template/json.ts';
-import { TEMPLATE } from '../../template/resolve-template.ts';
+import { TEMPLATE_METADATA_KEY } from '../../template/resolve-template.ts';
 import { summarise, unresolvedIn } from '../../template/summary.ts';
 import type { ActionDeps } from './action-deps.ts';
-import { exportsIn, usersOf } from './exports.ts';
+import { exportsIn, importersOf } from './exports.ts';
 import { type StackRecord, statusOf } from './record.ts';
 import { stackIn, templateIn } from './requests.ts';
 import {
@@ -17,7 +17,7 @@ import {
 } from './responses.ts';
 
 /** The same page size as AWS. */
-const PAGE = 100;
+const PAGE_SIZE = 100;
 
 const byAge = ({ createdAt, id }: StackRecord): string => `${String(createdAt).padStart(15, '0')} ${id}`;
 
@@ -32,7 +32,7 @@ export function readActions({ recordsOf, fetch }: ActionDeps): Service {
     const owner = records
       .list()
       .find(({ stack }) => stack?.resources.some(({ returnValues }) => returnValues.ref === ref));
-    if (ref !== '' && !owner) throw invalid(`Stack for ${ref} does not exist`);
+    if (ref !== '' && !owner) throw validationError(`Stack for ${ref} does not exist`);
     const record = owner ?? stackIn(input, records);
     const name = textAt(input, 'LogicalResourceId');
     const all = describeResources(record, records.events(record.id));
@@ -44,7 +44,7 @@ export function readActions({ recordsOf, fetch }: ActionDeps): Service {
     const { template } = isNamed ? stackIn(input, recordsOf(caller)).wanted : await templateIn(input, undefined, fetch);
     const complaints: string[] = [];
     const summary = summarise(template.text, (message) => void complaints.push(message));
-    if (!summary) throw invalid(complaints.join('\n'));
+    if (!summary) throw validationError(complaints.join('\n'));
     return describeTemplate(summary);
   }
 
@@ -54,7 +54,7 @@ export function readActions({ recordsOf, fetch }: ActionDeps): Service {
       const all = records.list();
       if (textAt(input, 'StackName') !== '') return { Stacks: [describeStack(stackIn(input, records), all)] };
       const there = all.filter((record) => statusOf(record) !== 'DELETE_COMPLETE');
-      const { page, NextToken } = pageOf(there, token(input), PAGE, byAge);
+      const { page, NextToken } = pageOf(there, token(input), PAGE_SIZE, byAge);
       return { Stacks: page.map((record) => describeStack(record, all)), NextToken };
     },
 
@@ -62,14 +62,14 @@ export function readActions({ recordsOf, fetch }: ActionDeps): Service {
       const all = recordsOf(caller).list();
       const wanted = listAt(input, 'StackStatusFilter').map(String);
       const shown = all.filter((record) => wanted.length === 0 || wanted.includes(statusOf(record)));
-      const { page, NextToken } = pageOf(shown, token(input), PAGE, byAge);
+      const { page, NextToken } = pageOf(shown, token(input), PAGE_SIZE, byAge);
       return { StackSummaries: page.map((record) => summariseStack(record, all)), NextToken };
     },
 
     DescribeStackEvents(input, caller) {
       const records = recordsOf(caller);
       const record = stackIn(input, records);
-      const { page, NextToken } = pageOf(records.events(record.id), token(input), PAGE, ({ id }) => id);
+      const { page, NextToken } = pageOf(records.events(record.id), token(input), PAGE_SIZE, ({ id }) => id);
       return { StackEvents: page.map((event) => describeEvent(record, event)), NextToken };
     },
 
@@ -81,7 +81,7 @@ export function readActions({ recordsOf, fetch }: ActionDeps): Service {
       const isFailed = ({ status }: { readonly status: string }): boolean => status.endsWith('_FAILED');
       const events = records.events(record.id);
       const shown = textAt(own(input, 'Filters'), 'FailedEvents') === 'true' ? events.filter(isFailed) : events;
-      const { page, NextToken } = pageOf(shown, token(input), PAGE, ({ id }) => id);
+      const { page, NextToken } = pageOf(shown, token(input), PAGE_SIZE, ({ id }) => id);
       const told = page.map((event) => ({ ...describeEvent(record, event), EventType: 'STACK_EVENT' }));
       return { OperationEvents: told, NextToken };
     },
@@ -92,8 +92,9 @@ export function readActions({ recordsOf, fetch }: ActionDeps): Service {
       const [resource] = resourcesIn(input, caller);
       const { name, stack } = stackIn(input, recordsOf(caller));
       const logical = textAt(input, 'LogicalResourceId');
-      if (!resource) throw invalid(`Resource ${logical} does not exist for stack ${name}`);
-      const { [TEMPLATE]: _, ...metadata } = resourceOf(stack?.resources ?? [], logical)?.definition.metadata ?? {};
+      if (!resource) throw validationError(`Resource ${logical} does not exist for stack ${name}`);
+      const { [TEMPLATE_METADATA_KEY]: _, ...metadata } =
+        resourceOf(stack?.resources ?? [], logical)?.definition.metadata ?? {};
       return { StackResourceDetail: { ...resource, Metadata: JSON.stringify(metadata) } };
     },
 
@@ -103,21 +104,21 @@ export function readActions({ recordsOf, fetch }: ActionDeps): Service {
       const unresolved = unresolvedIn((await templateIn(input, undefined, fetch)).template.text);
       if (unresolved.length === 0) return summary;
       const names = unresolved.join(', ');
-      throw invalid(
+      throw validationError(
         `Template format error: Unresolved resource dependencies [${names}] in the Resources block of the template`,
       );
     },
 
     ListExports(input, caller) {
       const all = exportsIn(recordsOf(caller).list());
-      const { page, NextToken } = pageOf(all, token(input), PAGE, ({ name }) => name);
+      const { page, NextToken } = pageOf(all, token(input), PAGE_SIZE, ({ name }) => name);
       const told = page.map(({ name: Name, value: Value, by }) => ({ ExportingStackId: by.id, Name, Value }));
       return { Exports: told, NextToken };
     },
     ListImports(input, caller) {
       const name = textAt(input, 'ExportName');
-      const Imports = usersOf(name, recordsOf(caller).list());
-      if (Imports.length === 0) throw invalid(`Export '${name}' is not imported by any stack.`);
+      const Imports = importersOf(name, recordsOf(caller).list());
+      if (Imports.length === 0) throw validationError(`Export '${name}' is not imported by any stack.`);
       return { Imports };
     },
   };

@@ -2,9 +2,9 @@ import type { Clock } from '../../../base/clock.ts';
 import { describeError } from '../../../base/events.ts';
 import { fail } from '../../../base/result.ts';
 import type { Caller } from '../../protocol/service.ts';
-import type { Act, ResourceHandler } from '../../template/handler.ts';
+import type { HandlerOperation, ResourceHandler } from '../../template/handler.ts';
 import { runStack } from '../../template/run-stack.ts';
-import { deleteStack, type Stack, withTrouble } from '../../template/stack.ts';
+import { deleteStack, type Stack, withOperationFailure } from '../../template/stack.ts';
 import { resourceStatus } from '../../template/status.ts';
 import { contextOf, type StackRecord, statusOf, withStack } from './record.ts';
 import type { Records } from './records.ts';
@@ -34,13 +34,13 @@ interface StackReconcilerOptions {
 }
 
 /** The delay before retrying a stack whose state could not be persisted. */
-const AGAIN_MS = 5_000;
+const RETRY_DELAY_MS = 5_000;
 /**
  * CloudFormation tries three times to delete a resource before it continues without deleting it: see
  * https://repost.aws/knowledge-center/cloudformation-stack-cleanup-stuck. A busy Docker engine may reject one attempt.
  */
-const DELETIONS = 3;
-const DELETE_AGAIN_MS = 200;
+const MAX_DELETE_ATTEMPTS = 3;
+const DELETE_RETRY_DELAY_MS = 200;
 
 export function createStackReconciler({ recordsOf, handler, clock, report }: StackReconcilerOptions): StackReconciler {
   const closing = new AbortController();
@@ -50,7 +50,7 @@ export function createStackReconciler({ recordsOf, handler, clock, report }: Sta
 
   /** Treats an exception in a handler like any other failure: the stack rolls back and reports the reason. */
   const ask =
-    (act: Act): ResourceHandler['create'] =>
+    (act: HandlerOperation): ResourceHandler['create'] =>
     async (resource, signal, context) => {
       try {
         return await handler[act](resource, signal, context);
@@ -63,8 +63,8 @@ export function createStackReconciler({ recordsOf, handler, clock, report }: Sta
   const remove: ResourceHandler['delete'] = async (resource, signal, context) => {
     for (let tries = 1; ; tries += 1) {
       const done = await ask('delete')(resource, signal, context);
-      if (done.ok || tries === DELETIONS) return done;
-      await clock.sleep(DELETE_AGAIN_MS, signal);
+      if (done.ok || tries === MAX_DELETE_ATTEMPTS) return done;
+      await clock.sleep(DELETE_RETRY_DELAY_MS, signal);
     }
   };
   const steady: ResourceHandler = { create: ask('create'), update: ask('update'), delete: remove };
@@ -78,7 +78,7 @@ export function createStackReconciler({ recordsOf, handler, clock, report }: Sta
       const why = `it was not made within ${Math.round(limitMs / 60_000)} min`;
       const giveUp = (): void => {
         const now = latest();
-        if (now.stack) begin({ ...now, stack: withTrouble(now.stack, why) }, why);
+        if (now.stack) begin({ ...now, stack: withOperationFailure(now.stack, why) }, why);
       };
       clock.sleep(Math.max(createdAt + limitMs - clock.now(), 0), halt.signal).then(giveUp, () => {});
     }
@@ -111,7 +111,7 @@ export function createStackReconciler({ recordsOf, handler, clock, report }: Sta
           await run(record, stack, halt, until);
         } catch (error) {
           report(error);
-          await clock.sleep(AGAIN_MS, until).catch(() => {});
+          await clock.sleep(RETRY_DELAY_MS, until).catch(() => {});
         }
         halt.abort();
       }

@@ -40,11 +40,11 @@ export interface Records {
 }
 
 /** How long deleted stacks can still be queried. */
-const KEPT_MS = 24 * 60 * 60 * 1_000;
+const DELETED_STACK_RETENTION_MS = 24 * 60 * 60 * 1_000;
 const KIND = 'stack';
 
 /** The collection kind for a stack's change sets. */
-export const changeSetsOf = (id: string): string => `change sets of ${id}`;
+export const changeSetKindOf = (id: string): string => `change sets of ${id}`;
 
 /** All accounts and regions that have stacks. */
 export const ownersOf = (store: Store): readonly Caller[] => store.owners(KIND);
@@ -86,7 +86,7 @@ function recordsOf(store: Store, clock: Clock, owner: Caller): Records {
   function forget(id: string): void {
     store.transaction(() => {
       eventsOf(id).clear();
-      store.collection(changeSetsOf(id), owner).clear();
+      store.collection(changeSetKindOf(id), owner).clear();
       collection.remove(id);
     });
     all.delete(id);
@@ -120,7 +120,7 @@ function recordsOf(store: Store, clock: Clock, owner: Caller): Records {
       all.set(record.id, record);
       if (status !== 'DELETE_COMPLETE') return;
       for (const { id, deletedAt } of all.values())
-        if (deletedAt !== null && deletedAt < clock.now() - KEPT_MS && id !== record.id) forget(id);
+        if (deletedAt !== null && deletedAt < clock.now() - DELETED_STACK_RETENTION_MS && id !== record.id) forget(id);
     },
     tell,
     events: (id) => eventsOf(id).list().toReversed(),

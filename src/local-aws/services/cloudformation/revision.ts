@@ -19,7 +19,7 @@ export interface Revision {
   readonly capabilities: readonly string[];
 }
 
-export function revise(asked: Omit<Revision, 'description' | 'defaults' | 'secrets'>): Revision {
+export function createRevision(asked: Omit<Revision, 'description' | 'defaults' | 'secrets'>): Revision {
   const { description = '', parameters = [] } = summarise(asked.template.text, () => {}) ?? {};
   const left = parameters.filter(({ name, standard }) => standard !== null && !Object.hasOwn(asked.given, name));
   return {

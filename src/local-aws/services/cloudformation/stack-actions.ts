@@ -1,13 +1,13 @@
-import { invalid, type Service, ServiceError } from '../../protocol/service.ts';
+import { type Service, ServiceError, validationError } from '../../protocol/service.ts';
 import { listAt, own, textAt } from '../../template/json.ts';
 import { deleteStack, rollBack, type Stack } from '../../template/stack.ts';
-import { type ActionDeps, createRecord, expectChangeable, expectNewToken, plan } from './action-deps.ts';
-import { objectionToDeletion } from './exports.ts';
+import { type ActionDeps, assertUnusedToken, assertUpdatable, createRecord, plan } from './action-deps.ts';
+import { reasonCannotDelete } from './exports.ts';
 import { contextOf, type StackRecord, statusOf, withRequest } from './record.ts';
-import { isAsked, revisionIn, stackIn, templateIn } from './requests.ts';
+import { isFlagSet, revisionIn, stackIn, templateIn } from './requests.ts';
 
 /** AWS's status reason for an operation that a request started. */
-const ASKED = 'User Initiated';
+const USER_INITIATED = 'User Initiated';
 
 /**
  * The actions that create, update and delete stacks. Each rereads the stack after awaiting, because other requests may
@@ -18,7 +18,7 @@ export function stackActions(room: ActionDeps): Service {
 
   /** Replaces the stack's current operation. */
   function redirect(record: StackRecord, stack: Stack, token: string): void {
-    reconciler.begin(withRequest(record, { stack, wanted: record.wanted, token }, clock.now()), ASKED);
+    reconciler.begin(withRequest(record, { stack, wanted: record.wanted, token }, clock.now()), USER_INITIATED);
   }
 
   return {
@@ -32,17 +32,20 @@ export function stackActions(room: ActionDeps): Service {
       const wanted = revisionIn(input, source);
       const onFailure = textAt(input, 'OnFailure');
       if (onFailure !== '' && own(input, 'DisableRollback') !== undefined)
-        throw invalid('Either DisableRollback or OnFailure can be specified, not both.');
-      const staysOnFailure = isAsked(input, 'DisableRollback') || onFailure === 'DO_NOTHING';
+        throw validationError('Either DisableRollback or OnFailure can be specified, not both.');
+      const staysOnFailure = isFlagSet(input, 'DisableRollback') || onFailure === 'DO_NOTHING';
       const minutes = Number(textAt(input, 'TimeoutInMinutes'));
       const record: StackRecord = {
         ...createRecord(name, wanted, caller, room),
-        isProtected: isAsked(input, 'EnableTerminationProtection'),
+        isProtected: isFlagSet(input, 'EnableTerminationProtection'),
         isDeletedOnFailure: onFailure === 'DELETE',
         limitMs: minutes > 0 ? minutes * 60_000 : null,
       };
       const { stack, remarks } = plan(record, wanted, { staysOnFailure, gone: new Set() }, room, records);
-      reconciler.begin(withRequest(record, { stack, wanted, token }, clock.now()), [ASKED, ...remarks].join('. '));
+      reconciler.begin(
+        withRequest(record, { stack, wanted, token }, clock.now()),
+        [USER_INITIATED, ...remarks].join('. '),
+      );
       return { StackId: record.id };
     },
 
@@ -53,13 +56,16 @@ export function stackActions(room: ActionDeps): Service {
       const record = stackIn(input, records);
       const token = textAt(input, 'ClientRequestToken');
       if (token !== '' && record.token === token) return { StackId: record.id };
-      expectNewToken(token, record, records);
-      expectChangeable(record);
+      assertUnusedToken(token, record, records);
+      assertUpdatable(record);
       const wanted = revisionIn(input, source, record.wanted);
-      const staysOnFailure = isAsked(input, 'DisableRollback');
+      const staysOnFailure = isFlagSet(input, 'DisableRollback');
       const { stack, isSame, remarks } = plan(record, wanted, { staysOnFailure, gone }, room, records);
-      if (isSame) throw invalid('No updates are to be performed.');
-      reconciler.begin(withRequest(record, { stack, wanted, token }, clock.now()), [ASKED, ...remarks].join('. '));
+      if (isSame) throw validationError('No updates are to be performed.');
+      reconciler.begin(
+        withRequest(record, { stack, wanted, token }, clock.now()),
+        [USER_INITIATED, ...remarks].join('. '),
+      );
       return { StackId: record.id };
     },
 
@@ -69,25 +75,26 @@ export function stackActions(room: ActionDeps): Service {
       const status = record && statusOf(record);
       if (!record || status === 'DELETE_COMPLETE' || status === 'DELETE_IN_PROGRESS') return {};
       const { id, name, parent, isProtected, stack } = record;
-      if (parent !== null) throw invalid(`Stack ${name} is nested: delete the stack that it belongs to`);
-      if (isProtected) throw invalid(`Stack [${name}] cannot be deleted while TerminationProtection is enabled`);
+      if (parent !== null) throw validationError(`Stack ${name} is nested: delete the stack that it belongs to`);
+      if (isProtected)
+        throw validationError(`Stack [${name}] cannot be deleted while TerminationProtection is enabled`);
       const token = textAt(input, 'ClientRequestToken');
-      expectNewToken(token, record, records);
+      assertUnusedToken(token, record, records);
       const kept = listAt(input, 'RetainResources').map(String);
       if (kept.length > 0 && status !== 'DELETE_FAILED')
-        throw invalid(`Stack:${id} is in ${status} state: only after DELETE_FAILED can resources be retained`);
-      const objection = objectionToDeletion(record, records.list());
-      if (objection) throw invalid(objection);
+        throw validationError(`Stack:${id} is in ${status} state: only after DELETE_FAILED can resources be retained`);
+      const objection = reasonCannotDelete(record, records.list());
+      if (objection) throw validationError(objection);
       const deletedAt = clock.now();
       if (stack) redirect({ ...record, deletedAt }, deleteStack(stack, kept), token);
-      else records.put({ ...record, deletedAt }, ASKED);
+      else records.put({ ...record, deletedAt }, USER_INITIATED);
       return {};
     },
 
     CancelUpdateStack(input, caller) {
       const record = stackIn(input, recordsOf(caller));
       if (!record.stack || statusOf(record) !== 'UPDATE_IN_PROGRESS')
-        throw invalid('CancelUpdateStack cannot be called from current stack status');
+        throw validationError('CancelUpdateStack cannot be called from current stack status');
       redirect(record, rollBack(record.stack, 'the update was cancelled'), textAt(input, 'ClientRequestToken'));
       return {};
     },
@@ -95,8 +102,8 @@ export function stackActions(room: ActionDeps): Service {
     ContinueUpdateRollback(input, caller) {
       const record = stackIn(input, recordsOf(caller));
       if (!record.stack || statusOf(record) !== 'UPDATE_ROLLBACK_FAILED')
-        throw invalid(`Stack:${record.id} is in ${statusOf(record)} state and can not continue its rollback.`);
-      if (listAt(input, 'ResourcesToSkip').length > 0) throw invalid('ResourcesToSkip is not supported here');
+        throw validationError(`Stack:${record.id} is in ${statusOf(record)} state and can not continue its rollback.`);
+      if (listAt(input, 'ResourcesToSkip').length > 0) throw validationError('ResourcesToSkip is not supported here');
       redirect(record, rollBack(record.stack, ''), textAt(input, 'ClientRequestToken'));
       return {};
     },
@@ -104,7 +111,7 @@ export function stackActions(room: ActionDeps): Service {
     RollbackStack(input, caller) {
       const record = stackIn(input, recordsOf(caller));
       if (!record.stack || !/^(CREATE|UPDATE)_FAILED$/.test(statusOf(record)))
-        throw invalid(`Stack:${record.id} is in ${statusOf(record)} state and can not be rolled back.`);
+        throw validationError(`Stack:${record.id} is in ${statusOf(record)} state and can not be rolled back.`);
       redirect(record, rollBack(record.stack, ''), textAt(input, 'ClientRequestToken'));
       return { StackId: record.id };
     },
@@ -113,7 +120,7 @@ export function stackActions(room: ActionDeps): Service {
       const record = stackIn(input, recordsOf(caller));
       const resource = textAt(input, 'LogicalResourceId');
       if (!record.stack?.resources.some(({ name, stage }) => name === resource && stage !== 'ready'))
-        throw invalid(`Stack:${record.id} has no ${resource} that waits for a signal.`);
+        throw validationError(`Stack:${record.id} has no ${resource} that waits for a signal.`);
       room.signal(contextOf(record), resource, textAt(input, 'UniqueId'), textAt(input, 'Status') === 'SUCCESS');
       return {};
     },
@@ -121,7 +128,7 @@ export function stackActions(room: ActionDeps): Service {
     UpdateTerminationProtection(input, caller) {
       const records = recordsOf(caller);
       const record = stackIn(input, records);
-      records.put({ ...record, isProtected: isAsked(input, 'EnableTerminationProtection') });
+      records.put({ ...record, isProtected: isFlagSet(input, 'EnableTerminationProtection') });
       return { StackId: record.id };
     },
   };

@@ -1,5 +1,5 @@
-import { readForm } from '../../template/form.ts';
 import { expectedValues, type Stack, type StackResource } from '../../template/stack.ts';
+import { parseTemplateStructure } from '../../template/template-schema.ts';
 import type { StackRecord } from './record.ts';
 
 /**
@@ -18,17 +18,17 @@ interface StoredStack extends Pick<Stack, 'before' | 'serial'> {
 interface StoredResource extends Omit<StackResource, 'definition' | 'returnValues' | 'stage'> {
   readonly made: StackResource['definition'];
   readonly seen: StackResource['returnValues'];
-  readonly stage: (typeof STAGES)[StackResource['stage']];
+  readonly stage: (typeof STAGES_TO_STORED)[StackResource['stage']];
 }
 
-const STAGES = { creating: 'making', updating: 'changing', ready: 'ready', deleting: 'removing' } as const;
-const STAGES_READ = { making: 'creating', changing: 'updating', ready: 'ready', removing: 'deleting' } as const;
+const STAGES_TO_STORED = { creating: 'making', updating: 'changing', ready: 'ready', deleting: 'removing' } as const;
+const STAGES_FROM_STORED = { making: 'creating', changing: 'updating', ready: 'ready', removing: 'deleting' } as const;
 
 export function toStored({ stack, ...record }: StackRecord): StoredRecord {
   if (!stack) return { ...record, stack };
   const { context, operation, desired, resources, ...rest } = stack;
   const things = resources.map(({ definition, returnValues, stage, ...resource }): StoredResource => {
-    return { ...resource, made: definition, seen: returnValues, stage: STAGES[stage] };
+    return { ...resource, made: definition, seen: returnValues, stage: STAGES_TO_STORED[stage] };
   });
   return { ...record, stack: { ...rest, place: context, work: operation, goal: desired, things } };
 }
@@ -36,11 +36,11 @@ export function toStored({ stack, ...record }: StackRecord): StoredRecord {
 export function fromStored({ stack, ...record }: StoredRecord): StackRecord {
   if (!stack) return { ...record, stack };
   const { place, work, goal, things, before, ...rest } = stack;
-  const keep = keeperOf(record);
+  const keep = snapshotPolicyMigration(record);
   const keepAll = (template: Stack['before']): Stack['before'] =>
     template && { ...template, resources: template.resources.map(keep) };
   const resources = things.map(({ made, seen, stage, ...rest }): StackResource => {
-    const resource = { ...rest, definition: made, stage: STAGES_READ[stage] };
+    const resource = { ...rest, definition: made, stage: STAGES_FROM_STORED[stage] };
     // An older version of skep may not have stored all attributes.
     const attributes = { ...expectedValues(resource, place).attributes, ...seen.attributes };
     return keep({ ...resource, returnValues: { ...seen, attributes } });
@@ -53,9 +53,9 @@ export function fromStored({ stack, ...record }: StoredRecord): StackRecord {
  * The first version deleted resources with the `Snapshot` policy. They are now retained, including in stacks that the
  * first version created.
  */
-function keeperOf({ wanted, reached }: Pick<StackRecord, 'wanted' | 'reached'>) {
+function snapshotPolicyMigration({ wanted, reached }: Pick<StackRecord, 'wanted' | 'reached'>) {
   const { text } = (reached ?? wanted).template;
-  const { Resources = {} } = (text.includes('Snapshot') && readForm(text, () => {})) || {};
+  const { Resources = {} } = (text.includes('Snapshot') && parseTemplateStructure(text, () => {})) || {};
   return <T extends Pick<StackResource, 'name' | 'stays'>>(resource: T): T => {
     const { DeletionPolicy, UpdateReplacePolicy } =
       (Object.hasOwn(Resources, resource.name) && Resources[resource.name]) || {};

@@ -1,13 +1,13 @@
-import { resultOf, total } from './evaluate.ts';
-import type { Act } from './expression.ts';
+import { addOrThrow, evaluateOperand } from './evaluate.ts';
+import type { UpdateAction } from './expression.ts';
 import type { Path } from './path.ts';
-import { type Item, invalid, kindOf, own, type Value } from './value.ts';
+import { type Item, kindOf, own, type Value, validationException } from './value.ts';
 
 /** Applies an update expression to an item. All operands are evaluated against the original item. */
-export function changeItem(item: Item, acts: readonly Act[]): Item {
+export function changeItem(item: Item, acts: readonly UpdateAction[]): Item {
   const changes = acts.map(({ verb, path, to }) => {
-    const operand = to ? resultOf(to, item) : undefined;
-    if (to && !operand) throw invalid('An update uses an attribute that the item does not have');
+    const operand = to ? evaluateOperand(to, item) : undefined;
+    if (to && !operand) throw validationException('An update uses an attribute that the item does not have');
     return { path, change: (old: Value | undefined) => (operand ? COMBINE[verb](operand, old) : undefined) };
   });
   // List indexes refer to the original list, so set entries in ascending order, then remove entries in descending
@@ -28,27 +28,28 @@ function changeAt(value: Value, path: Path, change: (old: Value | undefined) => 
   const [step, ...rest] = path;
   const inner = (old: Value | undefined): Value | undefined => {
     if (rest.length === 0) return change(old);
-    if (!old) throw noSuchPlace();
+    if (!old) throw invalidUpdatePathError();
     return changeAt(old, rest, change);
   };
   if (typeof step === 'number' && value.L) {
     const next = inner(value.L[step]);
     return { L: value.L.toSpliced(step, 1, ...(next ? [next] : [])) };
   }
-  if (typeof step !== 'string' || !value.M) throw noSuchPlace();
+  if (typeof step !== 'string' || !value.M) throw invalidUpdatePathError();
   const { [step]: _, ...others } = value.M;
   const next = inner(own(value.M, step));
   return { M: next ? { ...others, [step]: next } : others };
 }
 
-const noSuchPlace = () => invalid('The path of an update leads into something that the item does not have');
+const invalidUpdatePathError = () =>
+  validationException('The path of an update leads into something that the item does not have');
 
 /** Combines an update action's operand with the existing value. */
-const COMBINE: Readonly<Record<Act['verb'], (operand: Value, old: Value | undefined) => Value | undefined>> = {
+const COMBINE: Readonly<Record<UpdateAction['verb'], (operand: Value, old: Value | undefined) => Value | undefined>> = {
   SET: (operand) => operand,
   REMOVE: () => undefined,
   ADD(operand, old) {
-    if (operand.N !== undefined && (!old || old.N !== undefined)) return { N: total(old?.N ?? '0', operand.N) };
+    if (operand.N !== undefined && (!old || old.N !== undefined)) return { N: addOrThrow(old?.N ?? '0', operand.N) };
     const added = entriesOf(operand, 'ADD');
     return old ? setOf(operand, [...new Set([...entriesOf(old, 'ADD', operand), ...added])].sort()) : operand;
   },
@@ -64,6 +65,6 @@ const setOf = (like: Value, entries: readonly string[]): Value => ({ [kindOf(lik
 function entriesOf(set: Value, verb: string, like: Value = set): readonly string[] {
   const entries = set.SS ?? set.NS ?? set.BS;
   if (!entries || kindOf(set) !== kindOf(like))
-    throw invalid(`${verb} cannot be used with ${kindOf(set)} and ${kindOf(like)}`);
+    throw validationException(`${verb} cannot be used with ${kindOf(set)} and ${kindOf(like)}`);
   return entries;
 }

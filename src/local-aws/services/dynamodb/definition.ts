@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import type { OutputMap } from '../../protocol/service.ts';
-import { type Item, invalid, kindOf, own, sortableText } from './value.ts';
+import { type Item, kindOf, own, sortableText, validationException } from './value.ts';
 
 const name = z.string().regex(/^[\w.-]{3,255}$/, 'takes 3 to 255 letters, digits, dots, dashes and underscores');
 const attribute = z.string().min(1);
@@ -60,10 +60,11 @@ export function checkDefinition({ BillingMode, ProvisionedThroughput, ...definit
   const keys = new Set(all.flatMap(({ KeySchema }) => KeySchema.map((key) => key.AttributeName)));
   const defined = new Set(definition.AttributeDefinitions.map((each) => each.AttributeName));
   const odd = [...keys, ...defined].filter((name) => !keys.has(name) || !defined.has(name));
-  if (odd.length > 0) throw invalid(`AttributeDefinitions are those of all keys, and no others: see ${odd.join(', ')}`);
+  if (odd.length > 0)
+    throw validationException(`AttributeDefinitions are those of all keys, and no others: see ${odd.join(', ')}`);
   const isPaidByRequest = BillingMode === 'PAY_PER_REQUEST';
   if (isPaidByRequest === (ProvisionedThroughput !== undefined))
-    throw invalid('ProvisionedThroughput is for tables whose BillingMode is PROVISIONED, and they need it');
+    throw validationException('ProvisionedThroughput is for tables whose BillingMode is PROVISIONED, and they need it');
 }
 
 /** The key attributes of a table or index. */
@@ -74,27 +75,28 @@ export function keysOf({ definition }: Table, index?: string): readonly string[]
 
 export function indexOf({ GlobalSecondaryIndexes, LocalSecondaryIndexes }: Definition, name: string) {
   const found = [...GlobalSecondaryIndexes, ...LocalSecondaryIndexes].find(({ IndexName }) => IndexName === name);
-  if (!found) throw invalid(`The table has no index ${name}`);
+  if (!found) throw validationException(`The table has no index ${name}`);
   return found;
 }
 
 /** An item's primary key, encoded as strings that sort in key order. */
-export interface Place {
+export interface StorageKey {
   readonly pk: string;
   readonly sk: string;
 }
 
 /** Maximum sizes of the partition key and the sort key, in bytes (Amazon DynamoDB Developer Guide, "Quotas"). */
-const LONGEST = [2_048, 1_024] as const;
+const MAX_KEY_BYTES = [2_048, 1_024] as const;
 
-export function placeOf(table: Table, item: Item): Place {
+export function storageKeyOf(table: Table, item: Item): StorageKey {
   const [pk = '', sk = ''] = keysOf(table).map((key, index) => {
     const value = own(item, key);
     const type = table.definition.AttributeDefinitions.find(({ AttributeName }) => AttributeName === key);
     if (!value || kindOf(value) !== type?.AttributeType)
-      throw invalid(`The key of this table has ${key} (${type?.AttributeType})`);
+      throw validationException(`The key of this table has ${key} (${type?.AttributeType})`);
     const length = Buffer.byteLength(value.S ?? value.N ?? value.B ?? '', value.B === undefined ? 'utf8' : 'base64');
-    if (length === 0 || length > (LONGEST[index] ?? 0)) throw invalid(`${key} is empty or too long for a key`);
+    if (length === 0 || length > (MAX_KEY_BYTES[index] ?? 0))
+      throw validationException(`${key} is empty or too long for a key`);
     return sortableText(value) ?? '';
   });
   return { pk, sk };
@@ -105,7 +107,7 @@ export function checkIndexed({ definition }: Table, item: Item): void {
   for (const { AttributeName, AttributeType } of definition.AttributeDefinitions) {
     const value = own(item, AttributeName);
     if (value && (kindOf(value) !== AttributeType || value.S === '' || value.B === ''))
-      throw invalid(`${AttributeName} is a key of an index: it needs a value of type ${AttributeType}`);
+      throw validationException(`${AttributeName} is a key of an index: it needs a value of type ${AttributeType}`);
   }
 }
 

@@ -1,42 +1,42 @@
 import { isSameJson } from '../../../model/same-json.ts';
 import { add, negate } from './number.ts';
-import type { Applied, Term } from './operators.ts';
+import type { OperatorTerm, Term } from './operators.ts';
 import { valueAt } from './path.ts';
-import { compare, type Item, invalid, kindOf, type Value } from './value.ts';
+import { compare, type Item, kindOf, type Value, validationException } from './value.ts';
 
 /** Returns undefined if the attribute does not exist. */
-export function resultOf(term: Term, item: Item): Value | undefined {
+export function evaluateOperand(term: Term, item: Item): Value | undefined {
   if ('path' in term) return valueAt(item, term.path);
   if ('value' in term) return term.value;
-  const [a, b] = term.args.map((each) => resultOf(each, item));
-  if (term.op === 'size') return a && sized(a);
+  const [a, b] = term.args.map((each) => evaluateOperand(each, item));
+  if (term.op === 'size') return a && evaluateSize(a);
   if (term.op === 'if_not_exists') return a ?? b;
-  if (!a || !b) throw invalid('An update uses an attribute that the item does not have');
+  if (!a || !b) throw validationException('An update uses an attribute that the item does not have');
   if (term.op === 'list_append' && a.L && b.L) return { L: [...a.L, ...b.L] };
   if (a.N === undefined || b.N === undefined)
-    throw invalid(`${term.op} cannot be used with ${kindOf(a)} and ${kindOf(b)}`);
-  return { N: total(a.N, term.op === '-' ? negate(b.N) : b.N) };
+    throw validationException(`${term.op} cannot be used with ${kindOf(a)} and ${kindOf(b)}`);
+  return { N: addOrThrow(a.N, term.op === '-' ? negate(b.N) : b.N) };
 }
 
-export function total(a: string, b: string): string {
+export function addOrThrow(a: string, b: string): string {
   const sum = add(a, b);
-  if (sum === null) throw invalid('The number would have more digits than can be stored');
+  if (sum === null) throw validationException('The number would have more digits than can be stored');
   return sum;
 }
 
-function sized({ S, B, M, L, SS, NS, BS }: Value): Value | undefined {
+function evaluateSize({ S, B, M, L, SS, NS, BS }: Value): Value | undefined {
   const size =
     S?.length ?? (B === undefined ? undefined : Buffer.byteLength(B, 'base64')) ?? (M && Object.keys(M).length);
   const entries = size ?? (L ?? SS ?? NS ?? BS)?.length;
   return entries === undefined ? undefined : { N: String(entries) };
 }
 
-export function holds(term: Term, item: Item): boolean {
-  const { op, args } = term as Applied;
-  if (op === 'AND') return args.every((each) => holds(each, item));
-  if (op === 'OR') return args.some((each) => holds(each, item));
-  if (op === 'NOT') return !args.every((each) => holds(each, item));
-  const [a, ...others] = args.map((each) => resultOf(each, item));
+export function matchesCondition(term: Term, item: Item): boolean {
+  const { op, args } = term as OperatorTerm;
+  if (op === 'AND') return args.every((each) => matchesCondition(each, item));
+  if (op === 'OR') return args.some((each) => matchesCondition(each, item));
+  if (op === 'NOT') return !args.every((each) => matchesCondition(each, item));
+  const [a, ...others] = args.map((each) => evaluateOperand(each, item));
   const [b, c] = others;
   if (op === 'attribute_exists') return a !== undefined;
   if (op === 'attribute_not_exists') return a === undefined;

@@ -1,12 +1,12 @@
 import type { Clock } from '../../../base/clock.ts';
-import { type Place, placeOf, type Table } from './definition.ts';
+import { type StorageKey, storageKeyOf, type Table } from './definition.ts';
 import type { TableStore } from './table-store.ts';
 import { own } from './value.ts';
 
 /** The minimum interval between scans of a table. AWS deletes expired items within days. */
-const EVERY_MS = 3_600_000;
+const SCAN_INTERVAL_MS = 3_600_000;
 /** Items that expired longer ago than this are not deleted (Amazon DynamoDB Developer Guide, "Time to Live"). */
-const OLDEST_MS = 5 * 365 * 86_400_000;
+const MAX_EXPIRED_AGE_MS = 5 * 365 * 86_400_000;
 
 /** Deletes expired items. Called on every write, so tables need no timers. */
 export function createExpiry(store: TableStore, clock: Clock): (table: Table) => void {
@@ -14,12 +14,12 @@ export function createExpiry(store: TableStore, clock: Clock): (table: Table) =>
   const looked = new Map<number, number>();
   return (table) => {
     const now = clock.now();
-    if (table.expiry === null || Math.abs(now - (looked.get(table.id) ?? 0)) < EVERY_MS) return;
+    if (table.expiry === null || Math.abs(now - (looked.get(table.id) ?? 0)) < SCAN_INTERVAL_MS) return;
     looked.set(table.id, now);
-    const expired: Place[] = [];
+    const expired: StorageKey[] = [];
     for (const item of store.inOrder(table, {})) {
       const at = Number(own(item, table.expiry)?.N) * 1_000;
-      if (at < now && at > now - OLDEST_MS) expired.push(placeOf(table, item));
+      if (at < now && at > now - MAX_EXPIRED_AGE_MS) expired.push(storageKeyOf(table, item));
     }
     for (const context of expired) store.put(table, context, undefined);
   };

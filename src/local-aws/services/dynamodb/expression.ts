@@ -1,19 +1,19 @@
 import {
-  type Applied,
+  CONDITION_FUNCTIONS,
   checkOperands,
-  IN_CONDITIONS,
-  IN_UPDATES,
-  isTruth,
-  OF_PATHS,
-  STRENGTH,
+  isBooleanTerm,
+  type OperatorTerm,
+  PATH_FUNCTIONS,
+  PRECEDENCE,
   type Term,
+  UPDATE_FUNCTIONS,
 } from './operators.ts';
-import { doClash, type Path } from './path.ts';
+import { hasConflictingPaths, type Path } from './path.ts';
 import { RESERVED } from './reserved.ts';
-import { type Item, invalid, own } from './value.ts';
+import { type Item, own, validationException } from './value.ts';
 
 /** One action of an update expression. `to` is null for REMOVE. */
-export interface Act {
+export interface UpdateAction {
   readonly verb: 'SET' | 'REMOVE' | 'ADD' | 'DELETE';
   readonly path: Path;
   readonly to: Term | null;
@@ -23,32 +23,33 @@ export interface Act {
 export interface Expressions {
   condition(text: string): Term;
   paths(text: string): readonly Path[];
-  update(text: string): readonly Act[];
+  update(text: string): readonly UpdateAction[];
   /** Call this last. Throws if any attribute name or value was not used by an expression. */
   end(): void;
 }
 
 const TOKEN = /[#:]?\w+|<[>=]?|>=?|\S/g;
 /** Amazon DynamoDB Developer Guide, "Quotas". */
-const LONGEST = 4_096;
+const MAX_EXPRESSION_LENGTH = 4_096;
 
 export function createExpressions(names: Readonly<Record<string, string>> = {}, values: Item = {}): Expressions {
   const open = new Set([...Object.keys(names), ...Object.keys(values)]);
   const taken = <T>(from: Readonly<Record<string, T>>, name: string): T => {
     const found = own(from, name);
-    if (found === undefined) throw invalid(`An expression uses ${name}, which is not defined`);
+    if (found === undefined) throw validationException(`An expression uses ${name}, which is not defined`);
     open.delete(name);
     return found;
   };
 
   function createParser(text: string, functions: Readonly<Record<string, number>>) {
-    if (text.length > LONGEST) throw invalid(`An expression may have at most ${LONGEST} characters`);
+    if (text.length > MAX_EXPRESSION_LENGTH)
+      throw validationException(`An expression may have at most ${MAX_EXPRESSION_LENGTH} characters`);
     const tokens = text.match(TOKEN) ?? [];
     let at = 0;
     /** Maps the token index of each opening parenthesis to the index after its closing one. */
     const closed = new Map<number, number>();
     const next = (): string => tokens[at] ?? '';
-    const wrong = () => invalid(`Syntax error at "${next()}" in the expression "${text}"`);
+    const wrong = () => validationException(`Syntax error at "${next()}" in the expression "${text}"`);
     const isNext = (token: string): boolean => next().toUpperCase() === token;
     const skip = (token: string): boolean => {
       if (!isNext(token)) return false;
@@ -69,7 +70,8 @@ export function createExpressions(names: Readonly<Record<string, string>> = {}, 
       if (!/^(#\w|[a-z])/i.test(token)) throw wrong();
       at += 1;
       if (token.startsWith('#')) return taken(names, token);
-      if (RESERVED.has(token.toUpperCase())) throw invalid(`${token} is a reserved word: use a name with a #`);
+      if (RESERVED.has(token.toUpperCase()))
+        throw validationException(`${token} is a reserved word: use a name with a #`);
       return token;
     }
     function path(): Path {
@@ -84,19 +86,19 @@ export function createExpressions(names: Readonly<Record<string, string>> = {}, 
       }
     }
 
-    function apply(op: string, args: readonly Term[]): Applied {
+    function apply(op: string, args: readonly Term[]): OperatorTerm {
       const takesTruths = ['AND', 'OR', 'NOT'].includes(op);
-      if (args.some((each) => isTruth(each) !== takesTruths))
-        throw invalid(`${op} cannot be used like that: "${text}"`);
+      if (args.some((each) => isBooleanTerm(each) !== takesTruths))
+        throw validationException(`${op} cannot be used like that: "${text}"`);
       checkOperands(op, args);
       return { op, args };
     }
     function first(): Term {
-      if (skip('NOT')) return apply('NOT', [term(STRENGTH.NOT)]);
+      if (skip('NOT')) return apply('NOT', [term(PRECEDENCE.NOT)]);
       if (skip('(')) {
         const from = at;
         const inner = term();
-        if (closed.get(from) === at) throw invalid(`There are parentheses too many in "${text}"`);
+        if (closed.get(from) === at) throw validationException(`There are parentheses too many in "${text}"`);
         expect(')');
         closed.set(from - 1, at);
         return inner;
@@ -105,12 +107,12 @@ export function createExpressions(names: Readonly<Record<string, string>> = {}, 
       if (tokens[at + 1] !== '(') return { op: 'path', path: path() };
       const called = next();
       const count = own(functions, called);
-      if (count === undefined) throw invalid(`There is no function ${called} in this kind of expression`);
+      if (count === undefined) throw validationException(`There is no function ${called} in this kind of expression`);
       at += 2;
       const args = list(() => term());
       expect(')');
-      const isFitting = args.length === count && (args[0]?.op === 'path' || !OF_PATHS.includes(called));
-      if (!isFitting) throw invalid(`${called} takes other arguments: "${text}"`);
+      const isFitting = args.length === count && (args[0]?.op === 'path' || !PATH_FUNCTIONS.includes(called));
+      if (!isFitting) throw validationException(`${called} takes other arguments: "${text}"`);
       return apply(called, args);
     }
     /** @param bound stop at operators of this precedence or lower */
@@ -118,7 +120,7 @@ export function createExpressions(names: Readonly<Record<string, string>> = {}, 
       let left = first();
       for (;;) {
         const op = next().toUpperCase();
-        const strength = op === 'NOT' ? 0 : (own(STRENGTH, op) ?? 0);
+        const strength = op === 'NOT' ? 0 : (own(PRECEDENCE, op) ?? 0);
         if (strength <= bound) return left;
         at += 1;
         if (op === 'BETWEEN') {
@@ -140,15 +142,15 @@ export function createExpressions(names: Readonly<Record<string, string>> = {}, 
   }
 
   const apart = <T extends readonly Path[]>(paths: T): T => {
-    if (doClash(paths)) throw invalid('Two paths of an expression overlap');
+    if (hasConflictingPaths(paths)) throw validationException('Two paths of an expression overlap');
     return paths;
   };
 
   return {
     condition(text) {
-      const { term, whole, wrong } = createParser(text, IN_CONDITIONS);
+      const { term, whole, wrong } = createParser(text, CONDITION_FUNCTIONS);
       const read = whole(term());
-      if (!isTruth(read)) throw wrong();
+      if (!isBooleanTerm(read)) throw wrong();
       return read;
     },
     paths(text) {
@@ -156,9 +158,9 @@ export function createExpressions(names: Readonly<Record<string, string>> = {}, 
       return apart(whole(list(path)));
     },
     update(text) {
-      const { list, path, term, whole, skip, expect, wrong, isOver } = createParser(text, IN_UPDATES);
-      const verbs = new Set<Act['verb']>(['SET', 'REMOVE', 'ADD', 'DELETE']);
-      const acts: Act[] = [];
+      const { list, path, term, whole, skip, expect, wrong, isOver } = createParser(text, UPDATE_FUNCTIONS);
+      const verbs = new Set<UpdateAction['verb']>(['SET', 'REMOVE', 'ADD', 'DELETE']);
+      const acts: UpdateAction[] = [];
       do {
         const verb = [...verbs].find(skip);
         if (!verb) throw wrong();
@@ -169,7 +171,7 @@ export function createExpressions(names: Readonly<Record<string, string>> = {}, 
             if (verb === 'REMOVE') return { verb, path: to, to: null };
             if (verb === 'SET') expect('=');
             const value = term();
-            if (isTruth(value) || (verb !== 'SET' && value.op !== 'value')) throw wrong();
+            if (isBooleanTerm(value) || (verb !== 'SET' && value.op !== 'value')) throw wrong();
             checkOperands(verb, [value]);
             return { verb, path: to, to: value };
           }),
@@ -179,7 +181,7 @@ export function createExpressions(names: Readonly<Record<string, string>> = {}, 
       return whole(acts);
     },
     end() {
-      if (open.size > 0) throw invalid(`No expression uses ${[...open].join(', ')}`);
+      if (open.size > 0) throw validationException(`No expression uses ${[...open].join(', ')}`);
     },
   };
 }

@@ -3,13 +3,14 @@
  * have equal strings.
  */
 
-const FORM = /^([+-]?)(\d*)\.?(\d*)(?:[eE]([+-]?\d{1,4}))?$/;
+const NUMBER_PATTERN = /^([+-]?)(\d*)\.?(\d*)(?:[eE]([+-]?\d{1,4}))?$/;
 /** More than twice the length that any storable number needs. */
-const LONGEST = 600;
+const MAX_NUMBER_LENGTH = 600;
 
 /** @returns null if DynamoDB cannot store the number */
 export function readNumber(text: string): string | null {
-  const [, sign, whole = '', fraction = '', exponent = '0'] = (text.length < LONGEST && FORM.exec(text)) || [];
+  const [, sign, whole = '', fraction = '', exponent = '0'] =
+    (text.length < MAX_NUMBER_LENGTH && NUMBER_PATTERN.exec(text)) || [];
   if (whole + fraction === '') return null;
   const all = (whole + fraction).replace(/^0+/, '');
   const digits = all.replace(/0+$/, '');
@@ -18,10 +19,10 @@ export function readNumber(text: string): string | null {
   // types").
   const point = all.length - fraction.length + Number(exponent);
   if (digits.length > 38 || point > 126 || point < -129) return null;
-  return `${sign === '-' ? '-' : ''}${plain(digits, point)}`;
+  return `${sign === '-' ? '-' : ''}${toPlainDecimal(digits, point)}`;
 }
 
-function plain(digits: string, point: number): string {
+function toPlainDecimal(digits: string, point: number): string {
   if (point <= 0) return `0.${'0'.repeat(-point)}${digits}`;
   const whole = digits.slice(0, point).padEnd(point, '0');
   return point < digits.length ? `${whole}.${digits.slice(point)}` : whole;

@@ -26,7 +26,7 @@ function pick(value: Value, paths: readonly Path[]): Value | undefined {
 }
 
 /** Whether two paths overlap, or conflict by treating the same attribute as both a list and a map. */
-export const doClash = (paths: readonly Path[]): boolean =>
+export const hasConflictingPaths = (paths: readonly Path[]): boolean =>
   paths.some((path, index) =>
     paths.slice(index + 1).some((other) => {
       const parting = path.findIndex((step, depth) => step !== other[depth]);

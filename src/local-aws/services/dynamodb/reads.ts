@@ -1,37 +1,42 @@
 import type { OutputMap } from '../../protocol/service.ts';
-import { indexOf, keysOf, type Place, placeOf, type Table } from './definition.ts';
-import { holds } from './evaluate.ts';
+import { indexOf, keysOf, type StorageKey, storageKeyOf, type Table } from './definition.ts';
+import { matchesCondition } from './evaluate.ts';
 import { createExpressions } from './expression.ts';
 import type { Term } from './operators.ts';
 import { type Path, project } from './path.ts';
 import type { Request } from './requests.ts';
 import type { Range, TableStore } from './table-store.ts';
-import { type Item, invalid, own, sizeOf, sortableText, type Value } from './value.ts';
-import { placeOfKey } from './writes.ts';
+import { type Item, own, sizeOf, sortableText, type Value, validationException } from './value.ts';
+import { exactStorageKeyOf } from './writes.ts';
 
 /** Amazon DynamoDB Developer Guide, "Quotas". */
 const PAGE_BYTES = 1_024 * 1_024;
 
-interface Getting {
+interface GetOptions {
   readonly ProjectionExpression?: string | undefined;
   readonly ExpressionAttributeNames?: Readonly<Record<string, string>> | undefined;
 }
 
 /** Parses the projection of a get request, and returns a function that gets one item. */
-export function readGet(store: TableStore, table: Table, { ProjectionExpression, ExpressionAttributeNames }: Getting) {
+export function prepareGet(
+  store: TableStore,
+  table: Table,
+  { ProjectionExpression, ExpressionAttributeNames }: GetOptions,
+) {
   const expressions = createExpressions(ExpressionAttributeNames);
   const paths = ProjectionExpression === undefined ? null : expressions.paths(ProjectionExpression);
   expressions.end();
   return (key: Item): Item | undefined => {
-    const item = store.get(table, placeOfKey(table, key));
+    const item = store.get(table, exactStorageKeyOf(table, key));
     return item && paths ? project(item, paths) : item;
   };
 }
 
-type Listing = Request<'Scan'> & Partial<Pick<Request<'Query'>, 'KeyConditionExpression' | 'ScanIndexForward'>>;
+type QueryOrScanRequest = Request<'Scan'> &
+  Partial<Pick<Request<'Query'>, 'KeyConditionExpression' | 'ScanIndexForward'>>;
 
 /** Runs a Query, or a Scan if there is no key condition. */
-export function list(store: TableStore, table: Table, asked: Listing): OutputMap {
+export function queryOrScan(store: TableStore, table: Table, asked: QueryOrScanRequest): OutputMap {
   const {
     IndexName,
     KeyConditionExpression,
@@ -40,35 +45,37 @@ export function list(store: TableStore, table: Table, asked: Listing): OutputMap
     Limit = Number.POSITIVE_INFINITY,
   } = asked;
   if (asked.ConsistentRead && table.definition.GlobalSecondaryIndexes.some((index) => index.IndexName === IndexName))
-    throw invalid('A global secondary index has no consistent reads');
+    throw validationException('A global secondary index has no consistent reads');
   const expressions = createExpressions(asked.ExpressionAttributeNames, asked.ExpressionAttributeValues);
   const order = keysOf(table, IndexName);
   const keys =
-    KeyConditionExpression === undefined ? null : readKeys(expressions.condition(KeyConditionExpression), order);
+    KeyConditionExpression === undefined
+      ? null
+      : parseKeyCondition(expressions.condition(KeyConditionExpression), order);
   const filter = FilterExpression === undefined ? null : expressions.condition(FilterExpression);
   const paths = ProjectionExpression === undefined ? null : expressions.paths(ProjectionExpression);
   expressions.end();
   if (keys && filter && namesIn(filter).some((name) => order.includes(name)))
-    throw invalid('FilterExpression cannot ask about keys: KeyConditionExpression does');
+    throw validationException('FilterExpression cannot ask about keys: KeyConditionExpression does');
 
   const { ExclusiveStartKey: start, ScanIndexForward = true } = asked;
-  if (keys && start && !holds(keys.condition, start))
-    throw invalid('ExclusiveStartKey is not among the keys that are asked for');
+  if (keys && start && !matchesCondition(keys.condition, start))
+    throw validationException('ExclusiveStartKey is not among the keys that are asked for');
   const range = { partition: keys?.partition, start, isBackward: !ScanIndexForward };
   const ordered = IndexName === undefined ? itemsOf(store, table, range) : itemsOfIndex(store, table, IndexName, range);
   const found: Item[] = [];
   let [scanned, bytes] = [0, 0];
   let last: Item | null = null;
   for (const item of ordered) {
-    if (keys && !holds(keys.condition, item)) continue;
+    if (keys && !matchesCondition(keys.condition, item)) continue;
     scanned += 1;
     bytes += sizeOf(item);
-    if (!filter || holds(filter, item)) found.push(item);
+    if (!filter || matchesCondition(filter, item)) found.push(item);
     if (scanned < Limit && bytes < PAGE_BYTES) continue;
     last = item;
     break;
   }
-  const shown = IndexName === undefined ? null : shownBy(table, IndexName);
+  const shown = IndexName === undefined ? null : projectedAttributesOf(table, IndexName);
   const Items = found.map((item) => {
     const seen = shown ? project(item, shown) : item;
     return paths ? project(seen, paths) : seen;
@@ -99,7 +106,7 @@ function itemsOf(store: TableStore, table: Table, { partition, start, isBackward
   const range: Range = {
     isBackward,
     ...(partition ? { pk: sortableText(partition) ?? '' } : {}),
-    ...(start ? { after: placeOfKey(table, start) } : {}),
+    ...(start ? { after: exactStorageKeyOf(table, start) } : {}),
   };
   return store.inOrder(table, range);
 }
@@ -113,7 +120,7 @@ function itemsOfIndex(
 ): readonly Item[] {
   const keys = keysOf(table, index);
   const rankOf = (item: Item): readonly Buffer[] => {
-    const context: Place = placeOf(table, item);
+    const context: StorageKey = storageKeyOf(table, item);
     const texts = keys.map((key) => sortableText(own(item, key) ?? {}) ?? '');
     return [...texts, context.pk, context.sk].map((text) => Buffer.from(text));
   };
@@ -130,14 +137,14 @@ function itemsOfIndex(
 }
 
 /** The attributes projected into an index, or null for all. */
-function shownBy(table: Table, index: string): readonly Path[] | null {
+function projectedAttributesOf(table: Table, index: string): readonly Path[] | null {
   const { ProjectionType, NonKeyAttributes = [] } = indexOf(table.definition, index).Projection;
   if (ProjectionType === 'ALL') return null;
   return [...keysOf(table), ...keysOf(table, index), ...NonKeyAttributes].map((name) => [name]);
 }
 
 /** A key condition has one equality on the partition key, and optionally one condition on the sort key. */
-function readKeys(condition: Term, [hash, range]: readonly string[]) {
+function parseKeyCondition(condition: Term, [hash, range]: readonly string[]) {
   const parts = 'args' in condition && condition.op === 'AND' ? condition.args : [condition];
   const about = (name: string | undefined, operators: readonly string[]) =>
     parts.flatMap((part) => {
@@ -150,7 +157,7 @@ function readKeys(condition: Term, [hash, range]: readonly string[]) {
   const ranges = about(range, ['=', '<', '<=', '>', '>=', 'BETWEEN', 'begins_with']);
   const isWhole = parts.length === (ranges.length > 0 ? 2 : 1);
   if (!partition || others.length > 0 || !isWhole)
-    throw invalid('KeyConditionExpression asks for one partition, and for one range within it');
+    throw validationException('KeyConditionExpression asks for one partition, and for one range within it');
   return { partition, condition };
 }
 

@@ -11,15 +11,19 @@ const TableName = text.transform((name) => name.replace(/^arn:.*:table\//, ''));
 const limit = (most: number) => z.int().min(1).max(most);
 
 const names = { ExpressionAttributeNames: z.record(text, text).optional() };
-const words = {
+const expressionAttributes = {
   ...names,
   ExpressionAttributeValues: item.refine((map) => Object.keys(map).length > 0, 'is empty').optional(),
 };
 /** The emulator does not track consumed capacity. */
-const free = { ReturnConsumedCapacity: z.literal('NONE').optional() };
-const freeWrite = { ...free, ReturnItemCollectionMetrics: z.literal('NONE').optional() };
-const old = z.enum(['NONE', 'ALL_OLD']).optional();
-const conditional = { ...words, ConditionExpression: text.optional(), ReturnValuesOnConditionCheckFailure: old };
+const capacityOptions = { ReturnConsumedCapacity: z.literal('NONE').optional() };
+const writeCapacityOptions = { ...capacityOptions, ReturnItemCollectionMetrics: z.literal('NONE').optional() };
+const returnOldValues = z.enum(['NONE', 'ALL_OLD']).optional();
+const conditional = {
+  ...expressionAttributes,
+  ConditionExpression: text.optional(),
+  ReturnValuesOnConditionCheckFailure: returnOldValues,
+};
 
 const writes = {
   Put: { TableName, Item: item, ...conditional },
@@ -29,10 +33,10 @@ const writes = {
 };
 const projected = { ...names, ProjectionExpression: text.optional() };
 
-const listed = {
+const queryAndScanFields = {
   TableName,
-  ...words,
-  ...free,
+  ...expressionAttributes,
+  ...capacityOptions,
   IndexName: text.optional(),
   ConsistentRead: z.boolean().optional(),
   FilterExpression: text.optional(),
@@ -68,15 +72,15 @@ export const REQUESTS = {
     TimeToLiveSpecification: z.strictObject({ AttributeName: text, Enabled: z.boolean() }),
   }),
 
-  PutItem: z.strictObject({ ...writes.Put, ...freeWrite, ReturnValues: old }),
-  DeleteItem: z.strictObject({ ...writes.Delete, ...freeWrite, ReturnValues: old }),
+  PutItem: z.strictObject({ ...writes.Put, ...writeCapacityOptions, ReturnValues: returnOldValues }),
+  DeleteItem: z.strictObject({ ...writes.Delete, ...writeCapacityOptions, ReturnValues: returnOldValues }),
   UpdateItem: z.strictObject({
     ...writes.Update,
-    ...freeWrite,
+    ...writeCapacityOptions,
     ReturnValues: z.enum(['NONE', 'ALL_OLD', 'UPDATED_OLD', 'ALL_NEW', 'UPDATED_NEW']).optional(),
   }),
   BatchWriteItem: z.strictObject({
-    ...freeWrite,
+    ...writeCapacityOptions,
     RequestItems: z.record(
       text,
       z.array(
@@ -88,7 +92,7 @@ export const REQUESTS = {
     ),
   }),
   TransactWriteItems: z.strictObject({
-    ...freeWrite,
+    ...writeCapacityOptions,
     ClientRequestToken: text.optional(),
     TransactItems: z
       .array(
@@ -103,23 +107,33 @@ export const REQUESTS = {
       .max(100),
   }),
 
-  GetItem: z.strictObject({ TableName, Key: item, ...projected, ...free, ConsistentRead: z.boolean().optional() }),
+  GetItem: z.strictObject({
+    TableName,
+    Key: item,
+    ...projected,
+    ...capacityOptions,
+    ConsistentRead: z.boolean().optional(),
+  }),
   BatchGetItem: z.strictObject({
-    ...free,
+    ...capacityOptions,
     RequestItems: z.record(
       text,
       z.strictObject({ Keys: z.array(item).min(1), ...projected, ConsistentRead: z.boolean().optional() }),
     ),
   }),
   TransactGetItems: z.strictObject({
-    ...free,
+    ...capacityOptions,
     TransactItems: z
       .array(z.strictObject({ Get: z.strictObject({ TableName, Key: item, ...projected }) }))
       .min(1)
       .max(100),
   }),
-  Query: z.strictObject({ ...listed, KeyConditionExpression: text, ScanIndexForward: z.boolean().default(true) }),
-  Scan: z.strictObject(listed),
+  Query: z.strictObject({
+    ...queryAndScanFields,
+    KeyConditionExpression: text,
+    ScanIndexForward: z.boolean().default(true),
+  }),
+  Scan: z.strictObject(queryAndScanFields),
 };
 
 export type Request<Name extends keyof typeof REQUESTS> = z.output<(typeof REQUESTS)[Name]>;

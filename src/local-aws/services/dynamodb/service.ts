@@ -5,11 +5,11 @@ import { type Caller, type OutputMap, type Service, ServiceError } from '../../p
 import { changeDefinition } from './change-definition.ts';
 import { checkDefinition, describe, type Table } from './definition.ts';
 import { createExpiry } from './expiry.ts';
-import { list, readGet } from './reads.ts';
+import { prepareGet, queryOrScan } from './reads.ts';
 import { REQUESTS, type Request } from './requests.ts';
 import type { TableStore } from './table-store.ts';
-import { type Item, invalid } from './value.ts';
-import { answerOf, distinct, placeOfKey, readWrite, runAll } from './writes.ts';
+import { type Item, validationException } from './value.ts';
+import { assertDistinctItems, exactStorageKeyOf, prepareWrite, returnedAttributesOf, runAll } from './writes.ts';
 
 type Name = keyof typeof REQUESTS;
 type Actions = { readonly [name in Name]: (asked: Request<name>) => OutputMap };
@@ -47,7 +47,7 @@ function actions(store: TableStore, clock: Clock, caller: Caller, expire: (table
     expire(table);
     return table;
   };
-  const write = (asked: Parameters<typeof readWrite>[2]) => readWrite(store, findToWrite, asked);
+  const write = (asked: Parameters<typeof prepareWrite>[2]) => prepareWrite(store, findToWrite, asked);
 
   return {
     CreateTable(definition) {
@@ -59,7 +59,8 @@ function actions(store: TableStore, clock: Clock, caller: Caller, expire: (table
     DescribeTable: ({ TableName }) => ({ Table: told(TableName) }),
     DeleteTable({ TableName }) {
       const table = find(TableName);
-      if (table.definition.DeletionProtectionEnabled) throw invalid(`${TableName} is protected against deletion`);
+      if (table.definition.DeletionProtectionEnabled)
+        throw validationException(`${TableName} is protected against deletion`);
       const TableDescription = { ...told(TableName), TableStatus: 'DELETING' };
       store.drop(table);
       return { TableDescription };
@@ -85,9 +86,9 @@ function actions(store: TableStore, clock: Clock, caller: Caller, expire: (table
       return { TimeToLiveSpecification };
     },
 
-    PutItem: ({ ReturnValues, ...Put }) => answerOf(write({ Put }).run(), ReturnValues),
-    DeleteItem: ({ ReturnValues, ...Delete }) => answerOf(write({ Delete }).run(), ReturnValues),
-    UpdateItem: ({ ReturnValues, ...Update }) => answerOf(write({ Update }).run(), ReturnValues),
+    PutItem: ({ ReturnValues, ...Put }) => returnedAttributesOf(write({ Put }).run(), ReturnValues),
+    DeleteItem: ({ ReturnValues, ...Delete }) => returnedAttributesOf(write({ Delete }).run(), ReturnValues),
+    UpdateItem: ({ ReturnValues, ...Update }) => returnedAttributesOf(write({ Update }).run(), ReturnValues),
     BatchWriteItem({ RequestItems }) {
       const writes = Object.entries(RequestItems).flatMap(([TableName, requests]) =>
         requests.map((one) =>
@@ -96,12 +97,12 @@ function actions(store: TableStore, clock: Clock, caller: Caller, expire: (table
             : write({ Delete: { TableName, ...one.DeleteRequest } }),
         ),
       );
-      if (writes.length === 0 || writes.length > 25) throw invalid('One request writes 1 to 25 items');
-      for (const { run } of distinct(writes)) run();
+      if (writes.length === 0 || writes.length > 25) throw validationException('One request writes 1 to 25 items');
+      for (const { run } of assertDistinctItems(writes)) run();
       return { UnprocessedItems: {} };
     },
     TransactWriteItems({ TransactItems, ClientRequestToken }) {
-      const writes = distinct(TransactItems.map(write));
+      const writes = assertDistinctItems(TransactItems.map(write));
       if (ClientRequestToken !== undefined) {
         // The SDK retries a request whose response was lost.
         const request = sha256(JSON.stringify(TransactItems));
@@ -115,7 +116,7 @@ function actions(store: TableStore, clock: Clock, caller: Caller, expire: (table
     },
 
     GetItem({ TableName, Key, ...how }) {
-      const Item = readGet(store, find(TableName), how)(Key);
+      const Item = prepareGet(store, find(TableName), how)(Key);
       return Item ? { Item } : {};
     },
     BatchGetItem({ RequestItems }) {
@@ -126,24 +127,24 @@ function actions(store: TableStore, clock: Clock, caller: Caller, expire: (table
         table: find(name),
       }));
       const targets = wanted.flatMap(({ name, table, Keys }) =>
-        Keys.map((key) => JSON.stringify([name, placeOfKey(table, key)])),
+        Keys.map((key) => JSON.stringify([name, exactStorageKeyOf(table, key)])),
       );
-      if (targets.length === 0 || targets.length > 100) throw invalid('One request reads 1 to 100 items');
-      if (new Set(targets).size < targets.length) throw invalid('One request reads an item twice');
+      if (targets.length === 0 || targets.length > 100) throw validationException('One request reads 1 to 100 items');
+      if (new Set(targets).size < targets.length) throw validationException('One request reads an item twice');
       const Responses = wanted.map(({ name, table, Keys, how }): [string, readonly Item[]] => {
-        const get = readGet(store, table, how);
+        const get = prepareGet(store, table, how);
         return [name, Keys.map(get).filter((item) => item !== undefined)];
       });
       return { Responses: Object.fromEntries(Responses), UnprocessedKeys: {} };
     },
     TransactGetItems({ TransactItems }) {
       const Responses = TransactItems.map(({ Get: { TableName, Key, ...how } }) => {
-        const Item = readGet(store, find(TableName), how)(Key);
+        const Item = prepareGet(store, find(TableName), how)(Key);
         return Item ? { Item } : {};
       });
       return { Responses };
     },
-    Query: (asked) => list(store, find(asked.TableName), asked),
-    Scan: (asked) => list(store, find(asked.TableName), asked),
+    Query: (asked) => queryOrScan(store, find(asked.TableName), asked),
+    Scan: (asked) => queryOrScan(store, find(asked.TableName), asked),
   };
 }

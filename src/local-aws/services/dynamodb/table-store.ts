@@ -1,6 +1,6 @@
 import type { Database } from 'better-sqlite3';
 import type { Caller } from '../../protocol/service.ts';
-import type { Place, Table } from './definition.ts';
+import type { StorageKey, Table } from './definition.ts';
 import type { Item } from './value.ts';
 
 /** Selects and orders items. */
@@ -8,7 +8,7 @@ export interface Range {
   /** Only items in this partition. */
   readonly pk?: string;
   /** Only items after this key. */
-  readonly after?: Place;
+  readonly after?: StorageKey;
   readonly isBackward?: boolean;
 }
 
@@ -21,9 +21,9 @@ export interface TableStore {
   save(caller: Caller, table: Omit<Table, 'id'>): void;
   /** Deletes a table and its items. */
   drop(table: Table): void;
-  get(table: Table, context: Place): Item | undefined;
+  get(table: Table, context: StorageKey): Item | undefined;
   /** @param item undefined deletes the item */
-  put(table: Table, context: Place, item: Item | undefined): void;
+  put(table: Table, context: StorageKey, item: Item | undefined): void;
   count(table: Table): number;
   inOrder(table: Table, range: Range): Iterable<Item>;
   /** The request that previously used this token. Returns null for a new token, and records it. */
@@ -37,7 +37,7 @@ const SCHEMA = `
   CREATE TABLE IF NOT EXISTS tokens (
     account TEXT, region TEXT, token TEXT, request TEXT, at REAL, PRIMARY KEY (account, region, token))`;
 /** How long a transaction's idempotency token is valid (Amazon DynamoDB API Reference, TransactWriteItems). */
-const TOKEN_MS = 600_000;
+const TOKEN_TTL_MS = 600_000;
 
 export function createTableStore(db: Database): TableStore {
   db.exec(SCHEMA);
@@ -89,7 +89,7 @@ export function createTableStore(db: Database): TableStore {
       for (const item of rows) yield JSON.parse(item as string);
     },
     requestOf(token, request, { account, region }, now) {
-      forget.run(now - TOKEN_MS);
+      forget.run(now - TOKEN_TTL_MS);
       const before = known.get(account, region, token) as string | undefined;
       if (before === undefined) remember.run(account, region, token, request, now);
       return before ?? null;

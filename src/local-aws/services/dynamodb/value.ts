@@ -21,29 +21,30 @@ export type Value = {
 export type Item = { readonly [attribute: string]: Value };
 export type Kind = keyof Value;
 
-export const invalid = (message: string): ServiceError => new ServiceError('ValidationException', message);
+export const validationException = (message: string): ServiceError => new ServiceError('ValidationException', message);
 
 /** Amazon DynamoDB Developer Guide, "Quotas". */
-const DEEPEST = 32;
+const MAX_NESTING_DEPTH = 32;
 
-type Read = (given: unknown, depth: number) => unknown;
-const text: Read = (given) => (typeof given === 'string' ? given : undefined);
-const bytes: Read = (given) =>
+type ValueParser = (given: unknown, depth: number) => unknown;
+const text: ValueParser = (given) => (typeof given === 'string' ? given : undefined);
+const bytes: ValueParser = (given) =>
   typeof given === 'string' ? Buffer.from(given, 'base64').toString('base64') : undefined;
-const number: Read = (given) => {
+const number: ValueParser = (given) => {
   const read = typeof given === 'string' ? readNumber(given) : null;
-  if (read === null) throw invalid(`${given} is not a number of at most 38 digits between 1E-130 and 1E+126`);
+  if (read === null)
+    throw validationException(`${given} is not a number of at most 38 digits between 1E-130 and 1E+126`);
   return read;
 };
 const set =
-  (read: Read): Read =>
+  (read: ValueParser): ValueParser =>
   (given, depth) => {
     if (!Array.isArray(given) || given.length === 0) return undefined;
     const entries = new Set(given.map((each) => read(each, depth)));
     return entries.size === given.length && !entries.has(undefined) ? [...entries].sort() : undefined;
   };
 
-const READ: Readonly<Record<Kind, Read>> = {
+const VALUE_PARSERS: Readonly<Record<Kind, ValueParser>> = {
   S: text,
   N: number,
   B: bytes,
@@ -57,16 +58,18 @@ const READ: Readonly<Record<Kind, Read>> = {
 };
 
 function readValue(given: unknown, depth: number): Value {
-  if (depth > DEEPEST) throw invalid(`An item may have at most ${DEEPEST} levels`);
+  if (depth > MAX_NESTING_DEPTH) throw validationException(`An item may have at most ${MAX_NESTING_DEPTH} levels`);
   const [[kind, inner] = [''], another] = Object.entries(given ?? {});
-  const read = Object.hasOwn(READ, kind) && !another ? READ[kind as Kind](inner, depth) : undefined;
-  if (read === undefined) throw invalid(`This is no value of an attribute: ${JSON.stringify(given)?.slice(0, 200)}`);
+  const read = Object.hasOwn(VALUE_PARSERS, kind) && !another ? VALUE_PARSERS[kind as Kind](inner, depth) : undefined;
+  if (read === undefined)
+    throw validationException(`This is no value of an attribute: ${JSON.stringify(given)?.slice(0, 200)}`);
   return { [kind]: read };
 }
 
 /** Parses and validates the attributes in a request. */
 export function readItem(given: unknown, depth = 0): Item {
-  if (typeof given !== 'object' || given === null || Array.isArray(given)) throw invalid('Attributes are a map');
+  if (typeof given !== 'object' || given === null || Array.isArray(given))
+    throw validationException('Attributes are a map');
   return Object.fromEntries(Object.entries(given).map(([name, value]) => [name, readValue(value, depth + 1)]));
 }
 

@@ -1,21 +1,21 @@
 import { type OutputMap, ServiceError } from '../../protocol/service.ts';
 import { changeItem } from './change-item.ts';
-import { checkIndexed, keysOf, type Place, placeOf, type Table } from './definition.ts';
-import { holds } from './evaluate.ts';
+import { checkIndexed, keysOf, type StorageKey, storageKeyOf, type Table } from './definition.ts';
+import { matchesCondition } from './evaluate.ts';
 import { createExpressions, type Expressions } from './expression.ts';
 import { type Path, project } from './path.ts';
 import type { Request } from './requests.ts';
 import type { TableStore } from './table-store.ts';
-import { type Item, invalid, sizeOf } from './value.ts';
+import { type Item, sizeOf, validationException } from './value.ts';
 
 /** A fully parsed write. Only checks that depend on the item can still fail. */
 export interface Write {
   /** Identifies the item across all tables. */
   readonly target: string;
-  run(): Written;
+  run(): WriteResult;
 }
 
-interface Written {
+interface WriteResult {
   readonly before: Item | undefined;
   readonly after: Item | undefined;
   /** The paths that an update changed. */
@@ -26,9 +26,9 @@ type Writes = Request<'TransactWriteItems'>['TransactItems'][number];
 type ConditionalWrite = Extract<Writes, { Put: unknown }>['Put'] | Extract<Writes, { Update: unknown }>['Update'];
 
 /** Amazon DynamoDB Developer Guide, "Quotas". */
-const LARGEST = 400 * 1_024;
+const MAX_ITEM_BYTES = 400 * 1_024;
 
-export function readWrite(store: TableStore, find: (name: string) => Table, asked: Writes): Write {
+export function prepareWrite(store: TableStore, find: (name: string) => Table, asked: Writes): Write {
   if ('Put' in asked) return prepare(asked.Put, asked.Put.Item, () => [() => asked.Put.Item, []]);
   if ('Delete' in asked) return prepare(asked.Delete, asked.Delete.Key, () => [() => undefined, []]);
   if ('ConditionCheck' in asked)
@@ -38,7 +38,7 @@ export function readWrite(store: TableStore, find: (name: string) => Table, aske
     const acts = UpdateExpression === undefined ? [] : update(UpdateExpression);
     const isOfKey = acts.some(({ path: [name] }) => keysOf(table).includes(String(name)));
     const change = (old = Key): Item => {
-      if (isOfKey) throw invalid('An update cannot change the key of an item');
+      if (isOfKey) throw validationException('An update cannot change the key of an item');
       return changeItem(old, acts);
     };
     return [change, acts.map(({ path }) => path)];
@@ -54,7 +54,7 @@ export function readWrite(store: TableStore, find: (name: string) => Table, aske
   ): Write {
     const table = find(given.TableName);
     const isWhole = 'Put' in asked;
-    const context = isWhole ? placeOf(table, key) : placeOfKey(table, key);
+    const context = isWhole ? storageKeyOf(table, key) : exactStorageKeyOf(table, key);
     const expressions = createExpressions(given.ExpressionAttributeNames, given.ExpressionAttributeValues);
     const [change, changed] = read(expressions, table);
     const condition = given.ConditionExpression === undefined ? null : expressions.condition(given.ConditionExpression);
@@ -63,13 +63,13 @@ export function readWrite(store: TableStore, find: (name: string) => Table, aske
       target: JSON.stringify([table.id, context]),
       run() {
         const before = store.get(table, context);
-        if (condition && !holds(condition, before ?? {})) {
+        if (condition && !matchesCondition(condition, before ?? {})) {
           const told = given.ReturnValuesOnConditionCheckFailure === 'ALL_OLD' ? before : undefined;
-          throw new ServiceError(FAILED, 'The conditional request failed', 400, { Item: told });
+          throw new ServiceError(CONDITION_FAILED_CODE, 'The conditional request failed', 400, { Item: told });
         }
         const after = change(before);
         if (after) checkIndexed(table, after);
-        if (after && sizeOf(after) > LARGEST) throw invalid('An item may have at most 400 KB');
+        if (after && sizeOf(after) > MAX_ITEM_BYTES) throw validationException('An item may have at most 400 KB');
         if (after !== before) store.put(table, context, after);
         return { before, after, changed };
       },
@@ -77,18 +77,18 @@ export function readWrite(store: TableStore, find: (name: string) => Table, aske
   }
 }
 
-const FAILED = 'ConditionalCheckFailedException';
+const CONDITION_FAILED_CODE = 'ConditionalCheckFailedException';
 
 /** The key must contain only the key attributes. */
-export function placeOfKey(table: Table, key: Item): Place {
+export function exactStorageKeyOf(table: Table, key: Item): StorageKey {
   if (Object.keys(key).length !== keysOf(table).length)
-    throw invalid('The key has other attributes than the keys of this table');
-  return placeOf(table, key);
+    throw validationException('The key has other attributes than the keys of this table');
+  return storageKeyOf(table, key);
 }
 
-export function distinct(writes: readonly Write[]): readonly Write[] {
+export function assertDistinctItems(writes: readonly Write[]): readonly Write[] {
   if (new Set(writes.map(({ target }) => target)).size < writes.length)
-    throw invalid('One request writes an item twice');
+    throw validationException('One request writes an item twice');
   return writes;
 }
 
@@ -103,7 +103,7 @@ export function runAll(writes: readonly Write[]): void {
       return { Code: 'None' };
     } catch (error) {
       if (!(error instanceof ServiceError)) throw error;
-      const Code = error.code === FAILED ? 'ConditionalCheckFailed' : 'ValidationError';
+      const Code = error.code === CONDITION_FAILED_CODE ? 'ConditionalCheckFailed' : 'ValidationError';
       return { Code, Message: error.message, ...error.details };
     }
   });
@@ -116,7 +116,10 @@ export function runAll(writes: readonly Write[]): void {
 type ReturnValues = Request<'UpdateItem'>['ReturnValues'];
 
 /** The attributes that `ReturnValues` requests. */
-export function answerOf({ before, after, changed }: Written, wanted: ReturnValues = 'NONE'): OutputMap {
+export function returnedAttributesOf(
+  { before, after, changed }: WriteResult,
+  wanted: ReturnValues = 'NONE',
+): OutputMap {
   const whole = wanted.endsWith('_OLD') ? before : after;
   if (wanted === 'NONE' || !whole) return {};
   const Attributes = wanted.startsWith('ALL') ? whole : project(whole, changed);

@@ -35,34 +35,34 @@ interface Network {
   readonly Containers?: Readonly<Record<string, { readonly Name: string; readonly IPv4Address: string }>>;
 }
 
-const look = (engine: Engine, network: string, signal: AbortSignal): Promise<Network> =>
+const inspectNetwork = (engine: Engine, network: string, signal: AbortSignal): Promise<Network> =>
   engine.call({ method: 'GET', path: `/networks/${network}` }, signal);
 
 /** The subnet that Docker assigned to a network. */
 export async function subnetOf(engine: Engine, network: string, signal: AbortSignal): Promise<string> {
-  return (await look(engine, network, signal)).IPAM.Config[0]?.Subnet ?? '';
+  return (await inspectNetwork(engine, network, signal)).IPAM.Config[0]?.Subnet ?? '';
 }
 
 /** The names of the running containers on a network. */
 export async function containersIn(engine: Engine, network: string, signal: AbortSignal): Promise<readonly string[]> {
-  return Object.values((await look(engine, network, signal)).Containers ?? {}).map(({ Name }) => Name);
+  return Object.values((await inspectNetwork(engine, network, signal)).Containers ?? {}).map(({ Name }) => Name);
 }
 
 /** A helper container, and the network to attach it to. */
-interface Place {
+interface HelperContainer {
   readonly name: string;
   readonly network: string;
 }
 
 /** Runs a non-instance container in a VPC. `run` receives the part of the create request that assigns the address. */
-export async function withHighestFree(
+export async function withHighestFreeAddress(
   engine: Engine,
-  { name, network }: Place,
+  { name, network }: HelperContainer,
   run: (body: Readonly<Record<string, unknown>>) => Promise<void>,
   signal: AbortSignal,
 ): Promise<void> {
   for (;;) {
-    const IPAMConfig = { IPv4Address: await highestFree(engine, network, signal) };
+    const IPAMConfig = { IPv4Address: await highestFreeAddress(engine, network, signal) };
     try {
       return await run({ NetworkingConfig: { EndpointsConfig: { [network]: { IPAMConfig } } } });
     } catch (error) {
@@ -74,8 +74,8 @@ export async function withHighestFree(
 }
 
 /** The highest free address. Helper containers allocate from the top of the subnet, and instances from the bottom. */
-async function highestFree(engine: Engine, vpc: string, signal: AbortSignal): Promise<string> {
-  const { IPAM, Containers = {} } = await look(engine, vpc, signal);
+async function highestFreeAddress(engine: Engine, vpc: string, signal: AbortSignal): Promise<string> {
+  const { IPAM, Containers = {} } = await inspectNetwork(engine, vpc, signal);
   const taken = Object.values(Containers).map(({ IPv4Address }) => IPv4Address.replace(/\/.*/, ''));
   return highestAddress(IPAM.Config[0]?.Subnet ?? '', new Set(taken));
 }

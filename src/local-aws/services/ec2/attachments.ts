@@ -1,8 +1,8 @@
 import type { Clock } from '../../../base/clock.ts';
 import { withLimit } from '../../../base/limit.ts';
-import { makeContainer, removeContainer, unless } from '../../../docker/containers.ts';
+import { ensureContainerExists, ignoreStatus, removeContainer } from '../../../docker/containers.ts';
 import type { Engine } from '../../../docker/engine.ts';
-import { type Attached, attachmentBody, type Body } from './bodies.ts';
+import { type AttachedVolume, attachmentBody, type Body } from './container-configs.ts';
 
 /**
  * Attaches volumes to running instances as disks. Each attachment is held by a container that exits with the instance.
@@ -14,7 +14,7 @@ export interface Attachments {
    * @param name a globally unique name for the attachment
    * @returns the reason for a failure, or null once the disk is attached
    */
-  attach(name: string, attached: Attached, signal: AbortSignal): Promise<string | null>;
+  attach(name: string, attached: AttachedVolume, signal: AbortSignal): Promise<string | null>;
   detach(name: string, signal: AbortSignal): Promise<void>;
 }
 
@@ -32,8 +32,8 @@ interface ContainerState {
 }
 
 /** Attaching takes about 0.1 s, or fails after 3 s. The rest is headroom for a busy host. */
-const LIMIT_MS = 60_000;
-const EVERY_MS = 50;
+const ATTACHMENT_TIMEOUT_MS = 60_000;
+const POLL_INTERVAL_MS = 50;
 
 export function createAttachments({ engine, clock, labelsOf, run }: AttachmentsOptions): Attachments {
   const look = (container: string, signal: AbortSignal): Promise<ContainerState> =>
@@ -49,7 +49,7 @@ export function createAttachments({ engine, clock, labelsOf, run }: AttachmentsO
         .trim();
       if (said === 'attached') return null;
       if (!State.Running) return said;
-      await clock.sleep(EVERY_MS, signal);
+      await clock.sleep(POLL_INTERVAL_MS, signal);
     }
   }
 
@@ -58,15 +58,15 @@ export function createAttachments({ engine, clock, labelsOf, run }: AttachmentsO
       const { Image } = (await look(attached.instance, signal)).Config;
       const Labels = labelsOf(attached.instance);
       const make = (needs: Body): Promise<void> =>
-        makeContainer(engine, name, attachmentBody(attached, { Image, Labels, needs }), signal);
+        ensureContainerExists(engine, name, attachmentBody(attached, { Image, Labels, needs }), signal);
       await run(name, make, signal);
-      return withLimit(clock, LIMIT_MS, signal, (inner) => outcome(name, inner));
+      return withLimit(clock, ATTACHMENT_TIMEOUT_MS, signal, (inner) => outcome(name, inner));
     },
     async detach(name, signal) {
       // Stop gracefully, so that the container removes the device names before another disk can reuse the underlying
       // device.
-      const stop = { method: 'POST', path: `/containers/${name}/stop`, limitMs: LIMIT_MS } as const;
-      await engine.call(stop, signal).catch(unless(404));
+      const stop = { method: 'POST', path: `/containers/${name}/stop`, limitMs: ATTACHMENT_TIMEOUT_MS } as const;
+      await engine.call(stop, signal).catch(ignoreStatus(404));
       await removeContainer(engine, name, signal);
     },
   };

@@ -31,18 +31,18 @@ export function bootScript(userData: string): Boot {
     ...late,
   ];
   // A failing script does not prevent the others from running.
-  const end = lines.some((line) => line.endsWith(FAILED)) ? [`exit "\${failed:-$?}"`] : [];
+  const end = lines.some((line) => line.endsWith(RECORD_FAILURE)) ? [`exit "\${failed:-$?}"`] : [];
   return { script: SHELL + [...lines, ...end].map((line) => `${line}\n`).join(''), undone: left };
 }
 
-const FAILED = '|| failed=$?';
+const RECORD_FAILURE = '|| failed=$?';
 
 function runFile(name: string, text: string): readonly string[] {
   const path = `${SCRIPTS}/${name}`;
   const program = text.startsWith('#!') ? text : `${SHELL}${text}`;
   return [
     `mkdir -p ${SCRIPTS} && echo ${Buffer.from(program).toString('base64')} | base64 -d >${path} && chmod 755 ${path}`,
-    `${path} ${FAILED}`,
+    `${path} ${RECORD_FAILURE}`,
   ];
 }
 

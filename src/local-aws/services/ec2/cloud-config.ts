@@ -22,11 +22,11 @@ export function configCommands(config: JsonMap): Commands {
       ...(listAt(packages).length > 0 ? [install(listAt(packages))] : []),
     ],
     late: listAt(runcmd).map(command),
-    undone: Object.keys(config).filter((key) => !DONE.has(key)),
+    undone: Object.keys(config).filter((key) => !SUPPORTED_KEYS.has(key)),
   };
 }
 
-const DONE = new Set([
+const SUPPORTED_KEYS = new Set([
   ...['bootcmd', 'write_files', 'groups', 'users', 'mounts', 'packages', 'runcmd'],
   // No-ops: package lists are always refreshed, and there are no SSH logins.
   ...['package_update', 'repo_update', 'ssh_authorized_keys'],

@@ -4,7 +4,7 @@ import { type Json, textAt } from '../../template/json.ts';
 export type Disks = Readonly<Record<string, number>>;
 
 /** The suffix of a device name. Null for an invalid name or the root device. */
-export const lettersOf = (device: string): string | null =>
+export const deviceSuffixOf = (device: string): string | null =>
   /^(?:\/dev\/)?(?:sd|xvd)(?!a1?$)([a-z]{1,2}\d{0,2})$/.exec(device)?.[1] ?? null;
 
 /**
@@ -13,7 +13,7 @@ export const lettersOf = (device: string): string | null =>
  */
 export function disksIn(mappings: readonly Json[]): Disks {
   const disks = mappings.map(
-    (each) => [lettersOf(textAt(each, 'DeviceName')), Number(textAt(each, 'Ebs', 'VolumeSize'))] as const,
+    (each) => [deviceSuffixOf(textAt(each, 'DeviceName')), Number(textAt(each, 'Ebs', 'VolumeSize'))] as const,
   );
   return Object.fromEntries(disks.filter(([letters, gib]) => letters !== null && gib > 0));
 }

@@ -3,7 +3,7 @@ import type { Clock } from '../../../base/clock.ts';
 import type { Engine } from '../../../docker/engine.ts';
 import { createExecStream } from '../../../docker/exec-stream.ts';
 import { isStatus } from '../../../docker/problems.ts';
-import { converse, type GuestListener, type Metadata, type SendToGuest } from './guest-protocol.ts';
+import { type GuestListener, type Metadata, type SendToGuest, startGuestSession } from './guest-protocol.ts';
 
 interface GuestChannelsOptions extends Pick<GuestListener, 'answer'> {
   readonly engine: Engine;
@@ -65,7 +65,7 @@ export function createGuestChannels({ engine, clock, answer, onSignal, closed }:
     const address = new Promise<string>((resolve, reject) => {
       const hears = { answer, onAddress: resolve, onSignal: onSignal.bind(null, container) };
       async function speak(): Promise<never> {
-        const heard = converse(await attached, all, hears);
+        const heard = startGuestSession(await attached, all, hears);
         say = heard.say;
         await heard.end;
         throw new Error(`${container} ended`);

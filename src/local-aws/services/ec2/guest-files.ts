@@ -6,28 +6,30 @@ const read = (name: string): string =>
   readFileSync(new URL(`../../../../manifests/instances/${name}`, import.meta.url), 'utf8');
 
 /** Runs in an instance's network container. Instance images have Python, because cloud-init requires it. */
-export const NETWORK_PROGRAM = read('network.py');
+export const NETWORK_SCRIPT = read('network.py');
 /** The file in the network container that holds an instance's metadata after an update. */
 export const METADATA_FILE = '/opt/skep/metadata.json';
 /** An instance's entrypoint. */
-export const BOOT = '/opt/skep/boot.sh';
+export const BOOT_SCRIPT_PATH = '/opt/skep/boot.sh';
 /** Exposes a file as a block device. */
-export const DISK_PROGRAM = read('disk.sh');
+export const DISK_SCRIPT = read('disk.sh');
 /** The directory on an instance for the backing files of its own disks. */
-export const DISKS = '/opt/skep/disks';
+export const DISKS_DIRECTORY = '/opt/skep/disks';
 
 const [signal, init] = [read('cfn-signal.py'), read('cfn-init.py')];
 const HELPERS = { 'cfn-signal': signal, 'cfn-init': init, 'cfn-get-metadata': init, 'cfn-hup': init };
 /** Amazon's images have the helpers in the first directory. User data for other images installs them in the second. */
-const PLACES = ['/opt/aws/bin', '/usr/local/bin'];
+const HELPER_DIRECTORIES = ['/opt/aws/bin', '/usr/local/bin'];
 
-const PROGRAMS: Readonly<Record<string, string>> = {
-  [BOOT]: read('boot.sh'),
-  '/opt/skep/disk.sh': DISK_PROGRAM,
+const GUEST_SCRIPTS: Readonly<Record<string, string>> = {
+  [BOOT_SCRIPT_PATH]: read('boot.sh'),
+  '/opt/skep/disk.sh': DISK_SCRIPT,
   '/opt/skep/disks.sh': read('disks.sh'),
   '/opt/skep/failed-command.sh': read('failed-command.sh'),
   ...Object.fromEntries(
-    Object.entries(HELPERS).flatMap(([name, text]) => PLACES.map((context) => [`${context}/${name}`, text])),
+    Object.entries(HELPERS).flatMap(([name, text]) =>
+      HELPER_DIRECTORIES.map((context) => [`${context}/${name}`, text]),
+    ),
   ),
 };
 
@@ -48,8 +50,8 @@ export const guestFiles = (
   { userData, disks, volumes }: InstanceSpec,
   region: string,
 ): Readonly<Record<string, string>> => ({
-  ...PROGRAMS,
-  [`${DISKS}.txt`]: Object.entries(disks)
+  ...GUEST_SCRIPTS,
+  [`${DISKS_DIRECTORY}.txt`]: Object.entries(disks)
     .map(([letters, gib]) => `${letters} ${gib}\n`)
     .join(''),
   '/opt/skep/volumes.txt': volumes.join('\n'),

@@ -14,7 +14,7 @@ export interface GuestListener {
 }
 
 /** An AWS API request from a process on an instance. */
-interface Call {
+interface GuestApiCall {
   readonly id: number;
   readonly method: string;
   readonly path: string;
@@ -24,10 +24,10 @@ interface Call {
 }
 
 /** One line of output from manifests/instances/network.py. */
-interface Said {
+interface GuestMessage {
   readonly address?: string;
   readonly signal?: readonly [to: string, body: string];
-  readonly call?: Call;
+  readonly call?: GuestApiCall;
 }
 
 /**
@@ -35,14 +35,14 @@ interface Said {
  *
  * @returns a function that sends a message, and a promise that settles when the stream ends
  */
-export function converse(
+export function startGuestSession(
   stream: Duplex,
   metadata: Metadata,
   hears: GuestListener,
 ): { readonly say: SendToGuest; readonly end: Promise<void> } {
   const write = (what: object): void => void stream.write(`${JSON.stringify(what)}\n`);
 
-  async function reply({ id, method, path, headers, body }: Call): Promise<void> {
+  async function reply({ id, method, path, headers, body }: GuestApiCall): Promise<void> {
     const sent = method === 'GET' || method === 'HEAD' ? {} : { body: Buffer.from(body, 'base64') };
     const request = new Request(`http://region${path}`, { method, headers, ...sent });
     const response = await Promise.resolve(request)
@@ -55,7 +55,7 @@ export function converse(
   async function listen(): Promise<void> {
     let isKnown = false;
     for await (const line of linesOf(stream)) {
-      const said: Said = line.startsWith('{') ? JSON.parse(line) : {};
+      const said: GuestMessage = line.startsWith('{') ? JSON.parse(line) : {};
       // Ignore messages before the address: the guest resends them afterwards.
       if (said.address !== undefined) {
         isKnown = true;

@@ -11,26 +11,26 @@ import { sha256 } from '../../../model/hash.ts';
 import type { Problem } from '../../../model/problem.ts';
 
 /** An image that skep builds once. Its tag is a hash of its Dockerfile. */
-function ownImage(kind: 'instance' | 'function') {
+function builtInImage(kind: 'instance' | 'function') {
   const directory = fileURLToPath(new URL(`../../../../manifests/${kind}s`, import.meta.url));
   const dockerfile = readFileSync(`${directory}/Dockerfile`, 'utf8');
   return { image: `skep-${kind}:${sha256(dockerfile).slice(0, 12)}`, kind, directory, dockerfile };
 }
-const OWN = [ownImage('instance'), ownImage('function')] as const;
+const BUILT_IN_IMAGES = [builtInImage('instance'), builtInImage('function')] as const;
 /** The default instance image. */
-export const INSTANCE_IMAGE = OWN[0].image;
+export const INSTANCE_IMAGE = BUILT_IN_IMAGES[0].image;
 /** The image for inline Lambda functions, with Python and Node. */
-export const FUNCTION_IMAGE = OWN[1].image;
+export const FUNCTION_IMAGE = BUILT_IN_IMAGES[1].image;
 
 /** Long enough for a slow network connection. */
-const LIMIT_MS = 30 * 60_000;
+const IMAGE_FETCH_TIMEOUT_MS = 30 * 60_000;
 
 /** An image could not be built or pulled. */
-class NoImage extends Error {}
+class ImageUnavailableError extends Error {}
 
 /** An error classifier for `answer`. */
-export const ofImage = (error: unknown): Problem | null =>
-  error instanceof NoImage ? { kind: 'refused', field: null, detail: error.message } : null;
+export const imageProblemOf = (error: unknown): Problem | null =>
+  error instanceof ImageUnavailableError ? { kind: 'refused', field: null, detail: error.message } : null;
 
 interface ImagesOptions {
   readonly engine: Engine;
@@ -47,7 +47,7 @@ export function createImages({ engine, clock, say, closed }: ImagesOptions): Com
   /** Builds and pulls in progress, by image, shared by instances that start concurrently. */
   const coming = new Map<string, Promise<void>>();
 
-  async function build({ image, kind, directory, dockerfile }: (typeof OWN)[number]): Promise<void> {
+  async function build({ image, kind, directory, dockerfile }: (typeof BUILT_IN_IMAGES)[number]): Promise<void> {
     say(`Docker builds the image for ${kind}s. This happens once and takes some minutes.`);
     const body = tarOf({ Dockerfile: dockerfile });
     const call = {
@@ -55,13 +55,13 @@ export function createImages({ engine, clock, say, closed }: ImagesOptions): Com
       path: '/build',
       query: { t: image, rm: true },
       body,
-      limitMs: LIMIT_MS,
+      limitMs: IMAGE_FETCH_TIMEOUT_MS,
     } as const;
     await engine
       .stream(call, closed)
       .then(readProgress)
       .catch(() => {
-        throw new NoImage(
+        throw new ImageUnavailableError(
           `Docker could not build the image for ${kind}s (to see why, type: docker build --tag ${image} ${directory})`,
         );
       });
@@ -70,14 +70,16 @@ export function createImages({ engine, clock, say, closed }: ImagesOptions): Com
   async function pull(image: string): Promise<void> {
     say(`Docker pulls ${image}.`);
     await pullImage(engine, image, closed).catch((error: Error) => {
-      throw new NoImage(`${image} is not on this Docker engine and could not be pulled: ${oneLine(error.message)}`);
+      throw new ImageUnavailableError(
+        `${image} is not on this Docker engine and could not be pulled: ${oneLine(error.message)}`,
+      );
     });
   }
 
   function fetch(image: string): Promise<void> {
     const there = coming.get(image);
     if (there !== undefined) return there;
-    const own = OWN.find((each) => each.image === image);
+    const own = BUILT_IN_IMAGES.find((each) => each.image === image);
     const fetched = (own ? build(own) : pull(image)).finally(() => coming.delete(image));
     coming.set(image, fetched);
     return fetched;
@@ -88,7 +90,7 @@ export function createImages({ engine, clock, say, closed }: ImagesOptions): Com
       engine.call({ method: 'GET', path: `/images/${segment(image)}/json` }, signal);
     const { Config } = await ask().catch(async (error) => {
       if (!isStatus(error, 404)) throw error;
-      await withLimit(clock, LIMIT_MS, signal, () => fetch(image));
+      await withLimit(clock, IMAGE_FETCH_TIMEOUT_MS, signal, () => fetch(image));
       return ask();
     });
     return [...(Config.Entrypoint ?? []), ...(Config.Cmd ?? [])];

@@ -2,17 +2,17 @@ import { ok } from '../../../base/result.ts';
 import type { ResourceHandlers } from '../../template/handler.ts';
 import { listAt, own, textAt } from '../../template/json.ts';
 import type { StackContext } from '../../template/resource-type.ts';
-import { type Find, specOf } from './instance-spec.ts';
+import { type ResourceLookup, specOf } from './instance-spec.ts';
 import { type Instances, withoutAttributes } from './instances.ts';
 import { remarksOn } from './remarks.ts';
-import { namesOf, signalsAwaited } from './signals.ts';
+import { signalAddressesOf, signalsAwaited } from './signals.ts';
 import type { AttachVolume } from './volumes.ts';
 
 /** @param findIn looks up resources in one account and region */
 export function instanceHandlers(
   instances: Instances,
   attach: AttachVolume,
-  findIn: (context: StackContext) => Find,
+  findIn: (context: StackContext) => ResourceLookup,
 ): ResourceHandlers {
   return {
     'AWS::EC2::Instance': {
@@ -33,7 +33,7 @@ export function instanceHandlers(
         const remark = remarksOn({ userData, subnets: [subnet], template: own(properties, 'LaunchTemplate') }, find);
         if (!awaited) return ok({ attributes, remark });
         const heard = await instances.signals.wait(
-          { to: namesOf(context, name), from: () => [id], ...awaited },
+          { to: signalAddressesOf(context, name), from: () => [id], ...awaited },
           signal,
         );
         return heard.ok ? ok({ attributes, remark }) : heard;

@@ -1,7 +1,7 @@
 import { at, isMap, type Json, type JsonMap, listAt, textAt } from '../../template/json.ts';
 import type { StackContext } from '../../template/resource-type.ts';
 import type { StackResource } from '../../template/stack.ts';
-import { type Disks, disksIn, lettersOf } from './disks.ts';
+import { type Disks, deviceSuffixOf, disksIn } from './disks.ts';
 import { decodeUserData } from './user-data.ts';
 
 /** An instance's desired configuration, merged from all the places where the template defines it. */
@@ -27,13 +27,13 @@ export interface InstanceSpec {
 }
 
 /** Looks up a resource in any stack by its `Ref`. */
-export type Find = (ref: string) => StackResource | undefined;
+export type ResourceLookup = (ref: string) => StackResource | undefined;
 
 /** @param properties the properties of an instance, or of a group and its launch configuration */
 export function specOf(
   properties: JsonMap,
   { account, region }: Pick<StackContext, 'account' | 'region'>,
-  find: Find,
+  find: ResourceLookup,
 ): InstanceSpec {
   const of = (ref: string): JsonMap => find(ref)?.definition.properties ?? {};
   const named = at(properties, 'LaunchTemplate');
@@ -53,7 +53,7 @@ export function specOf(
     zone: textAt(of(subnet), 'AvailabilityZone') || textAt(all, 'AvailabilityZone') || `${region}a`,
     tags: Object.fromEntries(tagsIn(all).map((tag) => [textAt(tag, 'Key'), textAt(tag, 'Value')])),
     disks: disksIn(listAt(all, 'BlockDeviceMappings')),
-    volumes: listAt(all, 'Volumes').flatMap((each) => lettersOf(textAt(each, 'Device')) ?? []),
+    volumes: listAt(all, 'Volumes').flatMap((each) => deviceSuffixOf(textAt(each, 'Device')) ?? []),
   };
 }
 

@@ -1,24 +1,24 @@
 import type { Clock } from '../../../base/clock.ts';
 import { withLimit } from '../../../base/limit.ts';
 import { fail, ok, type Result } from '../../../base/result.ts';
-import { makeContainer, putFiles, removeContainer, startContainer } from '../../../docker/containers.ts';
+import { ensureContainerExists, putFiles, removeContainer, startContainer } from '../../../docker/containers.ts';
 import type { Engine } from '../../../docker/engine.ts';
-import { answer, isForbidden, oneLine } from '../../../docker/problems.ts';
+import { isForbidden, oneLine, tryEngineCall } from '../../../docker/problems.ts';
 import { describeProblem, type Problem } from '../../../model/problem.ts';
 import type { HandlerResult } from '../../template/stack.ts';
 import { createAddresses } from './addresses.ts';
 import { type Attachments, createAttachments } from './attachments.ts';
-import { type Body, instanceBody, instanceOf, networkBody, networkOf } from './bodies.ts';
+import { type Body, instanceBody, instanceOf, networkBody, networkOf } from './container-configs.ts';
 import { createGuestChannels } from './guest-channels.ts';
 import { guestFiles, METADATA_FILE } from './guest-files.ts';
 import type { GuestListener, Metadata } from './guest-protocol.ts';
-import { createImages, ofImage } from './images.ts';
+import { createImages, imageProblemOf } from './images.ts';
 import type { InstanceSpec } from './instance-spec.ts';
 import { isGone } from './is-gone.ts';
 import { createLogs } from './logs.ts';
 import { metadataOf, regionOf } from './metadata.ts';
+import { restartAfterReboot } from './restart-after-reboot.ts';
 import { createSignals, type Signals } from './signals.ts';
-import { startAgain } from './start-again.ts';
 
 export interface InstancesOptions extends Pick<GuestListener, 'answer'> {
   readonly engine: Engine;
@@ -56,7 +56,12 @@ export interface Machines {
    * @param of the instance's Auto Scaling group
    * @returns the instance's address
    */
-  start(id: string, of: Of | null, spec: InstanceSpec, signal: AbortSignal): Promise<Result<string, string>>;
+  start(
+    id: string,
+    of: GroupMembership | null,
+    spec: InstanceSpec,
+    signal: AbortSignal,
+  ): Promise<Result<string, string>>;
   remove(id: string, signal: AbortSignal): Promise<Result<void, string>>;
   /** A group's instances, including partly created ones. */
   list(group: string, signal: AbortSignal): Promise<Result<readonly Member[], string>>;
@@ -77,7 +82,7 @@ export interface Instances extends Machines {
   readonly attachments: Attachments;
 }
 
-interface Of {
+interface GroupMembership {
   /** Unique across all accounts and regions. */
   readonly group: string;
   readonly launch: string;
@@ -95,7 +100,7 @@ const LABEL = {
   attached: 'skep.attached-to',
 } as const;
 /** The network container responds within 0.5 s. The rest is headroom for a busy host. */
-const LIMIT_MS = 60_000;
+const NETWORK_START_TIMEOUT_MS = 60_000;
 const RETRY_MS = 1_000;
 
 export function createInstances(options: InstancesOptions): Instances {
@@ -117,7 +122,7 @@ export function createInstances(options: InstancesOptions): Instances {
   });
 
   /** @param labels the labels to filter by */
-  const list = (labels: Labels, signal: AbortSignal): Promise<readonly Row[]> => {
+  const list = (labels: Labels, signal: AbortSignal): Promise<readonly ContainerListEntry[]> => {
     const label = Object.entries({ [LABEL.owner]: owner, ...labels }).map(([key, value]) => `${key}=${value}`);
     return engine.call({ method: 'GET', path: '/containers/json', query: { all: true, filters: { label } } }, signal);
   };
@@ -131,22 +136,22 @@ export function createInstances(options: InstancesOptions): Instances {
   async function startNetwork(id: string, signal: AbortSignal): Promise<string> {
     const link = await links.open(networkOf(id));
     await startContainer(engine, networkOf(id), signal);
-    return withLimit(clock, LIMIT_MS, signal, () => link.address);
+    return withLimit(clock, NETWORK_START_TIMEOUT_MS, signal, () => link.address);
   }
 
   /**
    * Reattaches to an instance that outlived the previous process. An instance that stopped with the host is restarted,
    * even if an earlier restart was interrupted. Auto Scaling groups restart their own instances.
    */
-  async function findAgain({ State, Labels }: Row): Promise<void> {
+  async function findAgain({ State, Labels }: ContainerListEntry): Promise<void> {
     const id = Labels[LABEL.instance] ?? '';
     const isMember = LABEL.group in Labels;
     if (State === 'running') await links.open(networkOf(id));
     else if (State === 'exited' && !isMember) await startNetwork(id, closed);
     else return;
     if (isMember) return;
-    await startAgain(engine, id, networkOf(id), closed);
-    for (const { Id } of await list({ [LABEL.attached]: id }, closed)) await startAgain(engine, Id, id, closed);
+    await restartAfterReboot(engine, id, networkOf(id), closed);
+    for (const { Id } of await list({ [LABEL.attached]: id }, closed)) await restartAfterReboot(engine, Id, id, closed);
   }
   async function findAll(): Promise<void> {
     for (;;) {
@@ -186,7 +191,12 @@ export function createInstances(options: InstancesOptions): Instances {
     }
   }
 
-  async function start(id: string, of: Of | null, spec: InstanceSpec, signal: AbortSignal): Promise<string> {
+  async function start(
+    id: string,
+    of: GroupMembership | null,
+    spec: InstanceSpec,
+    signal: AbortSignal,
+  ): Promise<string> {
     const Image = imageOf(spec.image, of?.group ?? id);
     const command = await commandOf(Image, signal);
     const Labels = {
@@ -197,11 +207,11 @@ export function createInstances(options: InstancesOptions): Instances {
     const makeNetwork = (address?: string): Promise<void> => {
       const network = { [LABEL.network]: spec.vpc, ...(address && { [LABEL.address]: address }) };
       const given = { Image, Labels: { ...Labels, ...network }, needs: hostConfig };
-      return makeContainer(engine, networkOf(id), networkBody(id, spec, given, address), signal);
+      return ensureContainerExists(engine, networkOf(id), networkBody(id, spec, given, address), signal);
     };
     const make = (needs: Body): Promise<void> => {
       const body = instanceBody(id, spec, command, { Image, Labels, needs });
-      return makeContainer(engine, id, body, signal, guestFiles(spec, regionOf(spec)));
+      return ensureContainerExists(engine, id, body, signal, guestFiles(spec, regionOf(spec)));
     };
     await (spec.vpc ? withAddress(spec.vpc, makeNetwork, signal) : makeNetwork());
     const address = startNetwork(id, signal);
@@ -218,26 +228,27 @@ export function createInstances(options: InstancesOptions): Instances {
 
   return {
     found,
-    start: async (id, of, spec, signal) => toText(await answer(id, signal, () => start(id, of, spec, signal), ofImage)),
+    start: async (id, of, spec, signal) =>
+      withProblemMessage(await tryEngineCall(id, signal, () => start(id, of, spec, signal), imageProblemOf)),
     async remove(id, signal) {
-      const removed = await answer(id, signal, async () => {
+      const removed = await tryEngineCall(id, signal, async () => {
         for (const { Id } of await list({ [LABEL.attached]: id }, signal)) await attachments.detach(Id, signal);
         for (const name of [id, networkOf(id)]) await removeContainer(engine, name, signal);
         signals.forget(id);
       });
-      return toText(removed);
+      return withProblemMessage(removed);
     },
     async describe(id, spec, address, signal) {
       const metadata = metadataOf(id, spec, address);
       const files = { [METADATA_FILE]: JSON.stringify(metadata) };
-      const put = await answer(id, signal, () => putFiles(engine, networkOf(id), files, signal));
+      const put = await tryEngineCall(id, signal, () => putFiles(engine, networkOf(id), files, signal));
       if (put.ok) await links.tell(networkOf(id), metadata);
-      return toText(put);
+      return withProblemMessage(put);
     },
     isGone: (id, signal) => isGone(engine, `/containers/${id}/json`, signal),
     async list(group, signal) {
-      const rows = await answer(group, signal, () => list({ [LABEL.group]: group }, signal));
-      if (!rows.ok) return toText(rows);
+      const rows = await tryEngineCall(group, signal, () => list({ [LABEL.group]: group }, signal));
+      if (!rows.ok) return withProblemMessage(rows);
       const members = new Map<string, Member>();
       for (const { Labels, State } of rows.value) {
         const [id = '', launch = ''] = [Labels[LABEL.instance], Labels[LABEL.launch]];
@@ -259,13 +270,13 @@ export function createInstances(options: InstancesOptions): Instances {
 
 type Labels = Readonly<Record<string, string>>;
 
-interface Row {
+interface ContainerListEntry {
   readonly Id: string;
   readonly Labels: Labels;
   readonly State: string;
 }
 
-export const toText = <T>(result: Result<T, Problem>): Result<T, string> =>
+export const withProblemMessage = <T>(result: Result<T, Problem>): Result<T, string> =>
   result.ok ? result : fail(describeProblem(result.problem));
 
 /** The handler result for an operation that returns no attributes. */

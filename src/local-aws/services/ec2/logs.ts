@@ -13,14 +13,14 @@ interface Logs {
 }
 
 /** Writes a log file. Returns its location, as text for the user. */
-export async function keepLog(file: string, text: string): Promise<string> {
+export async function saveLog(file: string, text: string): Promise<string> {
   await mkdir(dirname(file), { recursive: true, mode: 0o700 });
   await writeFile(file, text, { mode: 0o600 });
   return `its log: ${file}`;
 }
 
 /** cloud-init's output log. */
-const LOG = '/var/log/cloud-init-output.log';
+const CLOUD_INIT_LOG = '/var/log/cloud-init-output.log';
 
 export function createLogs(engine: Engine, directory: string, closed: AbortSignal): Logs {
   /** Copies in progress, by instance, shared by concurrent callers. */
@@ -28,8 +28,8 @@ export function createLogs(engine: Engine, directory: string, closed: AbortSigna
   const fileOf = (id: string): string => join(directory, `${id}.log`);
 
   async function copy(id: string): Promise<string> {
-    const call = { method: 'GET', path: `/containers/${id}/archive`, query: { path: LOG } } as const;
-    return keepLog(fileOf(id), onlyFileOf(await buffer(await engine.stream(call, closed))));
+    const call = { method: 'GET', path: `/containers/${id}/archive`, query: { path: CLOUD_INIT_LOG } } as const;
+    return saveLog(fileOf(id), onlyFileOf(await buffer(await engine.stream(call, closed))));
   }
 
   return {

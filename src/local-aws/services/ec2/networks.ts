@@ -1,25 +1,25 @@
 import type { Clock } from '../../../base/clock.ts';
 import { fail } from '../../../base/result.ts';
-import { unless } from '../../../docker/containers.ts';
+import { ignoreStatus } from '../../../docker/containers.ts';
 import type { Engine } from '../../../docker/engine.ts';
-import { answer, hasActiveEndpoints, isStatus, isSubnetTaken } from '../../../docker/problems.ts';
+import { hasActiveEndpoints, isStatus, isSubnetTaken, tryEngineCall } from '../../../docker/problems.ts';
 import { noUpdate, type ResourceHandlers } from '../../template/handler.ts';
 import { containersIn, subnetOf } from './addresses.ts';
-import { toText, withoutAttributes } from './instances.ts';
+import { withoutAttributes, withProblemMessage } from './instances.ts';
 import { isGone } from './is-gone.ts';
 
 /** A network briefly retains the endpoints of removed containers. The rest is headroom for a busy host. */
-const LEAVING_MS = 120_000;
+const NETWORK_REMOVAL_TIMEOUT_MS = 120_000;
 /**
  * A container that is still running on the network after this long belongs to someone else, and is not going to stop.
  */
-const STAYING_MS = 10_000;
+const RUNNING_CONTAINER_GRACE_MS = 10_000;
 
 /** A VPC is a Docker network. Docker chooses the subnet, because two stacks may specify the same CIDR block. */
 export function networkHandlers(engine: Engine, clock: Clock): ResourceHandlers {
   const runs = async (container: string, signal: AbortSignal): Promise<boolean> => {
     const call = { method: 'GET', path: `/containers/${container}/json` } as const;
-    const seen = await engine.call<{ State: { Status: string } }>(call, signal).catch(unless(404));
+    const seen = await engine.call<{ State: { Status: string } }>(call, signal).catch(ignoreStatus(404));
     return seen?.State.Status === 'running';
   };
   /** @returns the names of the containers that block the removal; empty once the network is removed */
@@ -33,21 +33,21 @@ export function networkHandlers(engine: Engine, clock: Clock): ResourceHandlers 
         if (isStatus(error, 404)) return [];
         if (!hasActiveEndpoints(error)) throw error;
         const waitedMs = clock.monotonic() - begun;
-        if (waitedMs >= STAYING_MS) {
+        if (waitedMs >= RUNNING_CONTAINER_GRACE_MS) {
           const inside = await containersIn(engine, name, signal);
           const running = await Promise.all(inside.map((each) => runs(each, signal)));
           if (running.includes(true)) return inside.filter((_, i) => running[i]);
-          if (waitedMs >= LEAVING_MS && inside.length > 0) return inside;
-          if (waitedMs >= LEAVING_MS) throw error;
+          if (waitedMs >= NETWORK_REMOVAL_TIMEOUT_MS && inside.length > 0) return inside;
+          if (waitedMs >= NETWORK_REMOVAL_TIMEOUT_MS) throw error;
         }
-        await clock.sleep(waitedMs < STAYING_MS ? 100 : 1_000, signal);
+        await clock.sleep(waitedMs < RUNNING_CONTAINER_GRACE_MS ? 100 : 1_000, signal);
       }
     }
   };
   const create = (Name: string, signal: AbortSignal, more: object = {}): Promise<void> => {
     const body = { Name, Driver: 'bridge', CheckDuplicate: true, ...more };
     const call = { method: 'POST', path: '/networks/create', body, limitMs: 15_000 } as const;
-    return engine.call<void>(call, signal).catch(unless(409));
+    return engine.call<void>(call, signal).catch(ignoreStatus(409));
   };
   /**
    * Docker allows static addresses only on a network with an explicit subnet, so create a temporary network first to
@@ -55,9 +55,9 @@ export function networkHandlers(engine: Engine, clock: Clock): ResourceHandlers 
    */
   const make = async (name: string, signal: AbortSignal): Promise<void> => {
     for (;;) {
-      await create(trialOf(name), signal);
-      const Subnet = await subnetOf(engine, trialOf(name), signal);
-      await remove(trialOf(name), signal);
+      await create(probeNetworkOf(name), signal);
+      const Subnet = await subnetOf(engine, probeNetworkOf(name), signal);
+      await remove(probeNetworkOf(name), signal);
       try {
         return await create(name, signal, { IPAM: { Config: [{ Subnet }] } });
       } catch (error) {
@@ -69,12 +69,12 @@ export function networkHandlers(engine: Engine, clock: Clock): ResourceHandlers 
   return {
     'AWS::EC2::VPC': {
       create: async ({ returnValues: { ref } }, signal) =>
-        withoutAttributes(toText(await answer(ref, signal, () => make(ref, signal)))),
+        withoutAttributes(withProblemMessage(await tryEngineCall(ref, signal, () => make(ref, signal)))),
       update: noUpdate,
       isGone: ({ returnValues: { ref } }, signal) => isGone(engine, `/networks/${ref}`, signal),
       async delete({ returnValues: { ref } }, signal) {
-        const both = () => Promise.all([ref, trialOf(ref)].map((name) => remove(name, signal)));
-        const left = toText(await answer(ref, signal, both));
+        const both = () => Promise.all([ref, probeNetworkOf(ref)].map((name) => remove(name, signal)));
+        const left = withProblemMessage(await tryEngineCall(ref, signal, both));
         const inside = left.ok ? left.value.flat() : [];
         if (inside.length === 0) return withoutAttributes(left);
         return fail(`these containers are still in the network ${ref}: ${inside.join(', ')}. Remove them first`);
@@ -83,4 +83,4 @@ export function networkHandlers(engine: Engine, clock: Clock): ResourceHandlers 
   };
 }
 
-const trialOf = (network: string): string => `${network}-addresses`;
+const probeNetworkOf = (network: string): string => `${network}-addresses`;

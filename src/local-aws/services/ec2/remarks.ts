@@ -1,8 +1,8 @@
 import { type Json, textAt } from '../../template/json.ts';
 import { bootScript } from './boot-script.ts';
-import type { Find } from './instance-spec.ts';
+import type { ResourceLookup } from './instance-spec.ts';
 
-interface Made {
+interface LaunchDetails {
   readonly userData: string;
   /** The `Ref` of each subnet. Empty if none is specified. */
   readonly subnets: readonly string[];
@@ -11,7 +11,7 @@ interface Made {
 }
 
 /** Describes how an instance, or a group's instances, will differ from AWS. Empty if there is no difference. */
-export function remarksOn({ userData, subnets, template }: Made, find: Find): string {
+export function remarksOn({ userData, subnets, template }: LaunchDetails, find: ResourceLookup): string {
   const { undone } = bootScript(userData);
   const strange = subnets.filter((subnet) => subnet !== '' && !find(subnet));
   const asked = textAt(template, 'Version').replace('$Default', '1');

@@ -1,4 +1,4 @@
-import { HERE } from '../../../model/commands.ts';
+import { ON_CONTROLLER_HOST } from '../../../model/commands.ts';
 import { pageOf } from '../../protocol/page.ts';
 import { type Caller, type OutputMap, type Service, ServiceError } from '../../protocol/service.ts';
 import { zonesOf } from '../../template/evaluate.ts';
@@ -8,7 +8,7 @@ import type { Member } from '../autoscaling/group.ts';
 import { specFor } from '../autoscaling/launch.ts';
 import { withLost } from '../autoscaling/lifecycle.ts';
 import type { GroupReconciler } from '../autoscaling/reconciler.ts';
-import { textsIn } from '../autoscaling/settings.ts';
+import { stringListIn } from '../autoscaling/settings.ts';
 import { type InstanceSpec, specOf } from './instance-spec.ts';
 import type { Machines } from './instances.ts';
 
@@ -19,8 +19,8 @@ interface Ec2Options {
   readonly instances: Machines;
 }
 
-type State = keyof typeof CODES;
-const CODES = { pending: 0, running: 16, 'shutting-down': 32, terminated: 48 } as const;
+type State = keyof typeof STATE_CODES;
+const STATE_CODES = { pending: 0, running: 16, 'shutting-down': 32, terminated: 48 } as const;
 
 interface Instance {
   readonly id: string;
@@ -73,7 +73,7 @@ export function ec2({ reconcilerOf, resourcesIn, instances }: Ec2Options): Servi
 
   return {
     DescribeInstances(input, caller) {
-      const named = namedIn(caller, textsIn(own(input, 'InstanceId')) ?? []);
+      const named = namedIn(caller, stringListIn(own(input, 'InstanceId')) ?? []);
       const size = Number(textAt(input, 'MaxResults') || 1_000);
       const found = named.filter(filterIn(input, FILTERS, ({ spec }) => spec.tags));
       const { page, NextToken } = pageOf(found, textAt(input, 'NextToken'), size, ({ id }) => id);
@@ -92,7 +92,7 @@ export function ec2({ reconcilerOf, resourcesIn, instances }: Ec2Options): Servi
       return { instanceId: instance?.id, userData: { value } };
     },
     DescribeAvailabilityZones(input, { region }) {
-      const names = textsIn(own(input, 'ZoneName')) ?? [];
+      const names = stringListIn(own(input, 'ZoneName')) ?? [];
       const availabilityZoneInfo = zonesOf(region)
         .map((zoneName) => ({ zoneName, zoneState: 'available', regionName: region }))
         .filter(({ zoneName }) => names.length === 0 || names.includes(zoneName))
@@ -100,12 +100,12 @@ export function ec2({ reconcilerOf, resourcesIn, instances }: Ec2Options): Servi
       return { availabilityZoneInfo };
     },
     async TerminateInstances(input, caller, signal) {
-      const named = namedIn(caller, textsIn(own(input, 'InstanceId')) ?? []);
+      const named = namedIn(caller, stringListIn(own(input, 'InstanceId')) ?? []);
       const single = named.find(({ group }) => group === null);
       if (single)
         throw new ServiceError(
           'OperationNotPermitted',
-          `${single.id} belongs to a stack: delete it there (to see what happens without it, type: ${HERE.stop(single.id)})`,
+          `${single.id} belongs to a stack: delete it there (to see what happens without it, type: ${ON_CONTROLLER_HOST.stop(single.id)})`,
         );
       for (const { id, group } of named) {
         const removed = await instances.remove(id, signal);
@@ -135,7 +135,7 @@ function stateOf({ isRunning, startedAt, state }: Member): State {
   return state === 'Terminating' || state === 'Terminating:Proceed' ? 'shutting-down' : 'running';
 }
 
-const stateNamed = (name: State): OutputMap => ({ code: CODES[name], name });
+const stateNamed = (name: State): OutputMap => ({ code: STATE_CODES[name], name });
 
 const describe = ({ id, state, spec, subnet, address, begunAt }: Instance): OutputMap => ({
   instanceId: id,
@@ -185,20 +185,20 @@ function filterIn<T>(
 ): (one: T) => boolean {
   const tests = listAt(input, 'Filter').map((each) => {
     const name = textAt(each, 'Name');
-    const values = textsIn(at(each, 'Value')) ?? [];
+    const values = stringListIn(at(each, 'Value')) ?? [];
     const read = Object.hasOwn(filters, name) ? filters[name] : undefined;
     const tag = tags && /^tag:(.*)/.exec(name)?.[1];
     if (!read && tag === undefined) throw new ServiceError('InvalidParameterValue', `The filter '${name}' is invalid`);
     return (one: T): boolean => {
       const value = tag === undefined ? read?.(one) : tags?.(one)[tag];
-      return value !== undefined && values.some((pattern) => fits(value, pattern));
+      return value !== undefined && values.some((pattern) => matchesWildcard(value, pattern));
     };
   });
   return (one) => tests.every((test) => test(one));
 }
 
 /** Matches an EC2 filter pattern, in which `*` is any string and `?` any character. */
-const fits = (value: string, pattern: string): boolean =>
+const matchesWildcard = (value: string, pattern: string): boolean =>
   new RegExp(
     `^${pattern
       .replace(/[.+^${}()|[\]\\]/g, '\\$&')

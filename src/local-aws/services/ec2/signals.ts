@@ -17,16 +17,16 @@ export interface Signals {
   /** Discards an instance's signals, because another instance may signal the same recipients. */
   forget(from: string): void;
   /** Waits for enough success signals. */
-  wait(waiting: Waiting, signal: AbortSignal): Promise<Result<Heard, string>>;
+  wait(waiting: SignalWaitOptions, signal: AbortSignal): Promise<Result<SignalWaitResult, string>>;
 }
 
-interface Heard extends HandlerResult {
+interface SignalWaitResult extends HandlerResult {
   /** The number of failed or missing signals. Omitted if zero. */
   readonly failed?: number;
 }
 
 interface Signal {
-  /** See `addressOf`. A signal addressed to the sending instance itself means that its user data failed. */
+  /** See `signalAddressOf`. A signal addressed to the sending instance itself means that its user data failed. */
   readonly to: string;
   readonly id: string;
   readonly isGood: boolean;
@@ -34,8 +34,8 @@ interface Signal {
   readonly data: string;
 }
 
-interface Waiting {
-  /** See `addressOf`. */
+interface SignalWaitOptions {
+  /** See `signalAddressOf`. */
   readonly to: readonly string[];
   /**
    * Only signals from these instances count, including user data failures. If omitted, signals from any sender count.
@@ -48,24 +48,25 @@ interface Waiting {
 }
 
 /** A signal's recipient, qualified by account and region because stack names are unique only within them. */
-export const addressOf = ({ account, region }: Pick<StackContext, 'account' | 'region'>, name: string): string =>
+export const signalAddressOf = ({ account, region }: Pick<StackContext, 'account' | 'region'>, name: string): string =>
   `${account}/${region}/${name}`;
 
-const isOwn = (instance: string, to: string): boolean => to.endsWith(`/${instance}`);
+const isSelfAddressed = (instance: string, to: string): boolean => to.endsWith(`/${instance}`);
 
-const EVERY_MS = 50;
+const POLL_INTERVAL_MS = 50;
 
 /** @param logOf returns the location of an instance's log, as text for the user */
 export function createSignals(clock: Clock, logOf: (instance: string) => Promise<string>): Signals {
   const heard = new Map<string, readonly Signal[]>();
 
   /** Keyed by signal ID. */
-  function find({ to, from: listSenders }: Waiting): ReadonlyMap<string, Signal & { readonly from: string }> {
+  function find({ to, from: listSenders }: SignalWaitOptions): ReadonlyMap<string, Signal & { readonly from: string }> {
     const found = new Map<string, Signal & { readonly from: string }>();
     const from = listSenders?.();
     for (const [sender, signals] of heard) {
       if (from && !from.includes(sender)) continue;
-      const isMeant = (name: string): boolean => to.includes(name) || (from !== undefined && isOwn(sender, name));
+      const isMeant = (name: string): boolean =>
+        to.includes(name) || (from !== undefined && isSelfAddressed(sender, name));
       for (const each of signals)
         if (isMeant(each.to) && !found.has(each.id)) found.set(each.id, { ...each, from: sender });
     }
@@ -78,7 +79,7 @@ export function createSignals(clock: Clock, logOf: (instance: string) => Promise
       const signal = { to, ...readBody(body) };
       if (known.some(({ to, id }) => to === signal.to && id === signal.id)) return null;
       heard.set(from, [...known, signal]);
-      return isOwn(from, to) ? signal.reason : null;
+      return isSelfAddressed(from, to) ? signal.reason : null;
     },
     forget: (from) => void heard.delete(from),
     async wait(waiting, signal) {
@@ -101,7 +102,7 @@ export function createSignals(clock: Clock, logOf: (instance: string) => Promise
           const log = silent ? `, none from ${silent} (${await logOf(silent)})` : '';
           return fail(`${found.length} of ${count} signals came within ${Math.round(limitMs / 1_000)} s${log}`);
         }
-        await clock.sleep(EVERY_MS, signal);
+        await clock.sleep(POLL_INTERVAL_MS, signal);
       }
     },
   };
@@ -120,11 +121,11 @@ function readBody(body: string): Omit<Signal, 'to'> {
 }
 
 /** The addresses of a resource: a signal may identify its stack by name or by ID. */
-export const namesOf = (context: StackContext, resource: string): readonly string[] =>
-  [context.stack, context.stackId].map((stack) => addressOf(context, `${stack}/${resource}`));
+export const signalAddressesOf = (context: StackContext, resource: string): readonly string[] =>
+  [context.stack, context.stackId].map((stack) => signalAddressOf(context, `${stack}/${resource}`));
 
 /** The signals that a resource waits for after creation, or null if it waits for none. */
-export function signalsAwaited(policies: Json): Pick<Waiting, 'count' | 'limitMs'> | null {
+export function signalsAwaited(policies: Json): Pick<SignalWaitOptions, 'count' | 'limitMs'> | null {
   const policy = at(policies, 'CreationPolicy', 'ResourceSignal');
   if (policy === undefined) return null;
   return { count: Number(textAt(policy, 'Count') || 1), limitMs: durationMs(textAt(policy, 'Timeout') || 'PT5M') };

@@ -20,7 +20,7 @@ export function decodeUserData(base64: string): string {
 }
 
 /** Formats by prefix. A longer prefix must precede any prefix that it starts with. */
-const BEGINNINGS: readonly (readonly [string, Kind])[] = [
+const FORMAT_PREFIXES: readonly (readonly [string, Kind])[] = [
   ['#!', 'script'],
   ['#cloud-config-archive', 'other'],
   ['#cloud-config-jsonp', 'other'],
@@ -43,23 +43,23 @@ const JINJA = '## template: jinja\n';
 /** Splits user data into its parts, in order. Empty user data has no parts. */
 export function readParts(text: string): readonly Part[] {
   if (text.trim() === '') return [];
-  if (/^(From |MIME-Version:|Content-Type:)/i.test(text)) return readMessage(text);
+  if (/^(From |MIME-Version:|Content-Type:)/i.test(text)) return parseMimeMessage(text);
   // A Jinja template without any expressions is equivalent to its body.
   if (text.startsWith(JINJA) && !/\{[{%]/.test(text)) return readParts(text.slice(JINJA.length));
   const [name = 'what begins with neither #! nor #cloud-config', kind = 'other'] =
-    BEGINNINGS.find(([beginning]) => text.startsWith(beginning)) ?? [];
+    FORMAT_PREFIXES.find(([beginning]) => text.startsWith(beginning)) ?? [];
   return [{ kind, name, text }];
 }
 
 /** Parses a MIME message with one or more parts (RFC 2045 and 2046). */
-function readMessage(message: string): readonly Part[] {
+function parseMimeMessage(message: string): readonly Part[] {
   const [, head = '', body = ''] = /^(.*?)\r?\n\r?\n(.*)$/s.exec(message) ?? [];
   const headers = head.replace(/\r?\n[ \t]+/g, ' ');
   const [, type = 'text/plain', more = ''] = /^Content-Type:\s*([^;\s]+)(.*)$/im.exec(headers) ?? [];
   const boundary = /boundary="?([^";]+)"?/i.exec(more)?.[1];
   if (boundary !== undefined) {
-    const parts = `\n${body}`.split(new RegExp(`\\r?\\n--${escaped(boundary)}(?:--)?[ \\t]*(?=\\r?\\n|$)`));
-    return parts.slice(1).flatMap((part) => (part.trim() === '' ? [] : readMessage(part.replace(/^\r?\n/, ''))));
+    const parts = `\n${body}`.split(new RegExp(`\\r?\\n--${escapeRegExp(boundary)}(?:--)?[ \\t]*(?=\\r?\\n|$)`));
+    return parts.slice(1).flatMap((part) => (part.trim() === '' ? [] : parseMimeMessage(part.replace(/^\r?\n/, ''))));
   }
   const isPacked = /^Content-Transfer-Encoding:\s*base64/im.test(headers);
   const text = isPacked ? decodeUserData(body) : body;
@@ -68,4 +68,4 @@ function readMessage(message: string): readonly Part[] {
   return type === 'text/plain' ? readParts(text) : [{ kind: 'other', name: type, text }];
 }
 
-const escaped = (text: string): string => text.replace(/[.*+?^${}()|[\]\\]/g, '\\$&');
+const escapeRegExp = (text: string): string => text.replace(/[.*+?^${}()|[\]\\]/g, '\\$&');

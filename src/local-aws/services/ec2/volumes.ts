@@ -1,15 +1,15 @@
 import { fail, ok, type Result } from '../../../base/result.ts';
-import { unless } from '../../../docker/containers.ts';
+import { ignoreStatus } from '../../../docker/containers.ts';
 import type { Engine } from '../../../docker/engine.ts';
-import { answer } from '../../../docker/problems.ts';
+import { tryEngineCall } from '../../../docker/problems.ts';
 import { noUpdate, type ResourceHandlers } from '../../template/handler.ts';
 import { type Json, textAt } from '../../template/json.ts';
 import type { StackContext } from '../../template/resource-type.ts';
 import type { HandlerResult } from '../../template/stack.ts';
 import type { Attachments } from './attachments.ts';
-import { lettersOf } from './disks.ts';
-import type { Find } from './instance-spec.ts';
-import { toText, withoutAttributes } from './instances.ts';
+import { deviceSuffixOf } from './disks.ts';
+import type { ResourceLookup } from './instance-spec.ts';
+import { withoutAttributes, withProblemMessage } from './instances.ts';
 import { isGone } from './is-gone.ts';
 
 /**
@@ -22,7 +22,7 @@ export type AttachVolume = (
   name: string,
   instance: string,
   disk: Json,
-  find: Find,
+  find: ResourceLookup,
   signal: AbortSignal,
 ) => Promise<Result<HandlerResult, string>>;
 
@@ -31,21 +31,21 @@ export function createAttachVolume(engine: Engine, attachments: Pick<Attachments
   async function isThere(volume: string, signal: AbortSignal): Promise<boolean> {
     if (!/^vol-\w+$/.test(volume)) return false;
     const call = { method: 'GET', path: `/volumes/${volume}` } as const;
-    return (await engine.call(call, signal).catch(unless(404))) !== undefined;
+    return (await engine.call(call, signal).catch(ignoreStatus(404))) !== undefined;
   }
 
   return async (name, instance, disk, find, signal) => {
     const [device, volume] = [textAt(disk, 'Device'), textAt(disk, 'VolumeId')];
-    const letters = lettersOf(device);
+    const letters = deviceSuffixOf(device);
     if (letters === null) return fail(`no disk can have the name '${device}' here: take one like /dev/sdf`);
     const gib = Number(textAt(find(volume)?.definition.properties, 'Size'));
     const attached = { instance, volume, letters, gib };
-    const refused = await answer(instance, signal, async () =>
+    const refused = await tryEngineCall(instance, signal, async () =>
       (await isThere(volume, signal))
         ? attachments.attach(name, attached, signal)
         : `there is no volume '${volume}' here`,
     );
-    if (!refused.ok) return toText(refused);
+    if (!refused.ok) return withProblemMessage(refused);
     return refused.value === null ? ok({}) : fail(refused.value);
   };
 }
@@ -55,13 +55,13 @@ export function volumeHandlers(
   engine: Engine,
   attach: AttachVolume,
   { detach }: Pick<Attachments, 'detach'>,
-  findIn: (context: StackContext) => Find,
+  findIn: (context: StackContext) => ResourceLookup,
 ): ResourceHandlers {
   return {
     'AWS::EC2::Volume': {
       async create({ returnValues: { ref: Name }, definition: { properties } }, signal) {
         const call = { method: 'POST', path: '/volumes/create', body: { Name } } as const;
-        const made = toText(await answer(Name, signal, () => engine.call(call, signal)));
+        const made = withProblemMessage(await tryEngineCall(Name, signal, () => engine.call(call, signal)));
         if (!made.ok) return made;
         const isCopy = textAt(properties, 'SnapshotId') !== '';
         return ok(isCopy ? { remark: 'there are no snapshots here, so it is empty' } : {});
@@ -71,7 +71,11 @@ export function volumeHandlers(
       isGone: ({ returnValues: { ref } }, signal) => isGone(engine, `/volumes/${ref}`, signal),
       async delete({ returnValues: { ref } }, signal) {
         const call = { method: 'DELETE', path: `/volumes/${ref}` } as const;
-        return withoutAttributes(toText(await answer(ref, signal, () => engine.call(call, signal).catch(unless(404)))));
+        return withoutAttributes(
+          withProblemMessage(
+            await tryEngineCall(ref, signal, () => engine.call(call, signal).catch(ignoreStatus(404))),
+          ),
+        );
       },
     },
     'AWS::EC2::VolumeAttachment': {
@@ -79,7 +83,7 @@ export function volumeHandlers(
         attach(ref, textAt(properties, 'InstanceId'), properties, findIn(context), signal),
       update: noUpdate,
       delete: async ({ returnValues: { ref } }, signal) =>
-        withoutAttributes(toText(await answer(ref, signal, () => detach(ref, signal)))),
+        withoutAttributes(withProblemMessage(await tryEngineCall(ref, signal, () => detach(ref, signal)))),
     },
   };
 }

@@ -1,8 +1,8 @@
 import { ok } from '../../../base/result.ts';
 import { noUpdate, type ResourceHandlers } from '../../template/handler.ts';
 import { textAt } from '../../template/json.ts';
-import { SIGNALS } from '../../template/types.ts';
-import { addressOf, namesOf, type Signals, signalsAwaited } from './signals.ts';
+import { SIGNAL_URL_PREFIX } from '../../template/types.ts';
+import { type Signals, signalAddressesOf, signalAddressOf, signalsAwaited } from './signals.ts';
 
 export function waitConditionHandlers(signals: Pick<Signals, 'wait'>): ResourceHandlers {
   return {
@@ -10,8 +10,8 @@ export function waitConditionHandlers(signals: Pick<Signals, 'wait'>): ResourceH
       create({ name, definition: { properties }, policies }, signal, context) {
         const awaited = signalsAwaited(policies);
         // With a creation policy, signals are addressed to the wait condition itself, which has no handle.
-        if (awaited) return signals.wait({ to: namesOf(context, name), ...awaited }, signal);
-        const to = [addressOf(context, textAt(properties, 'Handle').slice(SIGNALS.length))];
+        if (awaited) return signals.wait({ to: signalAddressesOf(context, name), ...awaited }, signal);
+        const to = [signalAddressOf(context, textAt(properties, 'Handle').slice(SIGNAL_URL_PREFIX.length))];
         const limitMs = Number(textAt(properties, 'Timeout')) * 1_000;
         return signals.wait({ to, count: Number(textAt(properties, 'Count') || 1), limitMs }, signal);
       },

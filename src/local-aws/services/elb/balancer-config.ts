@@ -1,7 +1,7 @@
 import { listAt, textAt } from '../../template/json.ts';
 import type { StackResource } from '../../template/stack.ts';
-import { CLASSIC, isTls, listenersOf, type Pool, poolsIn, type Way } from './listeners.ts';
-import type { Condition, Reply } from './rules.ts';
+import { CLASSIC, isTls, listenersOf, type Pool, poolsIn, type Routing } from './listeners.ts';
+import type { Condition, FixedResponse } from './rules.ts';
 
 /** The account state that load balancers depend on. */
 export interface BalancerContext {
@@ -32,7 +32,7 @@ interface Target {
 interface Route {
   readonly targets: readonly string[];
   /** A fixed response. Undefined if a target responds. */
-  readonly reply?: Reply | undefined;
+  readonly reply?: FixedResponse | undefined;
 }
 
 interface ListenerConfig extends Route {
@@ -66,7 +66,7 @@ export function configOf(balancer: StackResource, context: BalancerContext): Bal
   const placesIn = (pool: Pool): readonly string[] => targetsOf(pool, context).map(({ place: context }) => context);
   // Classic balancers refuse connections when no target is healthy.
   const asksAll = balancer.type !== CLASSIC;
-  const routeOf = ({ pools, reply }: Way): Route => ({ targets: pools.flatMap(placesIn), reply });
+  const routeOf = ({ pools, reply }: Routing): Route => ({ targets: pools.flatMap(placesIn), reply });
   return {
     listeners: Object.fromEntries(
       listeners.map((listener) => {

@@ -1,7 +1,7 @@
 import type { Clock } from '../../../base/clock.ts';
 import { withLimit } from '../../../base/limit.ts';
 import type { Engine } from '../../../docker/engine.ts';
-import { answer } from '../../../docker/problems.ts';
+import { tryEngineCall } from '../../../docker/problems.ts';
 import type { Caller, Service } from '../../protocol/service.ts';
 import type { ResourceHandlers } from '../../template/handler.ts';
 import { type BalancerContext, configOf } from './balancer-config.ts';
@@ -28,9 +28,9 @@ interface Balancers {
 }
 
 /** The longest that a load balancer can be unaware of a new instance. */
-const EVERY_MS = 1_000;
+const SYNC_INTERVAL_MS = 1_000;
 /** How long closing waits for an unresponsive Docker engine. */
-const LAST_MS = 5_000;
+const FINAL_SYNC_TIMEOUT_MS = 5_000;
 
 /** Manages load balancers, and syncs their targets with Auto Scaling groups until closed. */
 export function openBalancers({ engine, clock, image, owners, contextOf }: BalancersOptions): Balancers {
@@ -47,7 +47,7 @@ export function openBalancers({ engine, clock, image, owners, contextOf }: Balan
         const config = configOf(balancer, context);
         const text = JSON.stringify(config);
         if (told.get(name) === text) continue;
-        const heard = await answer(name, signal, () => forwarders.tell(name, config, signal));
+        const heard = await tryEngineCall(name, signal, () => forwarders.tell(name, config, signal));
         // A failed update is retried on the next sync.
         if (heard.ok) told.set(name, text);
       }
@@ -57,7 +57,7 @@ export function openBalancers({ engine, clock, image, owners, contextOf }: Balan
   async function follow(signal: AbortSignal): Promise<never> {
     for (;;) {
       await look(signal);
-      await clock.sleep(EVERY_MS, signal);
+      await clock.sleep(SYNC_INTERVAL_MS, signal);
     }
   }
 
@@ -70,7 +70,7 @@ export function openBalancers({ engine, clock, image, owners, contextOf }: Balan
     async close() {
       stop.abort();
       await following;
-      await withLimit(clock, LAST_MS, new AbortController().signal, look).catch(() => {});
+      await withLimit(clock, FINAL_SYNC_TIMEOUT_MS, new AbortController().signal, look).catch(() => {});
     },
   };
 }

@@ -1,9 +1,9 @@
 import { readFileSync } from 'node:fs';
-import { putFiles, removeContainer, runContainer, unless } from '../../../docker/containers.ts';
+import { ignoreStatus, putFiles, removeContainer, runContainer } from '../../../docker/containers.ts';
 import type { Engine } from '../../../docker/engine.ts';
 import { isPortTaken } from '../../../docker/problems.ts';
 import { sha256 } from '../../../model/hash.ts';
-import { withHighestFree } from '../ec2/addresses.ts';
+import { withHighestFreeAddress } from '../ec2/addresses.ts';
 import type { BalancerConfig } from './balancer-config.ts';
 
 /** Identifies a load balancer's container. */
@@ -40,31 +40,31 @@ interface ForwarderState {
   readonly NetworkSettings: { readonly Networks: Readonly<Record<string, { IPAddress: string }>> };
 }
 
-const PROGRAM = readFileSync(new URL('../../../../manifests/instances/balancer.py', import.meta.url), 'utf8');
-const FILE = '/skep/balancer.json';
+const BALANCER_SCRIPT = readFileSync(new URL('../../../../manifests/instances/balancer.py', import.meta.url), 'utf8');
+const CONFIG_PATH = '/skep/balancer.json';
 /** Label on a publishing container. The value is the load balancer that it forwards to. */
-const PUBLISHER_OF = 'skep.balancer-door';
+const PUBLISHER_LABEL = 'skep.balancer-door';
 /** More than one line is read, because the last lines may be error messages. */
-const LINES = 50;
+const LOG_TAIL_LINES = 50;
 /** Docker's default bridge network has no DNS for container names. */
-const NAMELESS = 'bridge';
+const DEFAULT_BRIDGE = 'bridge';
 
 /**
  * Host ports to try: the port itself, then conventional alternatives such as 8080 for 80, then dynamic ports that are
  * unlikely to be in use.
  */
-export const portsFor = (port: number, publisher: string): readonly number[] => [
+export const candidateHostPorts = (port: number, publisher: string): readonly number[] => [
   ...[0, 8_000, 18_000, 28_000, 38_000].map((more) => port + more).filter((each) => each < 65_536),
   ...Array.from(
     { length: 10 },
-    (_, i) => DYNAMIC + (Number.parseInt(sha256(`${publisher} ${i}`).slice(0, 6), 16) % 16_384),
+    (_, i) => FIRST_DYNAMIC_PORT + (Number.parseInt(sha256(`${publisher} ${i}`).slice(0, 6), 16) % 16_384),
   ),
 ];
 /** Start of the dynamic port range, which is not assigned to any service (RFC 6335). */
-const DYNAMIC = 49_152;
+const FIRST_DYNAMIC_PORT = 49_152;
 
 /** Rootless Docker may be unable to bind ports below 1024. */
-const isRefused = (error: unknown): boolean => isPortTaken(error) || String(error).includes('privileged port');
+const isPortUnavailable = (error: unknown): boolean => isPortTaken(error) || String(error).includes('privileged port');
 
 /** @param imageWithPython resolves with the name of an available Docker image that has Python */
 export function createForwarders(
@@ -72,7 +72,7 @@ export function createForwarders(
   imageWithPython: (signal: AbortSignal) => Promise<string>,
 ): Forwarders {
   const look = (name: string, signal: AbortSignal): Promise<ForwarderState | undefined> =>
-    engine.call<ForwarderState>({ method: 'GET', path: `/containers/${name}/json` }, signal).catch(unless(404));
+    engine.call<ForwarderState>({ method: 'GET', path: `/containers/${name}/json` }, signal).catch(ignoreStatus(404));
 
   /** The container's address must survive a Docker restart, because stack outputs and instance user data contain it. */
   async function start(
@@ -89,11 +89,17 @@ export function createForwarders(
       ...host,
     };
     const Image = await imageWithPython(signal);
-    const what = { Image, Entrypoint: ['python3', '-c', PROGRAM], Cmd: [FILE, '0.0.0.0'], HostConfig, ...body };
-    const files = { [FILE]: JSON.stringify(config) };
-    if (network === NAMELESS) return runContainer(engine, name, what, signal, files);
+    const what = {
+      Image,
+      Entrypoint: ['python3', '-c', BALANCER_SCRIPT],
+      Cmd: [CONFIG_PATH, '0.0.0.0'],
+      HostConfig,
+      ...body,
+    };
+    const files = { [CONFIG_PATH]: JSON.stringify(config) };
+    if (network === DEFAULT_BRIDGE) return runContainer(engine, name, what, signal, files);
     const run = (more: object): Promise<void> => runContainer(engine, name, { ...what, ...more }, signal, files);
-    return withHighestFree(engine, { name, network }, run, signal);
+    return withHighestFreeAddress(engine, { name, network }, run, signal);
   }
 
   async function addressOf({ name, network }: ContainerRef, signal: AbortSignal): Promise<string> {
@@ -107,39 +113,39 @@ export function createForwarders(
       if (!seen?.State.Running) await start(container, { listeners: {}, targets: {} }, signal);
       return addressOf(container, signal);
     },
-    tell: (balancer, config, signal) => putFiles(engine, balancer, { [FILE]: JSON.stringify(config) }, signal),
+    tell: (balancer, config, signal) => putFiles(engine, balancer, { [CONFIG_PATH]: JSON.stringify(config) }, signal),
     async healthy(balancer, signal) {
-      const query = { stdout: true, tail: LINES };
+      const query = { stdout: true, tail: LOG_TAIL_LINES };
       const call = { method: 'GET', path: `/containers/${balancer}/logs`, query } as const;
       // Docker's log frame headers appear between the lines.
-      const lines = String(await engine.call(call, signal).catch(unless(404))).match(/\[("[^\]]*)?\]/g);
+      const lines = String(await engine.call(call, signal).catch(ignoreStatus(404))).match(/\[("[^\]]*)?\]/g);
       return JSON.parse(lines?.at(-1) ?? '[]');
     },
     async publish(publisher, port, to, signal) {
       const seen = await look(publisher, signal);
       const open = seen?.State.Running && seen.HostConfig.PortBindings?.[`${port}/tcp`]?.[0]?.HostPort;
       if (open) return Number(open);
-      const target = `${to.network === NAMELESS ? await addressOf(to, signal) : to.name}:${port}`;
+      const target = `${to.network === DEFAULT_BRIDGE ? await addressOf(to, signal) : to.name}:${port}`;
       const config: BalancerConfig = {
         listeners: { [port]: { isTls: false, asksAll: true, targets: [target] } },
         targets: { [target]: { isTls: false, check: null } },
       };
-      const body = { Labels: { [PUBLISHER_OF]: to.name }, ExposedPorts: { [`${port}/tcp`]: {} } };
-      for (const hostPort of portsFor(port, publisher)) {
+      const body = { Labels: { [PUBLISHER_LABEL]: to.name }, ExposedPorts: { [`${port}/tcp`]: {} } };
+      for (const hostPort of candidateHostPorts(port, publisher)) {
         const PortBindings = { [`${port}/tcp`]: [{ HostIp: '127.0.0.1', HostPort: String(hostPort) }] };
         await removeContainer(engine, publisher, signal);
         try {
           await start({ name: publisher, network: to.network }, config, signal, body, { PortBindings });
           return hostPort;
         } catch (error) {
-          if (!isRefused(error)) throw error;
+          if (!isPortUnavailable(error)) throw error;
         }
       }
       await removeContainer(engine, publisher, signal);
       return null;
     },
     async publishersOf(balancer, signal) {
-      const query = { all: true, filters: { label: [`${PUBLISHER_OF}=${balancer}`] } };
+      const query = { all: true, filters: { label: [`${PUBLISHER_LABEL}=${balancer}`] } };
       const call = { method: 'GET', path: '/containers/json', query } as const;
       const rows = await engine.call<readonly { Names: readonly string[] }[]>(call, signal);
       return rows.map(({ Names }) => Names[0]?.slice(1) ?? '');

@@ -1,15 +1,15 @@
 import { fail, ok, type Result } from '../../../base/result.ts';
-import { answer } from '../../../docker/problems.ts';
+import { tryEngineCall } from '../../../docker/problems.ts';
 import type { Caller } from '../../protocol/service.ts';
-import type { Act, ResourceHandler, ResourceHandlers } from '../../template/handler.ts';
+import type { HandlerOperation, ResourceHandler, ResourceHandlers } from '../../template/handler.ts';
 import { listAt, textAt } from '../../template/json.ts';
 import type { StackResource } from '../../template/stack.ts';
-import { ofImage } from '../ec2/images.ts';
-import { toText } from '../ec2/instances.ts';
+import { imageProblemOf } from '../ec2/images.ts';
+import { withProblemMessage } from '../ec2/instances.ts';
 import { type BalancerContext, find, vpcOf } from './balancer-config.ts';
-import { type ContainerRef, type Forwarders, portsFor } from './forwarders.ts';
+import { type ContainerRef, candidateHostPorts, type Forwarders } from './forwarders.ts';
 import { BALANCER, CLASSIC, isUdp, LISTENER, type Listener, listenersOf } from './listeners.ts';
-import { RULE, undoneActions, undoneConditions } from './rules.ts';
+import { RULE, unsupportedActions, unsupportedConditions } from './rules.ts';
 
 /** The container name of a load balancer or listener. */
 export const nameOf = ({ type, key }: StackResource): string =>
@@ -50,7 +50,7 @@ export function balancerHandlers(
     if (protocol === 'UDP' || textAt(balancer.definition.properties, 'Scheme') === 'internal') return ok(lacks);
     const opened = await forwarders.publish(publisher, port, containerOf(balancer, context), signal);
     if (opened === null)
-      return fail(`none of these ports of 127.0.0.1 is free: ${portsFor(port, publisher).join(', ')}`);
+      return fail(`none of these ports of 127.0.0.1 is free: ${candidateHostPorts(port, publisher).join(', ')}`);
     return ok([`port ${port} is 127.0.0.1:${opened} on this machine`, ...lacks]);
   }
 
@@ -81,15 +81,15 @@ export function balancerHandlers(
     const listener = { port: Number(textAt(properties, 'Port')), protocol: textAt(properties, 'Protocol') };
     const opened = await open(nameOf(resource), listener, balancer, known, signal);
     if (!opened.ok) return opened;
-    const undone = undoneActions(listAt(properties, 'DefaultActions')).map((type) => `${type} is not done here`);
+    const undone = unsupportedActions(listAt(properties, 'DefaultActions')).map((type) => `${type} is not done here`);
     return ok({ remark: [...opened.value, ...undone].join('; ') });
   };
 
   /** Only reports unsupported features. Rules are applied through the load balancer's configuration. */
   const judge: ResourceHandler['create'] = async ({ definition: { properties } }) => {
-    const asked = undoneConditions(properties);
+    const asked = unsupportedConditions(properties);
     const rewrites = listAt(properties, 'Transforms').map((each) => textAt(each, 'Type'));
-    const undone = [...undoneActions(listAt(properties, 'Actions')), ...rewrites];
+    const undone = [...unsupportedActions(listAt(properties, 'Actions')), ...rewrites];
     const remarks = [
       ...(asked.length > 0 ? [`it fits no request, since ${asked.join(' and ')} is not looked at here`] : []),
       ...undone.map((each) => `${each} is not done here`),
@@ -104,20 +104,20 @@ export function balancerHandlers(
   };
 
   return {
-    [CLASSIC]: asked({ create: settle, update: settle, delete: remove }),
-    [BALANCER]: asked({ create: run, update: run, delete: remove }),
-    [LISTENER]: asked({ create: listen, update: listen, delete: remove }),
+    [CLASSIC]: withEngineErrors({ create: settle, update: settle, delete: remove }),
+    [BALANCER]: withEngineErrors({ create: run, update: run, delete: remove }),
+    [LISTENER]: withEngineErrors({ create: listen, update: listen, delete: remove }),
     [RULE]: { create: judge, update: judge, delete: async () => ok({}) },
   };
 }
 
 /** Converts Docker engine errors into failure messages. */
-function asked(handler: ResourceHandler): ResourceHandler {
+function withEngineErrors(handler: ResourceHandler): ResourceHandler {
   const ask =
-    (act: Act): ResourceHandler['create'] =>
+    (act: HandlerOperation): ResourceHandler['create'] =>
     async (resource, signal, context) => {
-      const answered = toText(
-        await answer(nameOf(resource), signal, () => handler[act](resource, signal, context), ofImage),
+      const answered = withProblemMessage(
+        await tryEngineCall(nameOf(resource), signal, () => handler[act](resource, signal, context), imageProblemOf),
       );
       return answered.ok ? answered.value : answered;
     };

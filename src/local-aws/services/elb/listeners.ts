@@ -1,22 +1,22 @@
 import { type Json, type JsonMap, listAt, textAt } from '../../template/json.ts';
 import type { StackResource } from '../../template/stack.ts';
-import { type Condition, type Reply, replyIn, rulesOf } from './rules.ts';
+import { type Condition, type FixedResponse, fixedResponseIn, rulesOf } from './rules.ts';
 
 /** The model shared by classic and v2 load balancers. */
 
 /** A load balancer port. */
-export interface Listener extends Way {
+export interface Listener extends Routing {
   readonly port: number;
   readonly protocol: string;
   /** In evaluation order. */
-  readonly rules: readonly (Condition & Way)[];
+  readonly rules: readonly (Condition & Routing)[];
 }
 
 /** How connections or requests are routed. */
-export interface Way {
+export interface Routing {
   readonly pools: readonly Pool[];
   /** A fixed response. Undefined if the pools respond. */
-  readonly reply?: Reply | undefined;
+  readonly reply?: FixedResponse | undefined;
 }
 
 /** The instances that a listener forwards to. */
@@ -28,13 +28,13 @@ export interface Pool {
   readonly ref: string;
   readonly port: number;
   readonly protocol: string;
-  readonly check: Check;
+  readonly check: TargetHealthCheck;
   /** Targets that the template registers directly, by instance ID or IP address. */
   readonly given: readonly { readonly id: string; readonly port: number }[];
 }
 
 /** A target health check. */
-interface Check {
+interface TargetHealthCheck {
   /** Null to check the traffic port. */
   readonly port: number | null;
   readonly isTls: boolean;
@@ -48,7 +48,7 @@ interface Check {
 export const CLASSIC = 'AWS::ElasticLoadBalancing::LoadBalancer';
 export const BALANCER = 'AWS::ElasticLoadBalancingV2::LoadBalancer';
 export const LISTENER = 'AWS::ElasticLoadBalancingV2::Listener';
-export const TARGETS = 'AWS::ElasticLoadBalancingV2::TargetGroup';
+export const TARGET_GROUP = 'AWS::ElasticLoadBalancingV2::TargetGroup';
 
 export const isBalancer = ({ type }: StackResource): boolean => type === CLASSIC || type === BALANCER;
 
@@ -61,12 +61,12 @@ export function listenersOf(
   resources: readonly StackResource[],
 ): readonly Listener[] {
   if (type === CLASSIC) return classicListeners(returnValues.ref, definition.properties);
-  const wayOf = (actions: readonly Json[]): Way => ({
+  const wayOf = (actions: readonly Json[]): Routing => ({
     pools: targetGroupsIn(actions).flatMap((arn) => {
-      const group = resources.find((one) => one.type === TARGETS && one.returnValues.ref === arn);
+      const group = resources.find((one) => one.type === TARGET_GROUP && one.returnValues.ref === arn);
       return group ? [poolOf(group)] : [];
     }),
-    reply: replyIn(actions),
+    reply: fixedResponseIn(actions),
   });
   return resources
     .filter((one) => one.type === LISTENER && one.stage !== 'deleting')
@@ -90,7 +90,7 @@ function classicListeners(ref: string, properties: JsonMap): readonly Listener[]
   // The default health check is a TCP connection to the first instance port.
   const target = textAt(properties, 'HealthCheck', 'Target') || `TCP:${textAt(listeners, '0', 'InstancePort')}`;
   const [, kind = '', checked = '', path = null] = /^(\w+):(\d+)(\/.*)?$/.exec(target) ?? [];
-  const check: Check = {
+  const check: TargetHealthCheck = {
     port: Number(checked),
     isTls: isTls(kind.toUpperCase()),
     path,

@@ -4,7 +4,7 @@ import type { StackResource } from '../../template/stack.ts';
 export const RULE = 'AWS::ElasticLoadBalancingV2::ListenerRule';
 
 /** A fixed response from the load balancer itself. */
-export interface Reply {
+export interface FixedResponse {
   readonly status: number;
   readonly type: string;
   readonly body: string;
@@ -29,7 +29,7 @@ export const rulesOf = (listener: string, resources: readonly StackResource[]): 
   resources
     .filter(({ type, stage }) => type === RULE && stage !== 'deleting')
     .map(({ definition }) => definition.properties)
-    .filter((rule) => textAt(rule, 'ListenerArn') === listener && undoneConditions(rule).length === 0)
+    .filter((rule) => textAt(rule, 'ListenerArn') === listener && unsupportedConditions(rule).length === 0)
     .sort((a, b) => Number(textAt(a, 'Priority')) - Number(textAt(b, 'Priority')))
     .map((rule) => ({
       hosts: patternsIn(rule, 'host-header'),
@@ -43,17 +43,17 @@ const patternsIn = (rule: JsonMap, field: keyof typeof CONFIGS): readonly string
     .flatMap((one) => [...listAt(one, 'Values'), ...listAt(one, CONFIGS[field], 'Values')])
     .map(String);
 
-export const undoneConditions = (rule: JsonMap): readonly string[] =>
+export const unsupportedConditions = (rule: JsonMap): readonly string[] =>
   listAt(rule, 'Conditions').flatMap((one) => {
     const field = textAt(one, 'Field');
     if (!Object.hasOwn(CONFIGS, field)) return [field];
     return JSON.stringify(one).includes('"RegexValues"') ? [`${field} with RegexValues`] : [];
   });
 
-export const undoneActions = (actions: readonly Json[]): readonly string[] =>
+export const unsupportedActions = (actions: readonly Json[]): readonly string[] =>
   actions.map((action) => textAt(action, 'Type')).filter((type) => type !== 'forward' && type !== 'fixed-response');
 
-export function replyIn(actions: readonly Json[]): Reply | undefined {
+export function fixedResponseIn(actions: readonly Json[]): FixedResponse | undefined {
   const fixed = actions.find((action) => textAt(action, 'Type') === 'fixed-response');
   if (fixed === undefined) return undefined;
   const said = (key: string): string => textAt(fixed, 'FixedResponseConfig', key);

@@ -13,7 +13,7 @@ import {
   type Pool,
   poolOf,
   poolsIn,
-  TARGETS,
+  TARGET_GROUP,
 } from './listeners.ts';
 
 /** The read actions of Elastic Load Balancing. */
@@ -38,7 +38,7 @@ export function loadBalancing(forwarders: Forwarders, contextOf: (owner: Caller)
     /** The classic and v2 APIs share this action name. Their clients read different fields of the response. */
     DescribeLoadBalancers(input, caller) {
       const context = contextOf(caller);
-      const found = asked(input, context.resources.filter(isBalancer), 'LoadBalancer');
+      const found = selectRequested(input, context.resources.filter(isBalancer), 'LoadBalancer');
       return {
         LoadBalancers: found.filter(({ type }) => type === BALANCER).map((one) => describe(one, context)),
         LoadBalancerDescriptions: found
@@ -51,7 +51,7 @@ export function loadBalancing(forwarders: Forwarders, contextOf: (owner: Caller)
       const all = contextOf(caller)
         .resources.filter(({ type }) => type === LISTENER)
         .filter(({ definition }) => balancer === '' || textAt(definition.properties, 'LoadBalancerArn') === balancer);
-      const found = asked(input, all, 'Listener');
+      const found = selectRequested(input, all, 'Listener');
       return {
         Listeners: found.map(({ returnValues, definition }) => ({
           ...definition.properties,
@@ -60,8 +60,8 @@ export function loadBalancing(forwarders: Forwarders, contextOf: (owner: Caller)
       };
     },
     DescribeTargetGroups(input, caller) {
-      const all = contextOf(caller).resources.filter(({ type }) => type === TARGETS);
-      const found = asked(input, all, 'TargetGroup');
+      const all = contextOf(caller).resources.filter(({ type }) => type === TARGET_GROUP);
+      const found = selectRequested(input, all, 'TargetGroup');
       return {
         TargetGroups: found.map(({ returnValues, definition }) => ({
           ...definition.properties,
@@ -71,7 +71,11 @@ export function loadBalancing(forwarders: Forwarders, contextOf: (owner: Caller)
     },
     async DescribeTargetHealth(input, caller, signal) {
       const context = contextOf(caller);
-      const [group] = asked({ TargetGroupArns: [textAt(input, 'TargetGroupArn')] }, context.resources, 'TargetGroup');
+      const [group] = selectRequested(
+        { TargetGroupArns: [textAt(input, 'TargetGroupArn')] },
+        context.resources,
+        'TargetGroup',
+      );
       const targets = group ? await healthIn(poolOf(group), context, signal) : [];
       return {
         TargetHealthDescriptions: targets.map(({ id, port, health }) => ({
@@ -82,7 +86,7 @@ export function loadBalancing(forwarders: Forwarders, contextOf: (owner: Caller)
     },
     async DescribeInstanceHealth(input, caller, signal) {
       const context = contextOf(caller);
-      const [one] = asked(
+      const [one] = selectRequested(
         { LoadBalancerNames: [textAt(input, 'LoadBalancerName')] },
         context.resources,
         'LoadBalancer',
@@ -100,7 +104,7 @@ export function loadBalancing(forwarders: Forwarders, contextOf: (owner: Caller)
 }
 
 /** The resources that a request names, or all if it names none. */
-function asked(input: JsonMap, all: readonly StackResource[], what: string): readonly StackResource[] {
+function selectRequested(input: JsonMap, all: readonly StackResource[], what: string): readonly StackResource[] {
   const names = [`${what}Arns`, `${what}Names`, 'Names'].flatMap((key) => listAt(input, key)).map(String);
   const find = (name: string): StackResource => {
     const found = all.find(({ returnValues }) =>

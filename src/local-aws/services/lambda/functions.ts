@@ -3,14 +3,14 @@ import { addAbortSignal } from 'node:stream';
 import { Hono } from 'hono';
 import type { Clock } from '../../../base/clock.ts';
 import type { Random } from '../../../base/random.ts';
-import { makeContainer, removeContainer, startContainer } from '../../../docker/containers.ts';
+import { ensureContainerExists, removeContainer, startContainer } from '../../../docker/containers.ts';
 import type { Engine } from '../../../docker/engine.ts';
 import { createExecStream } from '../../../docker/exec-stream.ts';
 import { keyOf } from '../../protocol/caller.ts';
 import type { Caller } from '../../protocol/service.ts';
-import { withHighestFree } from '../ec2/addresses.ts';
-import type { Body } from '../ec2/bodies.ts';
-import { converse, type GuestListener } from '../ec2/guest-protocol.ts';
+import { withHighestFreeAddress } from '../ec2/addresses.ts';
+import type { Body } from '../ec2/container-configs.ts';
+import { type GuestListener, startGuestSession } from '../ec2/guest-protocol.ts';
 import { createImages, FUNCTION_IMAGE } from '../ec2/images.ts';
 import type { InlineFunction } from './inline-function.ts';
 
@@ -24,7 +24,7 @@ interface FunctionsOptions extends Pick<GuestListener, 'answer'> {
 }
 
 /** The outcome of an invocation. */
-export interface FunctionEnd {
+export interface InvocationResult {
   /** The body that the function PUT to the event's `ResponseURL`. Empty if it sent none. */
   readonly answer: string;
   /** How the function exited, such as `ended with 1`. */
@@ -47,14 +47,14 @@ export interface Functions {
     event: Readonly<Record<string, unknown>>,
     owner: Caller,
     signal: AbortSignal,
-  ): Promise<FunctionEnd>;
+  ): Promise<InvocationResult>;
   /** Resolves once all containers are removed, including those of aborted invocations. */
   close(): Promise<void>;
 }
 
 const read = (name: string): string =>
   readFileSync(new URL(`../../../../manifests/functions/${name}`, import.meta.url), 'utf8');
-const PROGRAMS = {
+const RUNTIME_FILES = {
   '/opt/skep/function.py': read('function.py'),
   '/opt/skep/run.py': read('run.py'),
   '/opt/skep/run.js': read('run.js'),
@@ -68,8 +68,8 @@ const LANGUAGES = {
 } as const;
 
 /** The address of manifests/functions/function.py inside the container. */
-const HERE = '127.0.0.1';
-const ANSWER = '/ResponseURL';
+const RUNTIME_ADDRESS = '127.0.0.1';
+const RESPONSE_PATH = '/ResponseURL';
 
 export function createFunctions(options: FunctionsOptions): Functions {
   const { engine, random, answer } = options;
@@ -78,9 +78,9 @@ export function createFunctions(options: FunctionsOptions): Functions {
   const running = new Map<string, Promise<unknown>>();
 
   const run: Functions['run'] = async (container, what, event, owner, signal) => {
-    let end: FunctionEnd = { answer: '', end: 'was broken off', output: '' };
+    let end: InvocationResult = { answer: '', end: 'was broken off', output: '' };
     const app = new Hono()
-      .put(ANSWER, async ({ req }) => {
+      .put(RESPONSE_PATH, async ({ req }) => {
         end = { ...end, answer: await req.text() };
         return new Response();
       })
@@ -90,31 +90,33 @@ export function createFunctions(options: FunctionsOptions): Functions {
       })
       .all('*', ({ req }) => answer(req.raw));
     const files = {
-      ...PROGRAMS,
+      ...RUNTIME_FILES,
       [LANGUAGES[what.language].file]: what.code,
       '/opt/skep/function.json': JSON.stringify({
         command: LANGUAGES[what.language].command,
         handler: what.handler,
         limit: what.limitS,
         isInVpc: what.vpc !== '',
-        event: { ...event, ResponseURL: `https://${HERE}${ANSWER}` },
+        event: { ...event, ResponseURL: `https://${RUNTIME_ADDRESS}${RESPONSE_PATH}` },
         context: contextOf(what, random),
         environment: environmentOf(what, owner),
       }),
     };
 
     async function start(body: Body = {}): Promise<void> {
-      await makeContainer(engine, container, { ...bodyOf(what), ...body }, signal, files);
+      await ensureContainerExists(engine, container, { ...bodyOf(what), ...body }, signal, files);
       const query = { stream: true, stdin: true, stdout: true, stderr: true };
       const call = { method: 'POST', path: `/containers/${container}/attach`, query, body: query } as const;
       const stream = addAbortSignal(signal, createExecStream(await engine.hijack(call, signal)));
-      const heard = converse(stream, {}, { answer: app.fetch, onAddress: () => {}, onSignal: () => {} });
+      const heard = startGuestSession(stream, {}, { answer: app.fetch, onAddress: () => {}, onSignal: () => {} });
       await Promise.all([heard.end, startContainer(engine, container, signal)]);
     }
 
     await removeContainer(engine, container, signal);
     try {
-      await (what.vpc ? withHighestFree(engine, { name: container, network: what.vpc }, start, signal) : start());
+      await (what.vpc
+        ? withHighestFreeAddress(engine, { name: container, network: what.vpc }, start, signal)
+        : start());
       return end;
     } finally {
       // Remove the container even after an abort.
@@ -145,7 +147,7 @@ const bodyOf = ({ vpc }: InlineFunction): Body => ({
 });
 
 const environmentOf = ({ name, memoryMb, handler, variables }: InlineFunction, { account, region }: Caller) => ({
-  AWS_ENDPOINT_URL: `http://${HERE}`,
+  AWS_ENDPOINT_URL: `http://${RUNTIME_ADDRESS}`,
   AWS_REGION: region,
   AWS_DEFAULT_REGION: region,
   AWS_ACCESS_KEY_ID: keyOf(account),

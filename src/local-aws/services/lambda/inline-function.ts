@@ -2,7 +2,7 @@ import { fail, ok, type Result } from '../../../base/result.ts';
 import { at, isMap, textAt } from '../../template/json.ts';
 import type { ResourceDefinition } from '../../template/resolved-template.ts';
 import type { StackResource } from '../../template/stack.ts';
-import type { Find } from '../ec2/instance-spec.ts';
+import type { ResourceLookup } from '../ec2/instance-spec.ts';
 
 /** A Lambda function whose code is inline in its template. */
 export interface InlineFunction {
@@ -25,7 +25,7 @@ const languageOf = (runtime: string): Language | null =>
   (['python', 'nodejs'] as const).find((each) => runtime.startsWith(each)) ?? null;
 
 /** Why the emulator cannot run a function, or null if it can. */
-export function objectionTo({ name, properties }: Pick<ResourceDefinition, 'name' | 'properties'>): string | null {
+export function reasonCannotRun({ name, properties }: Pick<ResourceDefinition, 'name' | 'properties'>): string | null {
   if (at(properties, 'Code', 'ZipFile') === undefined) return `the code of its function ${name} is not in the template`;
   const runtime = textAt(properties, 'Runtime');
   if (languageOf(runtime) !== null) return null;
@@ -35,10 +35,10 @@ export function objectionTo({ name, properties }: Pick<ResourceDefinition, 'name
 /** @param find looks up the function's subnet */
 export function readFunction(
   { name, definition: { properties }, returnValues }: StackResource,
-  find: Find,
+  find: ResourceLookup,
 ): Result<InlineFunction, string> {
   const language = languageOf(textAt(properties, 'Runtime'));
-  const objection = objectionTo({ name, properties });
+  const objection = reasonCannotRun({ name, properties });
   if (objection !== null || language === null) return fail(objection ?? '');
   const variables = at(properties, 'Environment', 'Variables');
   return ok({

@@ -80,7 +80,7 @@ const groupOf = (group: AutoScalingGroup): Group => ({
   name: group.AutoScalingGroupName ?? '',
   desired: group.DesiredCapacity ?? 0,
   suspended: suspendedIn(group, () => true),
-  givenUp: suspendedIn(group, isGivenUp),
+  givenUp: suspendedIn(group, isAdministrativeSuspension),
   settings: settingsOf(group),
   targetGroups: group.TargetGroupARNs ?? [],
   instances: instancesIn(group, (state) => !LEAVING.test(state)),
@@ -92,7 +92,7 @@ const groupOf = (group: AutoScalingGroup): Group => ({
  * resume processes"). A user's suspension has a reason that starts with `User suspended at …`. A missing reason counts
  * as a user's.
  */
-const isGivenUp = (reason: string): boolean => reason !== '' && !reason.startsWith('User suspended');
+const isAdministrativeSuspension = (reason: string): boolean => reason !== '' && !reason.startsWith('User suspended');
 
 const suspendedIn = ({ SuspendedProcesses = [] }: AutoScalingGroup, isMeant: (reason: string) => boolean): string[] =>
   SuspendedProcesses.flatMap(({ ProcessName: name, SuspensionReason = '' }) =>

@@ -2,7 +2,7 @@ import { type AutoScalingClient, ResumeProcessesCommand, SuspendProcessesCommand
 import { ok } from '../../../base/result.ts';
 import { AWS_CLI } from '../../../model/commands.ts';
 import type { Answer } from '../../../model/problem.ts';
-import { answer } from '../problems.ts';
+import { callAws } from '../problems.ts';
 import type { Group } from './groups.ts';
 
 /**
@@ -17,25 +17,26 @@ export const SUSPENDED: readonly string[] = [
   'ScheduledActions',
 ];
 
-const missingIn = ({ suspended }: Group): readonly string[] =>
+const processesToSuspend = ({ suspended }: Group): readonly string[] =>
   SUSPENDED.filter((process) => !suspended.includes(process));
-const givenUpIn = ({ givenUp }: Group): readonly string[] => givenUp.filter((process) => !SUSPENDED.includes(process));
+const processesToResume = ({ givenUp }: Group): readonly string[] =>
+  givenUp.filter((process) => !SUSPENDED.includes(process));
 
 /** Describes the processes that conflict with skep and are not suspended. */
 export function processDifferences(group: Group): readonly string[] {
-  const missing = missingIn(group);
+  const missing = processesToSuspend(group);
   return missing.length > 0 ? [`${group.name}: ${missing.join(', ')} not suspended`] : [];
 }
 
 /** Describes the processes that Auto Scaling suspended itself. */
-export function givenUpDifferences(group: Group): readonly string[] {
-  const givenUp = givenUpIn(group);
+export function autoSuspensionDifferences(group: Group): readonly string[] {
+  const givenUp = processesToResume(group);
   return givenUp.length > 0 ? [`${group.name}: Auto Scaling has suspended ${givenUp.join(', ')}`] : [];
 }
 
 export async function suspendProcesses(client: AutoScalingClient, group: Group, signal: AbortSignal): Answer {
-  if (missingIn(group).length === 0) return ok(undefined);
-  return answer(`the group ${group.name}`, signal, async () => {
+  if (processesToSuspend(group).length === 0) return ok(undefined);
+  return callAws(`the group ${group.name}`, signal, async () => {
     const which = { AutoScalingGroupName: group.name, ScalingProcesses: [...SUSPENDED] };
     await client.send(new SuspendProcessesCommand(which), { abortSignal: signal });
   });
@@ -43,9 +44,9 @@ export async function suspendProcesses(client: AutoScalingClient, group: Group, 
 
 /** Resumes the processes that Auto Scaling suspended itself. An operator's suspensions are left in place. */
 export async function resumeProcesses(client: AutoScalingClient, group: Group, signal: AbortSignal): Answer {
-  const givenUp = givenUpIn(group);
+  const givenUp = processesToResume(group);
   if (givenUp.length === 0) return ok(undefined);
-  return answer(`the group ${group.name}`, signal, async () => {
+  return callAws(`the group ${group.name}`, signal, async () => {
     const which = { AutoScalingGroupName: group.name, ScalingProcesses: [...givenUp] };
     await client.send(new ResumeProcessesCommand(which), { abortSignal: signal });
   });
@@ -56,4 +57,4 @@ export const isPaused = ({ suspended, givenUp, instances, desired }: Group): boo
   instances.length < desired && suspended.includes('Launch') && !givenUp.includes('Launch');
 
 export const PAUSED = 'the launches of its group were suspended by hand';
-export const releaseOfPaused = ({ name }: Group): string => AWS_CLI.resumeLaunches(name);
+export const resumeLaunchesCommand = ({ name }: Group): string => AWS_CLI.resumeLaunches(name);

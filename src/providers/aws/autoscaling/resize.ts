@@ -7,7 +7,7 @@ import {
 } from '@aws-sdk/client-auto-scaling';
 import { fail, ok } from '../../../base/result.ts';
 import type { Answer } from '../../../model/problem.ts';
-import { answer } from '../problems.ts';
+import { callAws } from '../problems.ts';
 import type { Group } from './groups.ts';
 import { resumeProcesses, suspendProcesses } from './processes.ts';
 
@@ -22,8 +22,8 @@ export async function resizeGroup(client: AutoScalingClient, group: Group, count
   if (!resumed.ok) return resumed;
   const AutoScalingGroupName = group.name;
   // The capacity is already set, so check for a failed launch.
-  if (group.desired === count) return lastLaunch(client, group, signal);
-  return answer(`the group ${group.name}`, signal, async () => {
+  if (group.desired === count) return checkLastLaunch(client, group, signal);
+  return callAws(`the group ${group.name}`, signal, async () => {
     const command = new SetDesiredCapacityCommand({ AutoScalingGroupName, DesiredCapacity: count });
     await client.send(command, { abortSignal: signal });
   });
@@ -39,7 +39,7 @@ export function terminateInstance(
   InstanceId: string,
   signal: AbortSignal,
 ): Answer {
-  return answer(InstanceId, signal, async () => {
+  return callAws(InstanceId, signal, async () => {
     if (!group?.instances.some(({ id }) => id === InstanceId)) return;
     const command = new TerminateInstanceInAutoScalingGroupCommand({
       InstanceId,
@@ -50,18 +50,22 @@ export function terminateInstance(
 }
 
 /** Number of scaling activities to read. During a rollout, terminations can follow the last launch. */
-const LAST = 20;
+const MAX_ACTIVITIES = 20;
 /** Launches within this window count as one batch, in which one may fail although another succeeded. */
-const TOGETHER_MS = 60_000;
+const LAUNCH_BATCH_WINDOW_MS = 60_000;
 
 /**
  * Fails with Auto Scaling's message if the latest launch failed, e.g. because a zone lacks the instance type. A retry
  * may already be running.
  */
-async function lastLaunch(client: AutoScalingClient, { name, instances, desired }: Group, signal: AbortSignal): Answer {
+async function checkLastLaunch(
+  client: AutoScalingClient,
+  { name, instances, desired }: Group,
+  signal: AbortSignal,
+): Answer {
   if (instances.length >= desired) return ok(undefined);
-  const command = new DescribeScalingActivitiesCommand({ AutoScalingGroupName: name, MaxRecords: LAST });
-  const said = await answer(`the group ${name}`, signal, () => client.send(command, { abortSignal: signal }));
+  const command = new DescribeScalingActivitiesCommand({ AutoScalingGroupName: name, MaxRecords: MAX_ACTIVITIES });
+  const said = await callAws(`the group ${name}`, signal, () => client.send(command, { abortSignal: signal }));
   if (!said.ok) return said;
   // Activities are sorted newest first.
   const last = (...codes: readonly string[]): Activity | undefined =>
@@ -71,6 +75,6 @@ async function lastLaunch(client: AutoScalingClient, { name, instances, desired 
   const beganAt = (launch: Activity | undefined): number => launch?.StartTime?.getTime() ?? 0;
   // `Cancelled`: EC2 accepted the launch, but the instance did not start (API reference, DescribeScalingActivities).
   const failed = last('Failed', 'Cancelled');
-  if (!failed || beganAt(failed) < beganAt(last('Successful')) - TOGETHER_MS) return ok(undefined);
+  if (!failed || beganAt(failed) < beganAt(last('Successful')) - LAUNCH_BATCH_WINDOW_MS) return ok(undefined);
   return fail({ kind: 'no-capacity', what: `${name}: ${failed.StatusMessage ?? failed.Cause ?? 'a launch failed'}` });
 }

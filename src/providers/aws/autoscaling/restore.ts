@@ -6,7 +6,7 @@ import {
 import { ok } from '../../../base/result.ts';
 import type { Answer } from '../../../model/problem.ts';
 import type { Stack } from '../cloudformation/stacks.ts';
-import { answer } from '../problems.ts';
+import { callAws } from '../problems.ts';
 import type { Group, GroupSettings } from './groups.ts';
 
 /** The names of the settings in the API. */
@@ -20,7 +20,7 @@ const NAMES: Readonly<Record<keyof GroupSettings, string>> = {
 };
 
 /** The group's expected settings, from skep's template and the stack's parameters and outputs. */
-const settingsIn = ({ parameters, outputs }: Stack): GroupSettings => ({
+const expectedSettingsOf = ({ parameters, outputs }: Stack): GroupSettings => ({
   minSize: 0,
   healthCheckType: 'EC2',
   protectsNew: true,
@@ -34,7 +34,7 @@ const settingsIn = ({ parameters, outputs }: Stack): GroupSettings => ({
  * group.
  */
 export const settingDifferences = ({ name, settings }: Group, stack: Stack): readonly string[] => {
-  const wanted = settingsIn(stack);
+  const wanted = expectedSettingsOf(stack);
   return (Object.keys(NAMES) as (keyof GroupSettings)[])
     .filter((key) => `${settings[key]}` !== `${wanted[key]}`)
     .map((key) => `${name}: ${NAMES[key]} is ${settings[key]}, its stack says ${wanted[key]}`);
@@ -45,8 +45,8 @@ export const settingDifferences = ({ name, settings }: Group, stack: Stack): rea
  * replace them forever. skep cannot correct this, because that requires permission to launch instances (User Guide,
  * "Control launch template usage").
  */
-export const launchesOther = ({ settings }: Group, stack: Stack): boolean =>
-  settings.launches !== settingsIn(stack).launches;
+export const hasLaunchTemplateDrift = ({ settings }: Group, stack: Stack): boolean =>
+  settings.launches !== expectedSettingsOf(stack).launches;
 
 /** Restores all settings but the launch template. */
 export async function restoreSettings(
@@ -55,7 +55,7 @@ export async function restoreSettings(
   stack: Stack,
   signal: AbortSignal,
 ): Answer {
-  const { launches: _, ...wanted } = settingsIn(stack);
+  const { launches: _, ...wanted } = expectedSettingsOf(stack);
   const { launches: __, ...there } = group.settings;
   if (JSON.stringify(there) === JSON.stringify({ ...there, ...wanted })) return ok(undefined);
   const { minSize: MinSize, maxSize: MaxSize, healthCheckType: HealthCheckType } = wanted;
@@ -64,7 +64,7 @@ export async function restoreSettings(
 }
 
 /** Sets each group's minimum size to zero. */
-export async function allowNone(client: AutoScalingClient, groups: readonly Group[], signal: AbortSignal): Answer {
+export async function clearMinSize(client: AutoScalingClient, groups: readonly Group[], signal: AbortSignal): Answer {
   for (const group of groups.filter(({ settings }) => settings.minSize > 0)) {
     const done = await update(client, group, { MinSize: 0 }, signal);
     if (!done.ok) return done;
@@ -78,7 +78,7 @@ const update = (
   changes: Omit<UpdateAutoScalingGroupCommandInput, 'AutoScalingGroupName'>,
   signal: AbortSignal,
 ): Answer =>
-  answer(`the group ${AutoScalingGroupName}`, signal, async () => {
+  callAws(`the group ${AutoScalingGroupName}`, signal, async () => {
     const command = new UpdateAutoScalingGroupCommand({ AutoScalingGroupName, ...changes });
     await client.send(command, { abortSignal: signal });
   });

@@ -5,11 +5,11 @@ import {
 } from '@aws-sdk/client-auto-scaling';
 import type { Result } from '../../../base/result.ts';
 import type { Problem } from '../../../model/problem.ts';
-import { answer } from '../problems.ts';
+import { callAws } from '../problems.ts';
 import type { Group } from './groups.ts';
 
 /** Attach and detach each accept at most ten target groups (API reference). */
-const AT_ONCE = 10;
+const MAX_TARGET_GROUPS_PER_CALL = 10;
 
 /**
  * Attaches the group to `wanted` and detaches it from the rest of `ours`. Other target groups are left attached.
@@ -23,14 +23,14 @@ export function setTargets(
 ): Promise<Result<void, Problem>> {
   const surplus = targetGroups.filter((arn) => ours.includes(arn) && !wanted.includes(arn));
   const missing = wanted.filter((arn) => !targetGroups.includes(arn));
-  return answer(AutoScalingGroupName, abortSignal, async () => {
-    for (let i = 0; i < surplus.length; i += AT_ONCE) {
-      const TargetGroupARNs = surplus.slice(i, i + AT_ONCE);
+  return callAws(AutoScalingGroupName, abortSignal, async () => {
+    for (let i = 0; i < surplus.length; i += MAX_TARGET_GROUPS_PER_CALL) {
+      const TargetGroupARNs = surplus.slice(i, i + MAX_TARGET_GROUPS_PER_CALL);
       const command = new DetachLoadBalancerTargetGroupsCommand({ AutoScalingGroupName, TargetGroupARNs });
       await client.send(command, { abortSignal });
     }
-    for (let i = 0; i < missing.length; i += AT_ONCE) {
-      const TargetGroupARNs = missing.slice(i, i + AT_ONCE);
+    for (let i = 0; i < missing.length; i += MAX_TARGET_GROUPS_PER_CALL) {
+      const TargetGroupARNs = missing.slice(i, i + MAX_TARGET_GROUPS_PER_CALL);
       const command = new AttachLoadBalancerTargetGroupsCommand({ AutoScalingGroupName, TargetGroupARNs });
       await client.send(command, { abortSignal });
     }

@@ -10,10 +10,10 @@ import { changeStack } from '../cloudformation/change.ts';
 import { changeName, type DesiredStack, differencesFrom } from '../cloudformation/desired-stack.ts';
 import { lastFailure } from '../cloudformation/failure.ts';
 import { removeStack } from '../cloudformation/remove.ts';
-import { answerTo, isUnmade, releaseOf } from '../cloudformation/stack-status.ts';
+import { actionForStatus, isCreateFailed, stackRemediation } from '../cloudformation/stack-status.ts';
 import type { Stack } from '../cloudformation/stacks.ts';
 import { baseStack } from '../names.ts';
-import { answer } from '../problems.ts';
+import { callAws } from '../problems.ts';
 import { termOf } from '../swarm/swarm-options.ts';
 import type { Sweep } from '../sweeps.ts';
 import { balancerOf, type DesiredBalancer, desiredBalancer, groupsOf, isOwn, targetsIn } from './view.ts';
@@ -21,7 +21,7 @@ import { balancerOf, type DesiredBalancer, desiredBalancer, groupsOf, isOwn, tar
 /** Elastic Load Balancing's quota for one network load balancer. */
 const MAX_LISTENERS = 50;
 /** Delay before retrying a failed change. A different change is attempted immediately. */
-const AGAIN_MS = 600_000;
+const RETRY_DELAY_MS = 600_000;
 
 export interface BalancerOptions {
   readonly owner: string;
@@ -51,20 +51,22 @@ export function createBalancer({ owner, cloudformation, autoscaling, clock }: Ba
   /** Deletes the load balancer. Succeeds once the deletion is accepted, or if there is none. */
   async function close(ref: ClusterRef, sweep: Sweep, signal: AbortSignal): Answer {
     const stack = balancerOf(ref, sweep);
-    if (!stack || !isOwn(stack, ref, owner) || answerTo(stack.status) === 'wait') return ok(undefined);
+    if (!stack || !isOwn(stack, ref, owner) || actionForStatus(stack.status) === 'wait') return ok(undefined);
     const detached = await attach(ref, sweep, () => false, signal);
     return detached.ok ? removeStack(cloudformation, stack, signal) : detached;
   }
 
   /** Returns the cause if the same change failed recently, otherwise null. */
   async function failureOf(desired: DesiredBalancer, stack: Stack, signal: AbortSignal): Promise<string | null> {
-    if (!isUnmade(stack.status) && stack.status !== 'UPDATE_ROLLBACK_COMPLETE') return null;
+    if (!isCreateFailed(stack.status) && stack.status !== 'UPDATE_ROLLBACK_COMPLETE') return null;
     const failure = await lastFailure(cloudformation, stack.id, signal);
     const { parameters } = stack;
     const isSame = variantsOf(desired)
-      .map((each) => (isUnmade(stack.status) ? changeName({ ...each, parameters }, null) : changeName(each, stack)))
+      .map((each) =>
+        isCreateFailed(stack.status) ? changeName({ ...each, parameters }, null) : changeName(each, stack),
+      )
       .some((name) => failure?.token?.startsWith(name));
-    return failure && isSame && clock.now() - failure.at < AGAIN_MS ? failure.cause : null;
+    return failure && isSame && clock.now() - failure.at < RETRY_DELAY_MS ? failure.cause : null;
   }
 
   /** A cluster's VPC never changes, so an existing stack reuses its previous value. */
@@ -94,10 +96,10 @@ export function createBalancer({ owner, cloudformation, autoscaling, clock }: Ba
         return refused(`the stack ${name} is there already and belongs to others`);
       if (listeners.length > MAX_LISTENERS)
         return refused(`a balancer has ${MAX_LISTENERS} ports at most, and ${listeners.length} are published`);
-      const what = stack ? answerTo(stack.status) : 'make';
+      const what = stack ? actionForStatus(stack.status) : 'make';
       if (what === 'wait') return ok(undefined);
-      if (stack && what === 'person') return refused(`it is ${stack.status}: ${releaseOf(stack.status, name)}`);
-      const failed = stack ? await answer(name, signal, () => failureOf(desired, stack, signal)) : ok(null);
+      if (stack && what === 'person') return refused(`it is ${stack.status}: ${stackRemediation(stack.status, name)}`);
+      const failed = stack ? await callAws(name, signal, () => failureOf(desired, stack, signal)) : ok(null);
       if (!failed.ok) return failed;
       if (failed.value) return refused(`${failed.value}; skep tries the same again after ten minutes`);
       if (stack && what === 'recreate') return removeStack(cloudformation, stack, signal);
@@ -105,7 +107,7 @@ export function createBalancer({ owner, cloudformation, autoscaling, clock }: Ba
       const template: { Resources: object } = JSON.parse(desired.template);
       const attached = await attach(ref, sweep, (each) => each in template.Resources, signal);
       if (!attached.ok || (stack && differencesFrom(stack, desired).length === 0)) return attached;
-      const network = stack ? ok(undefined) : await answer(name, signal, () => networkOf(ref, signal));
+      const network = stack ? ok(undefined) : await callAws(name, signal, () => networkOf(ref, signal));
       if (!network.ok) return network;
       const by = { client: cloudformation, clock, role, term: termOf(ref), confirmed: [] };
       for (const each of variantsOf(desired)) {

@@ -40,16 +40,16 @@ export function listenersOf({ listeners }: Balancer, followed: readonly string[]
 }
 
 /** Outputs of the base stack. */
-interface Around {
+interface BaseStackOutputs {
   readonly subnets: readonly string[];
   /** The security group of all nodes. */
   readonly nodes: string;
 }
 
 /** Logical IDs are built from immutable properties, so an update never replaces a resource under the same ID. */
-const carried = ({ protocol }: Listener): string => (protocol === 'TLS' ? 'TCP' : protocol);
+const targetProtocolOf = ({ protocol }: Listener): string => (protocol === 'TLS' ? 'TCP' : protocol);
 const targetsName = (one: Listener): string =>
-  `Targets${one.port}${carried(one).replace('_', '')}${one.to === one.port ? '' : `To${one.to}`}`;
+  `Targets${one.port}${targetProtocolOf(one).replace('_', '')}${one.to === one.port ? '' : `To${one.to}`}`;
 
 /** Logical ID of the DNS record that the load balancer is created with. */
 export const FIRST_RECORD = 'Name';
@@ -64,7 +64,7 @@ export function balancerTemplate(
   cluster: ClusterName,
   { from, dns, scheme }: Balancer,
   listeners: readonly Listener[],
-  { subnets, nodes }: Around,
+  { subnets, nodes }: BaseStackOutputs,
   record: string,
 ): string {
   const open = (IpProtocol: 'tcp' | 'udp', source: object) => ({ IpProtocol, FromPort: 0, ToPort: 65_535, ...source });
@@ -135,7 +135,7 @@ export function balancerTemplate(
 }
 
 function targets(cluster: ClusterName, one: Listener) {
-  const protocol = carried(one);
+  const protocol = targetProtocolOf(one);
   const hasUdp = protocol !== 'TCP';
   const attributes = {
     // With client IP preservation, a node's connection to its own load balancer hangs (hairpinning). AWS always

@@ -3,7 +3,7 @@ import type { PortsView } from '../../../model/observed.ts';
 import type { ClusterRef } from '../../provider.ts';
 import type { Group } from '../autoscaling/groups.ts';
 import { type DesiredStack, differencesFrom } from '../cloudformation/desired-stack.ts';
-import { answerTo, isUnmade } from '../cloudformation/stack-status.ts';
+import { actionForStatus, isCreateFailed } from '../cloudformation/stack-status.ts';
 import type { Stack } from '../cloudformation/stacks.ts';
 import { balancerStack, baseStack, poolOf, poolStack, TAG, tagsOf, targetsPrefix } from '../names.ts';
 import type { Sweep } from '../sweeps.ts';
@@ -14,7 +14,7 @@ import { balancerTemplate, FIRST_RECORD, type Listener, listenersOf, recordName 
 /** Null if the stack does not exist or is still in review. */
 export function balancerOf({ cluster }: ClusterRef, { stacks }: Sweep): Stack | null {
   const stack = stacks.get(balancerStack(cluster));
-  return stack && answerTo(stack.status) !== 'make' ? stack : null;
+  return stack && actionForStatus(stack.status) !== 'make' ? stack : null;
 }
 
 export const isOwn = ({ tags }: Stack, { cluster }: ClusterRef, owner: string): boolean =>
@@ -28,7 +28,7 @@ export const targetsIn = (stack: Stack | null): ReadonlyMap<string, string> =>
  * The cluster's target groups that the group is still attached to, although they are deleted or their stack is being
  * deleted manually. These block all launches.
  */
-export function lostTargets(ref: ClusterRef, sweep: Sweep, { targetGroups }: Group): readonly string[] {
+export function deletedTargetGroups(ref: ClusterRef, sweep: Sweep, { targetGroups }: Group): readonly string[] {
   const stack = balancerOf(ref, sweep);
   const there = [...targetsIn(stack?.status.startsWith('DELETE_') ? null : stack).values()];
   const ours = `:targetgroup/${targetsPrefix(ref.cluster)}`;
@@ -100,7 +100,7 @@ export function viewPorts(ref: ClusterRef, sweep: Sweep, owner: string): PortsVi
   const { balancer } = ref.spec.spec.aws ?? {};
   const stack = balancerOf(ref, sweep);
   if (!stack && !balancer) return undefined;
-  const isThere = stack !== null && !isUnmade(stack.status);
+  const isThere = stack !== null && !isCreateFailed(stack.status);
   const outputs = Object.entries(isThere ? stack.outputs : {});
   const open = outputs.flatMap(([key, value]) => (key.startsWith('Follows') ? value.split(' ') : [])).sort();
   const declared = isThere ? (balancer?.listeners ?? []).map(({ port, to }) => `${port} -> ${to}`) : [];
@@ -111,7 +111,7 @@ export function viewPorts(ref: ClusterRef, sweep: Sweep, owner: string): PortsVi
     closed: [],
     ...(declared.length > 0 && { declared }),
     ...(difference && { difference }),
-    ...(stack && answerTo(stack.status) === 'wait' && { underWay: `${stack.name} is ${stack.status}` }),
+    ...(stack && actionForStatus(stack.status) === 'wait' && { underWay: `${stack.name} is ${stack.status}` }),
   };
 }
 

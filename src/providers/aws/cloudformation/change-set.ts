@@ -12,10 +12,10 @@ import {
 import { ok } from '../../../base/result.ts';
 import { sha256 } from '../../../model/hash.ts';
 import type { Answer } from '../../../model/problem.ts';
-import { answer } from '../problems.ts';
+import { callAws } from '../problems.ts';
+import { hasTemplateChanged, parametersForNewTemplate, templateInput } from './changed-template.ts';
 import { changeName, type DesiredStack, isAsDesired } from './desired-stack.ts';
 import { describeChangeSet } from './held.ts';
-import { isOtherTemplate, parametersOfOther, templateInput } from './other-template.ts';
 import type { Stack } from './stacks.ts';
 
 /** CloudFormation has no error code for an empty change, only these fixed messages. Its emulators use them too. */
@@ -65,9 +65,9 @@ export function changeSetFor(
 
     async create() {
       const { name: StackName, parameters, tags } = desired;
-      const isOther = !isNew && isOtherTemplate(stack, desired);
+      const isOther = !isNew && hasTemplateChanged(stack, desired);
       const wanted = isOther
-        ? await answer(what, signal, () => parametersOfOther(client, stack, desired, signal))
+        ? await callAws(what, signal, () => parametersForNewTemplate(client, stack, desired, signal))
         : ok(isNew ? asParameters(parameters) : changedParameters(stack, desired));
       if (!wanted.ok) return wanted;
       const command = new CreateChangeSetCommand({
@@ -80,7 +80,7 @@ export function changeSetFor(
         Capabilities: ['CAPABILITY_IAM', ...(desired.own ? (['CAPABILITY_NAMED_IAM'] as const) : [])],
         RoleARN: role,
       });
-      return answer(what, signal, async () => {
+      return callAws(what, signal, async () => {
         try {
           await client.send(command, { abortSignal: signal });
         } catch (error) {
@@ -94,10 +94,10 @@ export function changeSetFor(
     },
 
     describe: () =>
-      answer(what, signal, () => describeChangeSet(client, { name: ChangeSetName, stack: desired.name }, signal)),
+      callAws(what, signal, () => describeChangeSet(client, { name: ChangeSetName, stack: desired.name }, signal)),
 
     execute: ({ ChangeSetId = '' }, keepsFailure) =>
-      answer(what, signal, async () => {
+      callAws(what, signal, async () => {
         // A change can be repeated under the same name, but a stack rejects a reused token (TokenAlreadyExists).
         const ClientRequestToken = `${token}-${sha256(ChangeSetId).slice(0, 12)}`;
         // Always sent, since AWS documents true as the default.
@@ -109,7 +109,7 @@ export function changeSetFor(
       reasonsOf(client, ChangeSetId, StatusReason, signal),
 
     drop: () =>
-      answer(what, signal, async () => {
+      callAws(what, signal, async () => {
         await client.send(new DeleteChangeSetCommand(at), { abortSignal: signal });
       }),
   };
@@ -128,9 +128,9 @@ const changedParameters = (stack: Stack, desired: DesiredStack): Parameter[] =>
   });
 
 /** Limits on the number of failure reasons, the length of each, and the event pages to search. */
-const REASONS = 3;
-const LENGTH = 300;
-const PAGES = 5;
+const MAX_REASONS = 3;
+const MAX_REASON_LENGTH = 300;
+const MAX_EVENT_PAGES = 5;
 
 /**
  * Explains why creating a change set failed. Early validation errors, such as a name that is in use, appear only in the
@@ -144,9 +144,9 @@ async function reasonsOf(
   signal: AbortSignal,
 ): Promise<string> {
   const reasons = new Set<string>();
-  const read = await answer('the events', signal, async () => {
+  const read = await callAws('the events', signal, async () => {
     let NextToken: string | undefined;
-    for (let page = 0; page < PAGES && reasons.size < REASONS; page++) {
+    for (let page = 0; page < MAX_EVENT_PAGES && reasons.size < MAX_REASONS; page++) {
       const input = { ChangeSetName: changeSet, Filters: { FailedEvents: true }, ...(NextToken ? { NextToken } : {}) };
       const told: DescribeEventsCommandOutput = await client.send(new DescribeEventsCommand(input), {
         abortSignal: signal,
@@ -156,7 +156,7 @@ async function reasonsOf(
       if (!NextToken) break;
     }
   });
-  return read.ok && reasons.size > 0 ? [...reasons].slice(0, REASONS).join('; ') : said;
+  return read.ok && reasons.size > 0 ? [...reasons].slice(0, MAX_REASONS).join('; ') : said;
 }
 
 /** Null if the event is only a warning or has no reason. */
@@ -164,6 +164,6 @@ function reasonIn(event: OperationEvent): string | null {
   const { LogicalResourceId, ResourceType, ValidationFailureMode, HookFailureMode } = event;
   const why = event.ValidationStatusReason ?? event.HookStatusReason ?? event.ResourceStatusReason;
   if (!why || ValidationFailureMode === 'WARN' || HookFailureMode === 'WARN') return null;
-  const words = why.replace(/\s+/g, ' ').slice(0, LENGTH);
+  const words = why.replace(/\s+/g, ' ').slice(0, MAX_REASON_LENGTH);
   return LogicalResourceId ? `${LogicalResourceId} (${ResourceType}): ${words}` : words;
 }

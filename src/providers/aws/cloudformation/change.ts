@@ -4,7 +4,7 @@ import { fail, ok } from '../../../base/result.ts';
 import { type Answer, refused } from '../../../model/problem.ts';
 import { changeSetFor, NO_CHANGES } from './change-set.ts';
 import type { DesiredStack } from './desired-stack.ts';
-import { heldIn, replaces } from './held.ts';
+import { heldChangeOf, replaces } from './held.ts';
 import type { Stack } from './stacks.ts';
 
 export interface ChangeOptions {
@@ -20,7 +20,7 @@ export interface ChangeOptions {
 /** CloudFormation takes a few seconds to compute a change set. */
 const POLL_MS = 500;
 /** After this timeout, the next reconciliation resumes with the existing change set. */
-const LIMIT_MS = 30_000;
+const CHANGE_SET_TIMEOUT_MS = 30_000;
 
 /**
  * Creates or updates the stack through a change set, which is reviewed before execution. Returns as soon as
@@ -39,7 +39,11 @@ export async function changeStack(
 
   const created = await set.create();
   if (!created.ok || created.value === 'same') return created.ok ? ok(undefined) : created;
-  for (const end = clock.monotonic() + LIMIT_MS; clock.monotonic() < end; await clock.sleep(POLL_MS, signal)) {
+  for (
+    const end = clock.monotonic() + CHANGE_SET_TIMEOUT_MS;
+    clock.monotonic() < end;
+    await clock.sleep(POLL_MS, signal)
+  ) {
     const seen = await set.describe();
     if (!seen.ok) return seen;
     const { Status, StatusReason, ExecutionStatus } = seen.value;
@@ -56,7 +60,7 @@ export async function changeStack(
       const dropped = await set.drop();
       return dropped.ok ? fail({ kind: 'conflict', what }) : dropped;
     }
-    const held = heldIn(seen.value, desired, stack);
+    const held = heldChangeOf(seen.value, desired, stack);
     if (held && !confirmed.includes(held.digest)) return ok('held');
     const begun = await set.execute(seen.value, desired.keepsFailure === true && !replaces(seen.value, desired));
     return begun.ok ? ok(undefined) : begun;

@@ -20,10 +20,10 @@ export interface DesiredStack {
   /** Preserves failed resources for debugging. By default, CloudFormation rolls them back. */
   readonly keepsFailure?: boolean;
   /** Set for a custom template, which skep resends whenever it changes. */
-  readonly own?: OwnTemplate;
+  readonly own?: CustomTemplate;
 }
 
-interface OwnTemplate {
+interface CustomTemplate {
   /** The URL that CloudFormation fetches the template from. Null to send the template inline. */
   readonly url: string | null;
   /** The S3 object to upload the template to, which `url` points at. Null if no upload is needed. */

@@ -14,15 +14,15 @@ export interface Failure {
 }
 
 /** A page has 100 events. An operation started by skep produces fewer than 60. */
-const PAGES = 5;
-const BEGINNINGS: ReadonlySet<string> = new Set([
+const MAX_EVENT_PAGES = 5;
+const START_STATUSES: ReadonlySet<string> = new Set([
   'CREATE_IN_PROGRESS',
   'UPDATE_IN_PROGRESS',
   'DELETE_IN_PROGRESS',
   'REVIEW_IN_PROGRESS',
   'IMPORT_IN_PROGRESS',
 ]);
-const WITH_WAY_BACK: ReadonlySet<string> = new Set([...BEGINNINGS, 'UPDATE_ROLLBACK_IN_PROGRESS']);
+const START_OR_ROLLBACK_STATUSES: ReadonlySet<string> = new Set([...START_STATUSES, 'UPDATE_ROLLBACK_IN_PROGRESS']);
 
 /**
  * Returns the first failure of the last operation, or null if nothing failed. While a deletion is being retried,
@@ -32,12 +32,12 @@ export async function lastFailure(
   client: CloudFormationClient,
   stackId: string,
   signal: AbortSignal,
-  beginnings = BEGINNINGS,
+  beginnings = START_STATUSES,
 ): Promise<Failure | null> {
   let first: StackEvent | null = null;
   let isDeletionBegun = false;
   let NextToken: string | undefined;
-  for (let page = 0; page < PAGES; page++) {
+  for (let page = 0; page < MAX_EVENT_PAGES; page++) {
     const input = { StackName: stackId, ...(NextToken ? { NextToken } : {}) };
     const answered = await client.send(new DescribeStackEventsCommand(input), { abortSignal: signal });
     for (const event of answered.StackEvents ?? []) {
@@ -59,14 +59,14 @@ export async function lastFailure(
  * Returns the failure that blocks a stack which needs manual repair. After a failed rollback, this is the rollback's
  * failure, not the one that triggered it. Rejects with SDK errors.
  */
-export const stoppedBy = (
+export const blockingFailure = (
   client: CloudFormationClient,
   { id, status }: Stack,
   signal: AbortSignal,
 ): Promise<Failure | null> =>
-  lastFailure(client, id, signal, status === 'UPDATE_ROLLBACK_FAILED' ? WITH_WAY_BACK : BEGINNINGS);
+  lastFailure(client, id, signal, status === 'UPDATE_ROLLBACK_FAILED' ? START_OR_ROLLBACK_STATUSES : START_STATUSES);
 
-/** @param failure the result of `stoppedBy` */
+/** @param failure the result of `blockingFailure` */
 export const describeFailed = ({ status }: Stack, failure: Failure | null): string =>
   failure ? `it is ${status}: ${failure.cause}` : `it is ${status}`;
 

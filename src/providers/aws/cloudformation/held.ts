@@ -7,7 +7,7 @@ import {
 import { canonicalJson, sha256 } from '../../../model/hash.ts';
 import type { HeldChange } from '../../../model/observed.ts';
 import { changeName, type DesiredStack, differencesFrom } from './desired-stack.ts';
-import type { StackAnswer } from './stack-status.ts';
+import type { StackAction } from './stack-status.ts';
 import type { Stack } from './stacks.ts';
 
 /**
@@ -33,7 +33,7 @@ const lossOf = ({ ResourceType = '' }: ResourceChange): string | null =>
 const REFERRING: readonly (string | undefined)[] = ['ResourceReference', 'ResourceAttribute'];
 
 /** The properties that force replacement. For a conditional replacement, only the properties that change directly. */
-const replacingIn = ({ Replacement, Details = [] }: ResourceChange): readonly string[] =>
+const replacementPropertiesOf = ({ Replacement, Details = [] }: ResourceChange): readonly string[] =>
   Details.flatMap(({ Target: { RequiresRecreation, Name } = {}, ChangeSource }) => {
     const isMeant =
       Replacement === 'Conditional'
@@ -48,44 +48,47 @@ const replacingIn = ({ Replacement, Details = [] }: ResourceChange): readonly st
  */
 const isReplaced = (change: ResourceChange, { own }: DesiredStack): boolean =>
   change.Replacement === 'True' ||
-  (own !== undefined && change.Replacement === 'Conditional' && replacingIn(change).length > 0);
+  (own !== undefined && change.Replacement === 'Conditional' && replacementPropertiesOf(change).length > 0);
 
-const MADE_FROM = ['AWS::AutoScaling::LaunchConfiguration', 'AWS::EC2::LaunchTemplate'];
+const LAUNCH_RESOURCE_TYPES = ['AWS::AutoScaling::LaunchConfiguration', 'AWS::EC2::LaunchTemplate'];
 
 /**
  * Whether the change affects a launch template or launch configuration. A group's update policy would then replace
  * instances without draining them. Tag-only changes do not count.
  */
-export const isLaunch = ({ Action, ResourceType = '', Scope = ['Properties'] }: ResourceChange): boolean =>
-  Action !== 'Add' && MADE_FROM.includes(ResourceType) && Scope.includes('Properties');
+export const isLaunchChange = ({ Action, ResourceType = '', Scope = ['Properties'] }: ResourceChange): boolean =>
+  Action !== 'Add' && LAUNCH_RESOURCE_TYPES.includes(ResourceType) && Scope.includes('Properties');
 
 /**
  * Describes the destructive effects of a change, one clause per resource. For a custom template, this includes removed
  * resources and launch template changes.
  */
-export function takenBy({ Changes }: DescribeChangeSetCommandOutput, desired: DesiredStack): readonly string[] {
+export function destructiveEffectsOf(
+  { Changes }: DescribeChangeSetCommandOutput,
+  desired: DesiredStack,
+): readonly string[] {
   return (Changes ?? []).flatMap(({ ResourceChange: change }) => {
     if (!change) return [];
     const name = `${change.LogicalResourceId} (${change.ResourceType})`;
     const loss = lossOf(change);
-    if (desired.own && isLaunch(change))
+    if (desired.own && isLaunchChange(change))
       return [`change what machines are made from, ${name}: an UpdatePolicy replaces them without draining them`];
     if (isReplaced(change, desired)) {
       const how = change.Replacement === 'True' ? 'replace' : 'perhaps replace';
-      return [`${how} ${name}${causeOf(change)}: this loses ${keptOf(change, loss)}`];
+      return [`${how} ${name}${causeOf(change)}: this loses ${describeLoss(change, loss)}`];
     }
     if (desired.own && change.Action === 'Remove' && loss)
-      return [`remove ${name}: this loses ${keptOf(change, loss)}`];
+      return [`remove ${name}: this loses ${describeLoss(change, loss)}`];
     return [];
   });
 }
 
 function causeOf(change: ResourceChange): string {
-  const names = replacingIn(change);
+  const names = replacementPropertiesOf(change);
   return names.length > 0 ? `, by its ${[...new Set(names)].sort().join(', ')}` : '';
 }
 
-const keptOf = ({ PolicyAction }: ResourceChange, loss: string | null): string =>
+const describeLoss = ({ PolicyAction }: ResourceChange, loss: string | null): string =>
   PolicyAction?.endsWith('Retain') ? 'nothing, the old one is kept and no longer used' : (loss ?? 'what it holds');
 
 /**
@@ -104,12 +107,12 @@ function digestOf({ ChangeSetId, Changes }: DescribeChangeSetCommandOutput): str
 }
 
 /** Null if the change is not destructive. */
-export function heldIn(
+export function heldChangeOf(
   described: DescribeChangeSetCommandOutput,
   desired: DesiredStack,
   stack: Stack | null,
 ): HeldChange | null {
-  const taken = stack === null ? [] : takenBy(described, desired);
+  const taken = stack === null ? [] : destructiveEffectsOf(described, desired);
   if (stack === null || taken.length === 0) return null;
   return {
     digest: digestOf(described),
@@ -120,10 +123,10 @@ export function heldIn(
 }
 
 /** A stack, its desired state, and the differences. */
-interface Differing {
+interface StackDiff {
   readonly desired: DesiredStack | null;
   readonly stack: Stack | null;
-  readonly answer: StackAnswer;
+  readonly answer: StackAction;
   /** The differences that a stack update would correct now. */
   readonly changes: readonly string[];
 }
@@ -131,7 +134,7 @@ interface Differing {
 /** Fetches the stack's held change from CloudFormation, or null if there is none. Rejects with SDK errors. */
 export async function findHeld(
   client: CloudFormationClient,
-  { desired, stack, answer, changes }: Differing,
+  { desired, stack, answer, changes }: StackDiff,
   signal: AbortSignal,
 ): Promise<HeldChange | null> {
   if (!desired || desired.fault || !stack || answer !== 'change' || changes.length === 0) return null;
@@ -142,7 +145,9 @@ export async function findHeld(
       signal,
     );
     const { Status, ExecutionStatus } = described;
-    return Status === 'CREATE_COMPLETE' && ExecutionStatus === 'AVAILABLE' ? heldIn(described, desired, stack) : null;
+    return Status === 'CREATE_COMPLETE' && ExecutionStatus === 'AVAILABLE'
+      ? heldChangeOf(described, desired, stack)
+      : null;
   } catch (error) {
     if (error instanceof Error && error.name === 'ChangeSetNotFoundException') return null;
     throw error;

@@ -5,7 +5,7 @@ import {
 } from '@aws-sdk/client-cloudformation';
 import type { Result } from '../../../base/result.ts';
 import type { Problem } from '../../../model/problem.ts';
-import { answer } from '../problems.ts';
+import { callAws } from '../problems.ts';
 import type { Stack } from './stacks.ts';
 
 /**
@@ -17,7 +17,7 @@ export function removeStack(
   { id, name, isProtected }: Stack,
   signal: AbortSignal,
 ): Promise<Result<void, Problem>> {
-  return answer(`the stack ${name}`, signal, async () => {
+  return callAws(`the stack ${name}`, signal, async () => {
     if (isProtected) await setProtection(client, name, false, signal);
     await client.send(new DeleteStackCommand({ StackName: id }), { abortSignal: signal });
   });
@@ -29,7 +29,7 @@ export function protectStack(
   isProtected: boolean,
   signal: AbortSignal,
 ): Promise<Result<void, Problem>> {
-  return answer(`the stack ${name}`, signal, () => setProtection(client, name, isProtected, signal));
+  return callAws(`the stack ${name}`, signal, () => setProtection(client, name, isProtected, signal));
 }
 
 async function setProtection(

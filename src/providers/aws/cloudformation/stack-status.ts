@@ -10,13 +10,13 @@ import { isPoolStack } from '../names.ts';
  * - `recreate`: creation failed and the stack has no machines, so skep deletes and recreates it.
  * - `person`: an operator must intervene.
  */
-export type StackAnswer = 'make' | 'change' | 'wait' | 'recreate' | 'person';
+export type StackAction = 'make' | 'change' | 'wait' | 'recreate' | 'person';
 
 /**
  * Covers every stack status (AWS CloudFormation User Guide, "Stack status codes"). Termination protection does not
  * affect the action, because `removeStack` disables it first.
  */
-export const STACK_ANSWERS: Readonly<Record<StackStatus, StackAnswer>> = {
+export const STACK_ACTIONS: Readonly<Record<StackStatus, StackAction>> = {
   REVIEW_IN_PROGRESS: 'make',
   DELETE_COMPLETE: 'make',
 
@@ -50,17 +50,17 @@ export const STACK_ANSWERS: Readonly<Record<StackStatus, StackAnswer>> = {
  * An unknown status requires an operator.
  * @param keepsFailure failed resources are preserved for debugging
  */
-export const answerTo = (status: StackStatus, keepsFailure = false): StackAnswer =>
-  keepsFailure && status === 'CREATE_FAILED' ? 'person' : (STACK_ANSWERS[status] ?? 'person');
+export const actionForStatus = (status: StackStatus, keepsFailure = false): StackAction =>
+  keepsFailure && status === 'CREATE_FAILED' ? 'person' : (STACK_ACTIONS[status] ?? 'person');
 
 /** Whether creating the stack failed. Its resources are unused, so skep deletes them with the stack. */
-export const isUnmade = (status: StackStatus): boolean => STACK_ANSWERS[status] === 'recreate';
+export const isCreateFailed = (status: StackStatus): boolean => STACK_ACTIONS[status] === 'recreate';
 
 /**
  * Returns the remediation for a stack that needs manual intervention.
  * @param resource logical ID of the blocking resource
  */
-export function releaseOf(status: StackStatus, stack: string, resource?: string | null): string {
+export function stackRemediation(status: StackStatus, stack: string, resource?: string | null): string {
   switch (status) {
     case 'UPDATE_ROLLBACK_FAILED':
       return resource

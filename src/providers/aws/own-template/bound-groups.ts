@@ -6,7 +6,7 @@ import type { PoolGroup } from '../stacks/pool-groups.ts';
 import type { BoundPool } from './own-stack.ts';
 
 /** DescribeStackResources lists at most this many resources (API reference). Others must be requested by logical ID. */
-const TOLD = 100;
+const MAX_LISTED_RESOURCES = 100;
 
 /** Finds a stack's Auto Scaling groups by logical ID. The ID lookup is cached until the stack changes. */
 export function createBoundGroups(cloudformation: CloudFormationClient, autoscaling: AutoScalingClient) {
@@ -27,9 +27,10 @@ export function createBoundGroups(cloudformation: CloudFormationClient, autoscal
     const seen = known.get(stack.id);
     if (seen?.asked === asked) return seen.names;
     const names = new Map(await resources(stack.id, null, signal));
-    const untold = names.size < TOLD ? [] : groups.filter((group) => !names.has(group));
+    const untold = names.size < MAX_LISTED_RESOURCES ? [] : groups.filter((group) => !names.has(group));
     for (const group of untold)
-      for (const [name, id] of await resources(stack.id, group, signal).catch(noneOfThatName)) names.set(name, id);
+      for (const [name, id] of await resources(stack.id, group, signal).catch(ignoreUnknownResource))
+        names.set(name, id);
     known.set(stack.id, { asked, names });
     return names;
   }
@@ -47,7 +48,7 @@ export function createBoundGroups(cloudformation: CloudFormationClient, autoscal
   };
 }
 
-function noneOfThatName(error: unknown): [] {
+function ignoreUnknownResource(error: unknown): [] {
   if (error instanceof Error && error.name === 'ValidationError') return [];
   throw error;
 }

@@ -1,5 +1,5 @@
 import { readWithin } from '../../../base/read-within.ts';
-import { judgeTemplate } from '../../../model/cloudformation/judge-template.ts';
+import { validateCustomTemplate } from '../../../model/cloudformation/validate-template.ts';
 import { expand } from '../../../model/desired.ts';
 import { sha256 } from '../../../model/hash.ts';
 import type { ClusterRef, SwarmRef } from '../../provider.ts';
@@ -8,7 +8,7 @@ import { baseStack, TAG, tagsOf } from '../names.ts';
 import type { ParameterValues } from './parameter-values.ts';
 
 /** Whether the cluster uses a custom template instead of the built-in ones. */
-export const hasOwnTemplate = ({ spec }: SwarmRef): boolean => spec?.spec.aws?.template != null;
+export const hasCustomTemplate = ({ spec }: SwarmRef): boolean => spec?.spec.aws?.template != null;
 
 /** A pool that is bound to an Auto Scaling group in a custom template. */
 export interface BoundPool {
@@ -35,7 +35,7 @@ export function boundPools({ spec }: ClusterRef): readonly BoundPool[] {
  * @param values the values of the other parameters
  * @param specs absolute path of the specs directory
  */
-export function ownStack(
+export function desiredCustomStack(
   ref: ClusterRef,
   counts: ReadonlyMap<string, number>,
   values: ParameterValues,
@@ -48,7 +48,7 @@ export function ownStack(
   const { body, isStored, wrong } = !read
     ? { ...none, wrong: [] }
     : read.ok
-      ? judgeTemplate(read.value, { pools, parameters, bucket })
+      ? validateCustomTemplate(read.value, { pools, parameters, bucket })
       : { ...none, wrong: [read.problem] };
   const stored = isStored && bucket !== null ? { bucket, key: `skep-templates/${sha256(body)}.json` } : null;
   const numbers = boundPools(ref).map(({ pool, countParameter, count }) => [countParameter, counts.get(pool) ?? count]);

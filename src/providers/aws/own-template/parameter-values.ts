@@ -8,18 +8,18 @@ import type { Problem } from '../../../model/problem.ts';
 import type { ClusterRef } from '../../provider.ts';
 import { digestTag } from '../names.ts';
 
-type Texts = Readonly<Record<string, string>>;
+type StringMap = Readonly<Record<string, string>>;
 
 /** The desired parameters of a custom template, excluding pool counts. */
 export interface ParameterValues {
-  readonly values: Texts;
+  readonly values: StringMap;
   /**
    * Keyed digests of the values that come from a file or variable. Without the key, they reveal only whether a value
    * changed.
    */
-  readonly digests: Texts;
+  readonly digests: StringMap;
   /** Tags that hold these digests on the stack. */
-  readonly tags: Texts;
+  readonly tags: StringMap;
   /** Some sources were not read. */
   readonly isUnread: boolean;
   /** An error message for each unreadable source. */
@@ -42,7 +42,7 @@ export interface ValuesOptions extends SourceOptions {
  */
 export async function parameterValues(
   { cluster, spec, path, term, isGoing = false }: ClusterRef,
-  there: Texts,
+  there: StringMap,
   options: ValuesOptions,
   signal: AbortSignal,
 ): Promise<Result<ParameterValues, Problem>> {
@@ -101,7 +101,7 @@ export async function readSource(
   const what = fromEnv === undefined ? `the file ${fromFile}` : `the variable ${fromEnv}`;
   const read =
     fromEnv === undefined
-      ? await readText(resolve(specs, dirname(from), fromFile)).catch(whyNot)
+      ? await readText(resolve(specs, dirname(from), fromFile)).catch(toReadFailure)
       : (variable(fromEnv) ?? null);
   if (read === null) return fail(`${what} is not there where the controller runs`);
   if (typeof read !== 'string') return fail(`${what} ${read.why}`);
@@ -109,9 +109,9 @@ export async function readSource(
   return read.length > MAX_VALUE ? fail(`${what} is longer than ${MAX_VALUE} characters`) : ok(read);
 }
 
-type Unread = { readonly why: string };
+type ReadFailure = { readonly why: string };
 
-async function readText(path: string): Promise<string | Unread> {
+async function readText(path: string): Promise<string | ReadFailure> {
   const found = await stat(path);
   // Reading a pipe or device could block forever.
   if (!found.isFile()) return { why: 'is not a regular file' };
@@ -124,5 +124,5 @@ async function readText(path: string): Promise<string | Unread> {
   }
 }
 
-const whyNot = ({ code }: NodeJS.ErrnoException): Unread | null =>
+const toReadFailure = ({ code }: NodeJS.ErrnoException): ReadFailure | null =>
   code === 'ENOENT' ? null : { why: `cannot be read (${code})` };

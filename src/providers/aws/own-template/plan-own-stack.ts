@@ -1,7 +1,7 @@
 import type { ClusterRef } from '../../provider.ts';
 import type { ClusterStack } from '../stacks/cluster-stacks.ts';
 import { planStack, type StackPlan } from '../stacks/stack-plan.ts';
-import { type BoundPool, boundPools, ownStack } from './own-stack.ts';
+import { type BoundPool, boundPools, desiredCustomStack } from './own-stack.ts';
 import type { ParameterValues } from './parameter-values.ts';
 
 /**
@@ -9,15 +9,15 @@ import type { ParameterValues } from './parameter-values.ts';
  * @param there undefined if the stack does not exist yet
  * @param hasAgent whether any machine has reported. If not, skep cannot drain machines
  */
-export function planOwnStack(
+export function planCustomStack(
   ref: ClusterRef,
   there: ClusterStack | undefined,
   { values, hasAgent }: { readonly values: ParameterValues; readonly hasAgent: boolean },
-  options: Parameters<typeof ownStack>[3],
+  options: Parameters<typeof desiredCustomStack>[3],
 ): StackPlan {
   const pools = boundPools(ref);
   const counts = new Map(pools.map((pool) => [pool.pool, countOf(pool, there, hasAgent)]));
-  const plan = planStack(ownStack(ref, counts, values, options), there, ref, hasAgent);
+  const plan = planStack(desiredCustomStack(ref, counts, values, options), there, ref, hasAgent);
   if (plan.answer !== 'change') return plan;
   const missing = pools.filter(({ pool }) => !plan.groups.some((each) => each.pool === pool));
   const differences = missing.map(({ group }) => `${plan.name}: it has no Auto Scaling group ${group}`);

@@ -1,10 +1,10 @@
 import type { S3Client } from '@aws-sdk/client-s3';
 import { ok, type Result } from '../../../base/result.ts';
 import type { Problem } from '../../../model/problem.ts';
+import { hasTemplateChanged } from '../cloudformation/changed-template.ts';
 import type { DesiredStack } from '../cloudformation/desired-stack.ts';
-import { isOtherTemplate } from '../cloudformation/other-template.ts';
 import type { Stack } from '../cloudformation/stacks.ts';
-import { answer } from '../problems.ts';
+import { callAws } from '../problems.ts';
 import { requestHandler } from '../request-handler.ts';
 import type { Identity } from '../role.ts';
 
@@ -18,7 +18,7 @@ export interface StoredTemplates {
 }
 
 /** Allows for up to 1 MB over a slow connection. */
-const REQUEST_MS = 30_000;
+const UPLOAD_TIMEOUT_MS = 30_000;
 
 /**
  * Uses the SDK's default region, credentials and endpoint, including `AWS_ENDPOINT_URL_S3`. The bucket's settings
@@ -31,15 +31,15 @@ export function createStoredTemplates(identity: Identity = {}): StoredTemplates 
     const { S3Client } = await import('@aws-sdk/client-s3');
     return new S3Client({
       ...identity,
-      requestHandler: requestHandler({ requestMs: REQUEST_MS }),
+      requestHandler: requestHandler({ requestMs: UPLOAD_TIMEOUT_MS }),
     });
   }
 
   return {
     async put(desired, stack, signal) {
       const at = desired.own?.stored;
-      if (!at || (stack !== null && !isOtherTemplate(stack, desired))) return ok(undefined);
-      return answer(`the bucket ${at.bucket}`, signal, async () => {
+      if (!at || (stack !== null && !hasTemplateChanged(stack, desired))) return ok(undefined);
+      return callAws(`the bucket ${at.bucket}`, signal, async () => {
         // Imported lazily, because few templates are this large.
         const { PutObjectCommand } = await import('@aws-sdk/client-s3');
         client ??= createClient();

@@ -33,7 +33,7 @@ export function desiredBase({ cluster, spec }: ClusterRef, { owner, table, nodeB
   const ingress = aws ? ingressOf(aws) : [];
   return {
     name: baseStack(cluster),
-    template: shippedTemplate(aws?.templateVersion ?? 1, 'base'),
+    template: builtInTemplate(aws?.templateVersion ?? 1, 'base'),
     parameters: {
       ClusterName: cluster,
       TableName: table,
@@ -63,7 +63,7 @@ export function desiredPools(
   if (!aws?.image || !aws.agent) return []; // a custom template has no pool stacks
   const { agent } = aws;
   const { rootDevice } = aws.image;
-  const template = shippedTemplate(aws.templateVersion, 'pool');
+  const template = builtInTemplate(aws.templateVersion, 'pool');
   const config = { ...engine.config, ...(aws.enableCloudWatchLogs && cloudWatchLogs(cluster, aws.region)) };
   return poolsOf(spec).map(({ name, role, zones, machine, machineHash }) => ({
     name: poolStack(cluster, name),
@@ -137,10 +137,13 @@ type Part = 'base' | 'pool';
  * The files in manifests/cloudformation for each `templateVersion`. Released templates never change (version 1 since
  * 0.4), because a cluster's stacks are created at different times and must be compatible.
  */
-export const SHIPPED: Readonly<Record<TemplateVersion, Readonly<Record<Part, string>>>> = {
+export const BUILT_IN_TEMPLATES: Readonly<Record<TemplateVersion, Readonly<Record<Part, string>>>> = {
   1: { base: 'base.yaml', pool: 'pool.yaml' },
   2: { base: 'base-2.yaml', pool: 'pool-2.yaml' },
 };
 
-export const shippedTemplate = (version: TemplateVersion, part: Part): string =>
-  readFileSync(new URL(`../../../../manifests/cloudformation/${SHIPPED[version][part]}`, import.meta.url), 'utf8');
+export const builtInTemplate = (version: TemplateVersion, part: Part): string =>
+  readFileSync(
+    new URL(`../../../../manifests/cloudformation/${BUILT_IN_TEMPLATES[version][part]}`, import.meta.url),
+    'utf8',
+  );

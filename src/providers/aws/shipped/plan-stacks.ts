@@ -1,13 +1,13 @@
 import type { ClusterRef } from '../../provider.ts';
 import type { DesiredStack } from '../cloudformation/desired-stack.ts';
-import { answerTo, isUnmade } from '../cloudformation/stack-status.ts';
+import { actionForStatus, isCreateFailed } from '../cloudformation/stack-status.ts';
 import type { Stack } from '../cloudformation/stacks.ts';
 import { ACCOUNT_STACK } from '../names.ts';
 import { type ClusterStack, stacksOf } from '../stacks/cluster-stacks.ts';
 import { planStack, type StackPlan } from '../stacks/stack-plan.ts';
 import type { Sweep } from '../sweeps.ts';
 import { desiredBase, desiredPools, type PoolOptions } from './desired-stacks.ts';
-import { isEarly, withSetting } from './early-pools.ts';
+import { isLegacyBase, withAlpnWorkaround } from './legacy-pools.ts';
 
 /**
  * Plans the stacks of a cluster with the built-in templates: the base stack and one per pool. Pool stacks need the base
@@ -27,13 +27,16 @@ export function planStacks(
   const base = at({ ...wanted, fault: policiesFault(wanted, there.get(wanted.name)?.stack) });
   const isThere = base.answer === 'change' && base.stack !== null;
   const declared = isThere ? desiredPools(ref, base.stack.outputs, options) : [];
-  const isOld = isThere && isEarly(base.stack);
-  const pools = declared.map((desired) => at(isOld ? withSetting(desired, there.get(desired.name)?.stack) : desired));
+  const isOld = isThere && isLegacyBase(base.stack);
+  const pools = declared.map((desired) =>
+    at(isOld ? withAlpnWorkaround(desired, there.get(desired.name)?.stack) : desired),
+  );
   const known = new Set([base, ...pools].map(({ name }) => name));
   const surplus = [...there.values()]
     .filter(({ stack }) => !known.has(stack.name))
     .map((each) => planSurplus(each, isThere));
-  const desired = base.stack && base.desired && withStillUsed(base.desired, base.stack, [...pools, ...surplus], hashes);
+  const desired =
+    base.stack && base.desired && retainFeaturesInUse(base.desired, base.stack, [...pools, ...surplus], hashes);
   return [desired ? at(desired) : base, ...pools, ...surplus];
 }
 
@@ -46,36 +49,47 @@ function planSurplus({ stack, groups }: ClusterStack, mayGo: boolean): StackPlan
   const { name, status } = stack;
   const isEmpty = mayGo && groups.every(({ group }) => group.instances.length === 0);
   const differences = isEmpty ? [`${name}: its pool is not declared, and it is empty`] : [];
-  return { name, desired: null, stack, groups, hasAgent: true, answer: answerTo(status), changes: [], differences };
+  return {
+    name,
+    desired: null,
+    stack,
+    groups,
+    hasAgent: true,
+    answer: actionForStatus(status),
+    changes: [],
+    differences,
+  };
 }
 
 /** A stack retains its template, and version 1 does not support additional node policies. */
 const policiesFault = ({ parameters }: DesiredStack, stack: Stack | undefined): string | null =>
-  parameters.NodePolicies && stack && !isUnmade(stack.status) && !('NodePolicies' in stack.parameters)
+  parameters.NodePolicies && stack && !isCreateFailed(stack.status) && !('NodePolicies' in stack.parameters)
     ? 'its template is of version 1 and gives no nodePolicies: docs/reference/aws-reference.md says how you attach them yourself'
     : null;
 
 /** Base stack parameters that provide a resource to the machines, and remove it when `false`. */
-const GIVEN: readonly string[] = ['EnableCloudWatchLogs'];
+const FEATURE_PARAMETERS: readonly string[] = ['EnableCloudWatchLogs'];
 
 /**
  * Keeps features enabled in the base stack until the last machine that uses them is replaced. A stack update takes
  * seconds and a rollout takes hours. Without the log group, for example, no container would start on the old machines.
  * @param hashes machine hashes by machine ID. A machine without one may be outdated
  */
-function withStillUsed(
+function retainFeaturesInUse(
   desired: DesiredStack,
   stack: Stack,
   pools: readonly StackPlan[],
   hashes: ReadonlyMap<string, string>,
 ): DesiredStack {
-  const used = GIVEN.filter((key) => desired.parameters[key] === 'false' && stack.parameters[key] === 'true');
-  if (used.length === 0 || !pools.some((pool) => hasOlder(pool, hashes))) return desired;
+  const used = FEATURE_PARAMETERS.filter(
+    (key) => desired.parameters[key] === 'false' && stack.parameters[key] === 'true',
+  );
+  if (used.length === 0 || !pools.some((pool) => hasOutdatedMachines(pool, hashes))) return desired;
   return { ...desired, parameters: { ...desired.parameters, ...Object.fromEntries(used.map((key) => [key, 'true'])) } };
 }
 
 /** Whether any machine in the pool is, or may be, outdated. */
-const hasOlder = ({ desired, groups }: StackPlan, hashes: ReadonlyMap<string, string>): boolean =>
+const hasOutdatedMachines = ({ desired, groups }: StackPlan, hashes: ReadonlyMap<string, string>): boolean =>
   groups
     .flatMap(({ group }) => [...group.instances, ...group.terminating])
     .some(({ id }) => desired === null || hashes.get(id) !== desired.parameters.MachineHash);

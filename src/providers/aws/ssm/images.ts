@@ -4,8 +4,8 @@ import { withLimit } from '../../../base/limit.ts';
 import { ok, type Result } from '../../../base/result.ts';
 import { describeProblem, type Problem, refused } from '../../../model/problem.ts';
 import type { ClusterRef } from '../../provider.ts';
-import { keepQuietAboutNode } from '../node-support.ts';
-import { answer } from '../problems.ts';
+import { suppressNodeVersionWarning } from '../node-support.ts';
+import { callAws } from '../problems.ts';
 import { requestHandler } from '../request-handler.ts';
 import type { Identity } from '../role.ts';
 
@@ -17,9 +17,9 @@ export interface Images {
 }
 
 /** Maximum delay in reporting a newer image. Vendors publish one every few weeks. */
-const KNOWN_MS = 3_600_000;
+const CACHE_TTL_MS = 3_600_000;
 /** Timeout for a call, including SDK retries. Systems Manager usually responds within 0.2 s. */
-const LIMIT_MS = 10_000;
+const CALL_TIMEOUT_MS = 10_000;
 const IMAGE = /^ami-[0-9a-f]{8,17}$/;
 
 /** Uses the SDK's default region, credentials and endpoint, including `AWS_ENDPOINT_URL_SSM`. */
@@ -30,14 +30,14 @@ export function createImages({ clock, ...identity }: Identity & { readonly clock
   return {
     async named(parameter, signal) {
       const before = known.get(parameter);
-      if (before && clock.monotonic() - before.at < KNOWN_MS) return ok(before.id);
+      if (before && clock.monotonic() - before.at < CACHE_TTL_MS) return ok(before.id);
       const what = `the parameter ${parameter}`;
       // Imported lazily, because most cluster specs give the AMI ID directly.
       const { GetParameterCommand } = await import('@aws-sdk/client-ssm');
       client ??= createClient(identity);
       const ssm = await client;
-      const told = await answer(what, signal, () =>
-        withLimit(clock, LIMIT_MS, signal, (abortSignal) =>
+      const told = await callAws(what, signal, () =>
+        withLimit(clock, CALL_TIMEOUT_MS, signal, (abortSignal) =>
           ssm.send(new GetParameterCommand({ Name: parameter }), { abortSignal }),
         ),
       );
@@ -53,8 +53,8 @@ export function createImages({ clock, ...identity }: Identity & { readonly clock
 
 async function createClient(identity: Identity): Promise<SSMClient> {
   const { SSMClient } = await import('@aws-sdk/client-ssm');
-  keepQuietAboutNode();
-  return new SSMClient({ ...identity, requestHandler: requestHandler({ requestMs: LIMIT_MS }) });
+  suppressNodeVersionWarning();
+  return new SSMClient({ ...identity, requestHandler: requestHandler({ requestMs: CALL_TIMEOUT_MS }) });
 }
 
 /** The image that a cluster's machines boot from. */

@@ -1,10 +1,10 @@
-import type { Stranger } from '../../../model/observed.ts';
+import type { UnmanagedResource } from '../../../model/observed.ts';
 import type { ClusterRef } from '../../provider.ts';
-import { lostTargets } from '../balancer/view.ts';
-import { answerTo, isUnmade } from '../cloudformation/stack-status.ts';
+import { deletedTargetGroups } from '../balancer/view.ts';
+import { actionForStatus, isCreateFailed } from '../cloudformation/stack-status.ts';
 import type { Stack } from '../cloudformation/stacks.ts';
 import { baseStack, isPoolStack, poolOf, TAG } from '../names.ts';
-import { hasOwnTemplate } from '../own-template/own-stack.ts';
+import { hasCustomTemplate } from '../own-template/own-stack.ts';
 import type { Sweep } from '../sweeps.ts';
 import type { PoolGroup } from './pool-groups.ts';
 
@@ -19,7 +19,7 @@ const namedFor = ({ cluster }: ClusterRef, { stacks }: Sweep): readonly Stack[] 
   [...stacks.values()].filter(({ name }) => name === baseStack(cluster) || poolOf(cluster, name) !== null);
 
 const isOurs = (ref: ClusterRef, { tags }: Stack, owner: string): boolean =>
-  tags[TAG.owner] === owner && tags[TAG.cluster] === ref.cluster && TAG.template in tags === hasOwnTemplate(ref);
+  tags[TAG.owner] === owner && tags[TAG.cluster] === ref.cluster && TAG.template in tags === hasCustomTemplate(ref);
 
 /**
  * Returns a cluster's stacks. Groups from the built-in templates are named after their stacks, so the sweep includes
@@ -27,13 +27,13 @@ const isOurs = (ref: ClusterRef, { tags }: Stack, owner: string): boolean =>
  */
 export const stacksOf = (ref: ClusterRef, sweep: Sweep, owner: string): readonly ClusterStack[] =>
   namedFor(ref, sweep)
-    .filter((stack) => answerTo(stack.status) !== 'make' && isOurs(ref, stack, owner))
+    .filter((stack) => actionForStatus(stack.status) !== 'make' && isOurs(ref, stack, owner))
     .map((stack) => {
-      const group = isUnmade(stack.status) ? undefined : sweep.groups.get(stack.name);
+      const group = isCreateFailed(stack.status) ? undefined : sweep.groups.get(stack.name);
       const pool = poolOf(ref.cluster, stack.name) ?? '';
       return {
         stack,
-        groups: group ? [{ pool, group, bound: null, lostTargets: lostTargets(ref, sweep, group) }] : [],
+        groups: group ? [{ pool, group, bound: null, lostTargets: deletedTargetGroups(ref, sweep, group) }] : [],
       };
     });
 
@@ -41,19 +41,19 @@ export const stacksOf = (ref: ClusterRef, sweep: Sweep, owner: string): readonly
  * Stacks that are still in review. They are empty, so they matter only when the cluster is deleted. CloudFormation has
  * not tagged them yet, so they are matched by name, which is unique in an account.
  */
-export const plannedOf = (ref: ClusterRef, sweep: Sweep, owner: string): readonly Stack[] =>
+export const stacksInReview = (ref: ClusterRef, sweep: Sweep, owner: string): readonly Stack[] =>
   namedFor(ref, sweep).filter(
     ({ status, tags }) => status === 'REVIEW_IN_PROGRESS' && (tags[TAG.owner] ?? owner) === owner,
   );
 
 /** Unmanaged stacks whose names collide with the cluster's. A stack in review has no owner yet. */
-export const strangersOf = (ref: ClusterRef, sweep: Sweep, owner: string): readonly Stranger[] =>
+export const unmanagedStacksOf = (ref: ClusterRef, sweep: Sweep, owner: string): readonly UnmanagedResource[] =>
   namedFor(ref, sweep)
-    .filter(({ name }) => !(hasOwnTemplate(ref) && isPoolStack(name)))
-    .filter((stack) => answerTo(stack.status) !== 'make' && !isOurs(ref, stack, owner))
-    .map(({ name, tags }) => ({ what: `stack ${name}`, why: whyNotOurs(tags, owner) }));
+    .filter(({ name }) => !(hasCustomTemplate(ref) && isPoolStack(name)))
+    .filter((stack) => actionForStatus(stack.status) !== 'make' && !isOurs(ref, stack, owner))
+    .map(({ name, tags }) => ({ what: `stack ${name}`, why: unmanagedReason(tags, owner) }));
 
-function whyNotOurs(tags: Stack['tags'], owner: string): string {
+function unmanagedReason(tags: Stack['tags'], owner: string): string {
   const whose = tags[TAG.owner];
   if (!whose) return `it has no tag ${TAG.owner}`;
   if (whose !== owner) return `it belongs to owner ${whose}`;

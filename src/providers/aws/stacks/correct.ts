@@ -11,11 +11,11 @@ import { changeName, type DesiredStack } from '../cloudformation/desired-stack.t
 import { protectStack, removeStack } from '../cloudformation/remove.ts';
 import type { Stack } from '../cloudformation/stacks.ts';
 import type { StoredTemplates } from '../s3/stored-templates.ts';
-import { mendGroup } from './pool-groups.ts';
+import { correctGroup } from './pool-groups.ts';
 import type { StackPlan } from './stack-plan.ts';
 import type { Refusal } from './view.ts';
 
-export interface MendOptions {
+export interface CorrectStackOptions {
   readonly cloudformation: CloudFormationClient;
   readonly autoscaling: AutoScalingClient;
   readonly templates: Pick<StoredTemplates, 'put'>;
@@ -36,7 +36,7 @@ export interface MendOptions {
 export async function correctStack(
   { desired, stack, groups, hasAgent, answer: what, changes }: StackPlan,
   { spec }: ClusterRef,
-  options: MendOptions,
+  options: CorrectStackOptions,
   signal: AbortSignal,
 ): Answer {
   const { cloudformation, autoscaling } = options;
@@ -62,7 +62,7 @@ export async function correctStack(
     if (!done.ok) return done;
   }
   for (const group of groups) {
-    const done = await mendGroup(autoscaling, group, { stack, hasAgent }, signal);
+    const done = await correctGroup(autoscaling, group, { stack, hasAgent }, signal);
     if (!done.ok) return done;
   }
   return ok(undefined);
@@ -71,7 +71,7 @@ export async function correctStack(
 async function change(
   desired: DesiredStack,
   stack: Stack | null,
-  options: MendOptions,
+  options: CorrectStackOptions,
   signal: AbortSignal,
 ): Answer<'held' | undefined> {
   const { cloudformation: client, templates, clock, refusals } = options;

@@ -2,7 +2,12 @@ import type { AutoScalingClient } from '@aws-sdk/client-auto-scaling';
 import type { Result } from '../../../base/result.ts';
 import type { Problem } from '../../../model/problem.ts';
 import type { Group } from '../autoscaling/groups.ts';
-import { givenUpDifferences, processDifferences, resumeProcesses, suspendProcesses } from '../autoscaling/processes.ts';
+import {
+  autoSuspensionDifferences,
+  processDifferences,
+  resumeProcesses,
+  suspendProcesses,
+} from '../autoscaling/processes.ts';
 import { resizeGroup } from '../autoscaling/resize.ts';
 import { restoreSettings, settingDifferences } from '../autoscaling/restore.ts';
 import type { Stack } from '../cloudformation/stacks.ts';
@@ -19,7 +24,7 @@ export interface PoolGroup {
 }
 
 /** The stack that contains a group. */
-interface Around {
+interface StackContext {
   readonly stack: Stack;
   /** Agents can drain the stack's machines. */
   readonly hasAgent: boolean;
@@ -29,13 +34,13 @@ interface Around {
  * The group's desired capacity for now; the planner may resize it later. With agents, skep drains surplus machines one
  * at a time, so Auto Scaling must not terminate any. Without agents, the declared count applies.
  */
-function sizeOf({ group, bound }: PoolGroup, { hasAgent }: Around): number {
+function sizeOf({ group, bound }: PoolGroup, { hasAgent }: StackContext): number {
   if (bound === null) return Math.max(group.desired, group.instances.length);
   return hasAgent ? group.desired : bound.count;
 }
 
 /** @param isAtRest false while CloudFormation is updating the stack and its groups */
-export function groupDifferences(its: PoolGroup, around: Around, isAtRest: boolean): readonly string[] {
+export function groupDifferences(its: PoolGroup, around: StackContext, isAtRest: boolean): readonly string[] {
   const { group, bound, lostTargets } = its;
   const { name, desired, instances } = group;
   const size = sizeOf(its, around);
@@ -52,15 +57,15 @@ export function groupDifferences(its: PoolGroup, around: Around, isAtRest: boole
     ...(isAtRest && desired !== size ? [`${name}: DesiredCapacity is ${desired}, declared ${size}`] : []),
     ...processDifferences(group),
     // With agents, skep resumes these processes on scale-up, so they do not block the rest of the cluster.
-    ...(around.hasAgent ? [] : givenUpDifferences(group)),
+    ...(around.hasAgent ? [] : autoSuspensionDifferences(group)),
   ];
 }
 
 /** Corrects the drift that `groupDifferences` reports for a stable stack. */
-export async function mendGroup(
+export async function correctGroup(
   client: AutoScalingClient,
   its: PoolGroup,
-  around: Around,
+  around: StackContext,
   signal: AbortSignal,
 ): Promise<Result<void, Problem>> {
   const { group, bound } = its;

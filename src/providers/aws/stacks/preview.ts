@@ -3,9 +3,9 @@ import type { Problem } from '../../../model/problem.ts';
 import type { ChangeOptions } from '../cloudformation/change.ts';
 import { changeSetFor, NO_CHANGES } from '../cloudformation/change-set.ts';
 import type { DesiredStack } from '../cloudformation/desired-stack.ts';
-import { takenBy } from '../cloudformation/held.ts';
+import { destructiveEffectsOf } from '../cloudformation/held.ts';
 import type { Stack } from '../cloudformation/stacks.ts';
-import { secretsOf, withheldIn } from '../own-template/withheld.ts';
+import { redactResult, secretsOf } from '../own-template/redact.ts';
 import type { StoredTemplates } from '../s3/stored-templates.ts';
 import type { StackPlan } from './stack-plan.ts';
 
@@ -30,7 +30,7 @@ export async function previewStacks(
     } else if (desired.fault) {
       lines.push(`${name}: ${desired.fault}`);
     } else if (changes.length > 0) {
-      const said = withheldIn(await previewChange(desired, stack, options, signal), secretsOf(desired));
+      const said = redactResult(await previewChange(desired, stack, options, signal), secretsOf(desired));
       if (!said.ok) return said;
       lines.push(...said.value);
     }
@@ -40,7 +40,7 @@ export async function previewStacks(
 
 /** Same values as for a stack update. */
 const POLL_MS = 500;
-const LIMIT_MS = 30_000;
+const CHANGE_SET_TIMEOUT_MS = 30_000;
 
 /**
  * Describes what CloudFormation would do to an existing stack. Creates a separately named change set, reads it and
@@ -63,7 +63,11 @@ export async function previewChange(
   return dropped.ok ? said : dropped;
 
   async function worked(): Promise<Result<readonly string[], Problem>> {
-    for (const end = clock.monotonic() + LIMIT_MS; clock.monotonic() < end; await clock.sleep(POLL_MS, signal)) {
+    for (
+      const end = clock.monotonic() + CHANGE_SET_TIMEOUT_MS;
+      clock.monotonic() < end;
+      await clock.sleep(POLL_MS, signal)
+    ) {
       const seen = await set.describe();
       if (!seen.ok) return seen;
       const { Status, StatusReason, Changes } = seen.value;
@@ -73,11 +77,11 @@ export async function previewChange(
       const changes = (Changes ?? []).flatMap(({ ResourceChange: change }) =>
         change ? [`${desired.name}: ${change.Action} ${change.LogicalResourceId} (${change.ResourceType})`] : [],
       );
-      const taken = takenBy(seen.value, desired).map(
+      const taken = destructiveEffectsOf(seen.value, desired).map(
         (each) => `${desired.name}: waits for skep confirm: it would ${each}`,
       );
       return ok([...changes, ...taken]);
     }
-    return ok([`${desired.name}: CloudFormation did not work the change out within ${LIMIT_MS / 1000} s`]);
+    return ok([`${desired.name}: CloudFormation did not work the change out within ${CHANGE_SET_TIMEOUT_MS / 1000} s`]);
   }
 }

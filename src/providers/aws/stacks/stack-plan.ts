@@ -1,6 +1,6 @@
 import type { ClusterRef } from '../../provider.ts';
 import { type DesiredStack, differencesFrom } from '../cloudformation/desired-stack.ts';
-import { answerTo, isUnmade, type StackAnswer } from '../cloudformation/stack-status.ts';
+import { actionForStatus, isCreateFailed, type StackAction } from '../cloudformation/stack-status.ts';
 import type { Stack } from '../cloudformation/stacks.ts';
 import type { ClusterStack } from './cluster-stacks.ts';
 import { groupDifferences, type PoolGroup } from './pool-groups.ts';
@@ -18,7 +18,7 @@ export interface StackPlan {
   readonly groups: readonly PoolGroup[];
   /** Whether agents can drain the stack's machines. Can be false only with a custom template. */
   readonly hasAgent: boolean;
-  readonly answer: StackAnswer;
+  readonly answer: StackAction;
   /** Descriptions of the differences that a stack update would correct now. */
   readonly changes: readonly string[];
   /** Descriptions of all differences from the cluster spec. */
@@ -37,9 +37,9 @@ export function planStack(
   const none = { name, desired, hasAgent, changes: [] };
   if (!there) return { ...none, stack: null, groups: [], answer: 'make', differences: [about('it is not there yet')] };
   const { stack, groups } = there;
-  const plan = { ...none, stack, groups, answer: answerTo(stack.status, desired.keepsFailure) };
-  if (isUnmade(stack.status)) return { ...plan, differences: [about(`it could not be made (${stack.status})`)] };
-  const changes = hasAgent && isCrowded(desired, groups) ? [] : differencesFrom(stack, desired);
+  const plan = { ...none, stack, groups, answer: actionForStatus(stack.status, desired.keepsFailure) };
+  if (isCreateFailed(stack.status)) return { ...plan, differences: [about(`it could not be made (${stack.status})`)] };
+  const changes = hasAgent && hasSurplusInstances(desired, groups) ? [] : differencesFrom(stack, desired);
   const isProtectionWanted = spec.spec.aws?.terminationProtection ?? true;
   const differences = [
     ...changes,
@@ -55,5 +55,5 @@ export function planStack(
  * A stack update sets the group's capacity to the count parameter, so Auto Scaling would terminate any surplus
  * instances.
  */
-const isCrowded = ({ parameters }: DesiredStack, groups: readonly PoolGroup[]): boolean =>
+const hasSurplusInstances = ({ parameters }: DesiredStack, groups: readonly PoolGroup[]): boolean =>
   groups.some(({ group, bound }) => bound && group.instances.length > Number(parameters[bound.countParameter]));

@@ -1,19 +1,19 @@
 import type { CloudFormationClient } from '@aws-sdk/client-cloudformation';
 import { AWS_CLI } from '../../../model/commands.ts';
 import type { SharedInfrastructure } from '../../../model/observed.ts';
-import { isPaused, PAUSED, releaseOfPaused } from '../autoscaling/processes.ts';
-import { launchesOther } from '../autoscaling/restore.ts';
+import { isPaused, PAUSED, resumeLaunchesCommand } from '../autoscaling/processes.ts';
+import { hasLaunchTemplateDrift } from '../autoscaling/restore.ts';
 import { changeName, type DesiredStack } from '../cloudformation/desired-stack.ts';
-import { describeFailed, type Failure, lastFailure, stoppedBy } from '../cloudformation/failure.ts';
+import { blockingFailure, describeFailed, type Failure, lastFailure } from '../cloudformation/failure.ts';
 import { findHeld } from '../cloudformation/held.ts';
-import { releaseOf } from '../cloudformation/stack-status.ts';
+import { stackRemediation } from '../cloudformation/stack-status.ts';
 import type { Stack } from '../cloudformation/stacks.ts';
-import { secretsOf, tellable, withheld } from '../own-template/withheld.ts';
+import { redactSecrets, redactStackMessage, secretsOf } from '../own-template/redact.ts';
 import type { PoolGroup } from './pool-groups.ts';
 import type { StackPlan } from './stack-plan.ts';
 
 /** Delay before retrying a failed or rejected change. A different change is attempted immediately. */
-const AGAIN_MS = 600_000;
+const RETRY_DELAY_MS = 600_000;
 
 /** A change that AWS rejected. */
 export interface Refusal {
@@ -52,7 +52,7 @@ export async function viewStacks(
   const stuck =
     (await faultIn(plans, options, signal)) ??
     refusalIn(plans, options) ??
-    plans.flatMap((plan) => plan.groups.flatMap((group) => barOf(plan, group) ?? []))[0] ??
+    plans.flatMap((plan) => plan.groups.flatMap((group) => launchBlockerOf(plan, group) ?? []))[0] ??
     (await failureIn(plans, options, signal));
   // A blocked stack with a custom template is never ready, because Auto Scaling may terminate instances on its own.
   const isLost = plans.some(({ answer, desired }) => answer === 'person' || (stuck && desired?.own));
@@ -80,10 +80,10 @@ async function faultIn(
   const lost = plans.find(({ answer }) => answer === 'person');
   if (lost?.stack) {
     const { desired, stack, name } = lost;
-    const failure = await stoppedBy(client, stack, signal);
+    const failure = await blockingFailure(client, stack, signal);
     const words = describeFailed(stack, failure);
-    const why = tellable(words, desired, stack);
-    const release = releaseOf(stack.status, name, failure?.resource);
+    const why = redactStackMessage(words, desired, stack);
+    const release = stackRemediation(stack.status, name, failure?.resource);
     return stuckOf(lost, why === words ? why : `it is ${stack.status}. ${why}`, release);
   }
   const faulty = plans.find(({ desired }) => desired?.fault);
@@ -101,9 +101,9 @@ function refusalIn(plans: readonly StackPlan[], { refusals, now }: ViewOptions):
   for (const plan of plans) {
     const { desired, differences } = plan;
     const refusal = desired && differences.length > 0 ? refusals.get(nameOfChange(desired, plan)) : undefined;
-    if (!desired || !refusal || now - refusal.at >= AGAIN_MS) continue;
+    if (!desired || !refusal || now - refusal.at >= RETRY_DELAY_MS) continue;
     const release = 'undo the change in the document, or make it yourself; skep tries it again after ten minutes';
-    return stuckOf(plan, withheld(refusal.why, secretsOf(desired)), release);
+    return stuckOf(plan, redactSecrets(refusal.why, secretsOf(desired)), release);
   }
   return null;
 }
@@ -119,9 +119,9 @@ async function failureIn(
     if (!stack || !desired || !hasFailed || differences.length === 0) continue;
     const failure = await lastFailure(client, stack.id, signal);
     const isSame = failure?.token?.startsWith(nameOfChange(desired, plan)) ?? false;
-    if (failure === null || !isSame || now - failure.at > AGAIN_MS) continue;
-    const release = releaseOfUnbounded(failure.cause, desired) ?? 'correct the document';
-    const why = withheld(failure.cause, secretsOf(desired));
+    if (failure === null || !isSame || now - failure.at > RETRY_DELAY_MS) continue;
+    const release = missingBoundaryRemediation(failure.cause, desired) ?? 'correct the document';
+    const why = redactSecrets(failure.cause, secretsOf(desired));
     return stuckOf(plan, why, `${release}; skep tries the same change again after ten minutes`);
   }
   return null;
@@ -131,7 +131,10 @@ async function failureIn(
  * Early templates created node roles without a permissions boundary, and the service role may not grant permissions to
  * such roles. Returns null if the change failed for another reason.
  */
-function releaseOfUnbounded(cause: string, { parameters: { NodeBoundary: boundary } }: DesiredStack): string | null {
+function missingBoundaryRemediation(
+  cause: string,
+  { parameters: { NodeBoundary: boundary } }: DesiredStack,
+): string | null {
   const role = /iam:PutRolePolicy on resource: role (\S+)/.exec(cause)?.[1];
   return role && boundary
     ? `its role was made without a boundary: ${AWS_CLI.setBoundary(role, boundary)}, and the same for the cluster's other role`
@@ -139,25 +142,25 @@ function releaseOfUnbounded(cause: string, { parameters: { NodeBoundary: boundar
 }
 
 /** Why a pool's group cannot launch instances as declared, or null. */
-function barOf(plan: StackPlan, { group, bound }: PoolGroup): Stuck | null {
+function launchBlockerOf(plan: StackPlan, { group, bound }: PoolGroup): Stuck | null {
   const { desired, stack, answer, changes } = plan;
   // A pending stack update will correct the launch template.
   const isAtRest = answer === 'change' && desired !== null && changes.length === 0;
-  if (bound === null && stack && isAtRest && launchesOther(group, stack)) {
+  if (bound === null && stack && isAtRest && hasLaunchTemplateDrift(group, stack)) {
     const release = AWS_CLI.setLaunchTemplate(group.name, `${stack.outputs.LaunchTemplateVersion}`);
     return stuckOf(plan, 'its group makes machines that are not as declared', release);
   }
-  return isPaused(group) ? stuckOf(plan, PAUSED, releaseOfPaused(group)) : null;
+  return isPaused(group) ? stuckOf(plan, PAUSED, resumeLaunchesCommand(group)) : null;
 }
 
 const growable = (plans: readonly StackPlan[]): readonly string[] =>
-  plans.flatMap((plan) => plan.groups.flatMap((each) => (barOf(plan, each) ? [] : each.pool)));
+  plans.flatMap((plan) => plan.groups.flatMap((each) => (launchBlockerOf(plan, each) ? [] : each.pool)));
 
 /**
  * Observes the stacks of a cluster that is being deleted. skep deletes stacks in any state, so only a failed deletion
  * is reported, including during its retry. Rejects with SDK errors.
  */
-export async function viewGoing(
+export async function viewDeletingStacks(
   client: CloudFormationClient,
   stacks: readonly { readonly stack: Stack; readonly desired: DesiredStack | null }[],
   signal: AbortSignal,
@@ -169,13 +172,13 @@ export async function viewGoing(
     if (status !== 'DELETE_FAILED' && status !== 'DELETE_IN_PROGRESS') continue;
     const failure = await lastFailure(client, id, signal);
     if (failure === null && status === 'DELETE_IN_PROGRESS') continue;
-    const why = `${name} could not be deleted: ${failure ? tellable(failure.cause, desired, stack) : 'CloudFormation does not say why'}`;
-    return { ...view, stuck: { why, release: releaseOfDeletion(name, failure) } };
+    const why = `${name} could not be deleted: ${failure ? redactStackMessage(failure.cause, desired, stack) : 'CloudFormation does not say why'}`;
+    return { ...view, stuck: { why, release: deletionRemediation(name, failure) } };
   }
   return view;
 }
 
-function releaseOfDeletion(stack: string, failure: Failure | null): string {
+function deletionRemediation(stack: string, failure: Failure | null): string {
   const mend = 'correct what stops it, and skep tries again by itself';
   return failure?.resource
     ? `${mend}; or leave that resource behind: ${AWS_CLI.deleteStack(stack, failure.resource)}`

@@ -3,8 +3,8 @@ import type { MachineId } from '../../../model/ids.ts';
 import { type Problem, refused } from '../../../model/problem.ts';
 import type { NewSwarmOptions } from '../../../model/swarm/swarm-view.ts';
 import type { Swarm, SwarmRef } from '../../provider.ts';
-import { appoint, readFounding } from '../table/founding.ts';
-import { answerOf } from './requesting.ts';
+import { appointFounder, readFounding } from '../table/founding.ts';
+import { readNodeResponse } from './requesting.ts';
 import { poll, type TableSwarmOptions, termOf } from './swarm-options.ts';
 
 /** Appoints the founder (the bootstrap manager) if necessary, and waits for it to initialize the swarm. */
@@ -33,7 +33,7 @@ export function createInit(swarm: TableSwarmOptions): Swarm['init'] {
       return refused(`swarm ${before} of ${cluster} was founded already, by ${now.founder}`);
     if (before === null && now?.founder === founder && now.term === term) return ok(now.nonce);
     const nonce = random.id(16);
-    const done = await appoint(table, cluster, { founder, nonce, term, options }, before, signal);
+    const done = await appointFounder(table, cluster, { founder, nonce, term, options }, before, signal);
     return done.ok ? ok(nonce) : done;
   }
 
@@ -47,7 +47,7 @@ export function createInit(swarm: TableSwarmOptions): Swarm['init'] {
       async () => {
         const now = await readFounding(table, cluster, signal);
         if (!now.ok || now.value?.swarm) return now;
-        return answerOf(swarm, cluster, machine, nonce.value, signal);
+        return readNodeResponse(swarm, cluster, machine, nonce.value, signal);
       },
       signal,
     );

@@ -3,14 +3,16 @@ import { fail, ok, type Result } from '../../../base/result.ts';
 import type { ClusterName } from '../../../model/ids.ts';
 import type { Answer, Problem } from '../../../model/problem.ts';
 import type { SwarmRef } from '../../provider.ts';
-import type { Act } from '../table/act.ts';
-import { giveUp, type Order, place, readOrder } from '../table/order.ts';
+import type { SwarmOperation } from '../table/act.ts';
+import { abandonOrder, type Order, placeOrder, readOrder } from '../table/order.ts';
 import { poll, type TableSwarmOptions, termOf } from './swarm-options.ts';
 
 /**
  * Submits an order (a swarm write) to a cluster's managers and waits for the result. Orders are serialized per cluster.
  */
-export function createOrdering(options: TableSwarmOptions): (ref: SwarmRef, act: Act, signal: AbortSignal) => Answer {
+export function createOrderSender(
+  options: TableSwarmOptions,
+): (ref: SwarmRef, act: SwarmOperation, signal: AbortSignal) => Answer {
   const { table, random, times } = options;
   const lines = new Map<ClusterName, Gate>();
   const lineOf = (cluster: ClusterName): Gate => {
@@ -22,10 +24,14 @@ export function createOrdering(options: TableSwarmOptions): (ref: SwarmRef, act:
   /** Per cluster, the last manager-initiated order that planning has already accounted for. */
   const known = new Map<ClusterName, string>();
 
-  async function order({ cluster, term }: { cluster: ClusterName; term: number }, act: Act, signal: AbortSignal) {
+  async function order(
+    { cluster, term }: { cluster: ClusterName; term: number },
+    act: SwarmOperation,
+    signal: AbortSignal,
+  ) {
     const last = await readOrder(table, cluster, signal);
     if (!last.ok) return last;
-    if (last.value && !isOver(last.value)) {
+    if (last.value && !isOrderFinished(last.value)) {
       // A previous controller left this order pending. The current plan predates its result, so replan.
       const ended = await end(cluster, last.value.id, term, signal);
       return ended.ok ? fail<Problem>({ kind: 'conflict', what: `the swarm of ${cluster}` }) : ended;
@@ -36,7 +42,7 @@ export function createOrdering(options: TableSwarmOptions): (ref: SwarmRef, act:
       return fail<Problem>({ kind: 'conflict', what: `the swarm of ${cluster}` });
     }
     const id = random.id(12);
-    const placed = await place(table, cluster, last.value, { id, term, act, limitMs: times.beginMs }, signal);
+    const placed = await placeOrder(table, cluster, last.value, { id, term, act, limitMs: times.beginMs }, signal);
     if (!placed.ok) return placed;
     const ended = await end(cluster, id, term, signal);
     if (!ended.ok) return ended;
@@ -50,7 +56,7 @@ export function createOrdering(options: TableSwarmOptions): (ref: SwarmRef, act:
       times.beginMs + times.doMs,
       async () => {
         const now = await readOrder(table, cluster, signal);
-        return !now.ok || now.value?.id !== id || isOver(now.value) ? now : null;
+        return !now.ok || now.value?.id !== id || isOrderFinished(now.value) ? now : null;
       },
       signal,
     );
@@ -58,8 +64,8 @@ export function createOrdering(options: TableSwarmOptions): (ref: SwarmRef, act:
     const now = await readOrder(table, cluster, signal);
     if (!now.ok) return now;
     if (now.value?.id !== id) return ok(null);
-    if (isOver(now.value)) return now;
-    const given = await giveUp(table, cluster, now.value, term, signal);
+    if (isOrderFinished(now.value)) return now;
+    const given = await abandonOrder(table, cluster, now.value, term, signal);
     return given.ok ? ok({ ...now.value, state: 'given-up' as const }) : given;
   }
 
@@ -69,7 +75,7 @@ export function createOrdering(options: TableSwarmOptions): (ref: SwarmRef, act:
   };
 }
 
-const isOver = ({ state }: Order): boolean => state === 'done' || state === 'given-up';
+const isOrderFinished = ({ state }: Order): boolean => state === 'done' || state === 'given-up';
 
 function outcomeOf(cluster: ClusterName, order: Order | null): Result<void, Problem> {
   const what = `the swarm of ${cluster}`;

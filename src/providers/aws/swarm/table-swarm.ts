@@ -1,9 +1,9 @@
 import { ok } from '../../../base/result.ts';
 import type { Swarm } from '../../provider.ts';
+import type { AgentPoller } from './agent-poller.ts';
 import { createInit } from './init.ts';
-import type { Looks } from './looks.ts';
-import { createOrdering } from './ordering.ts';
-import { createRequesting } from './requesting.ts';
+import { createOrderSender } from './ordering.ts';
+import { createRequestSender } from './requesting.ts';
 import type { TableSwarmOptions } from './swarm-options.ts';
 
 /**
@@ -11,9 +11,9 @@ import type { TableSwarmOptions } from './swarm-options.ts';
  * orders to the managers' agents, or requests to individual nodes. `via` and `through` are ignored: the leader's agent
  * executes orders, and the join details are in the table.
  */
-export function createTableSwarm(options: TableSwarmOptions, looks: Looks): Swarm {
-  const order = createOrdering(options);
-  const request = createRequesting(options);
+export function createTableSwarm(options: TableSwarmOptions, looks: AgentPoller): Swarm {
+  const order = createOrderSender(options);
+  const request = createRequestSender(options);
   return {
     async observe(ref, machines, signal) {
       const members = machines.filter(({ engine }) => engine !== null && engine.swarm !== 'inactive');

@@ -2,13 +2,13 @@ import { z } from 'zod';
 import { ok, type Result } from '../../../base/result.ts';
 import type { NodeId } from '../../../model/ids.ts';
 import { type Problem, refused } from '../../../model/problem.ts';
-import { named } from './field-types.ts';
+import { brandedString } from './field-types.ts';
 
-const node = { node: named<NodeId>(), version: z.int() };
+const node = { node: brandedString<NodeId>(), version: z.int() };
 const service = { service: z.string(), version: z.int() };
 
 /** The swarm operations that an order can request. Versions are those that skep observed when planning. */
-const actSchema = z.discriminatedUnion('verb', [
+const swarmOperationSchema = z.discriminatedUnion('verb', [
   z.object({
     verb: z.literal('set-node'),
     ...node,
@@ -17,21 +17,21 @@ const actSchema = z.discriminatedUnion('verb', [
   }),
   z.object({ verb: z.literal('promote'), ...node }),
   z.object({ verb: z.literal('demote'), ...node }),
-  z.object({ verb: z.literal('remove'), node: named<NodeId>(), force: z.boolean() }),
+  z.object({ verb: z.literal('remove'), node: brandedString<NodeId>(), force: z.boolean() }),
   z.object({
     verb: z.literal('set-swarm'),
     version: z.int(),
     options: z.object({ taskHistoryLimit: z.int(), dispatcherHeartbeatMs: z.number(), certExpiryMs: z.number() }),
   }),
-  z.object({ verb: z.literal('constrain'), ...service, against: named<NodeId>(), on: z.boolean() }),
+  z.object({ verb: z.literal('constrain'), ...service, against: brandedString<NodeId>(), on: z.boolean() }),
   z.object({ verb: z.literal('rebalance'), ...service }),
   z.object({ verb: z.literal('run-job'), ...service, due: z.string(), replicas: z.int() }),
 ]);
-export type Act = z.output<typeof actSchema>;
+export type SwarmOperation = z.output<typeof swarmOperationSchema>;
 
 /** Parses an order's operation. An operation that only a newer controller supports is refused in the order's result. */
-export function readAct(stored: unknown): Result<Act, Problem> {
-  const read = actSchema.safeParse(stored);
+export function parseSwarmOperation(stored: unknown): Result<SwarmOperation, Problem> {
+  const read = swarmOperationSchema.safeParse(stored);
   if (read.success) return ok(read.data);
   const verb = z.object({ verb: z.string() }).safeParse(stored);
   const detail = `this agent cannot do ${verb.success ? `"${verb.data.verb}"` : 'what was ordered'} as it was ordered`;

@@ -2,8 +2,8 @@ import { z } from 'zod';
 import { ok, type Result } from '../../../base/result.ts';
 import type { ClusterName, MachineId } from '../../../model/ids.ts';
 import type { Problem } from '../../../model/problem.ts';
-import { answer } from '../problems.ts';
-import { named } from './field-types.ts';
+import { callAws } from '../problems.ts';
+import { brandedString } from './field-types.ts';
 import { decode, type ItemFormat } from './item.ts';
 import { bootKey } from './keys.ts';
 import type { Table } from './table.ts';
@@ -22,7 +22,7 @@ export interface BootFailure {
 export const BOOT: ItemFormat<BootFailure> = {
   what: 'the boot of a node',
   format: 1,
-  schema: z.object({ machine: named<MachineId>(), step: z.string(), lines: z.array(z.string()) }),
+  schema: z.object({ machine: brandedString<MachineId>(), step: z.string(), lines: z.array(z.string()) }),
   columns: () => ({}),
 };
 
@@ -35,7 +35,7 @@ export async function readBootFailures(
 ): Promise<Result<readonly (BootFailure | null)[], Problem>> {
   if (instanceArns.length === 0) return ok([]);
   const keys = instanceArns.map((arn) => bootKey(cluster, arn));
-  const rows = await answer(BOOT.what, signal, () => table.read(keys, signal));
+  const rows = await callAws(BOOT.what, signal, () => table.read(keys, signal));
   if (!rows.ok) return rows;
   return ok(
     rows.value.map((row) => {

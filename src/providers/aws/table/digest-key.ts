@@ -25,7 +25,7 @@ export const DIGEST_KEY: ItemFormat<DigestKey> = {
 };
 
 /** Returns the existing key, or stores `made`. If two controllers race, both get the first key written. */
-export async function takeDigestKey(
+export async function getOrCreateDigestKey(
   table: Table,
   cluster: ClusterName,
   made: DigestKey,

@@ -2,7 +2,7 @@ import { z } from 'zod';
 import type { Problem } from '../../../model/problem.ts';
 
 /** Schema for a branded string type, such as `MachineId`. */
-export const named = <Name extends string>() => z.string().transform((text) => text as Name);
+export const brandedString = <Name extends string>() => z.string().transform((text) => text as Name);
 
 const unknownProblem: Problem = {
   kind: 'unreachable',

@@ -27,10 +27,10 @@ const textOf = async ({ body }: Row): Promise<string> => (typeof body === 'strin
 const signal = new AbortController().signal;
 
 /** Rejects when a later term has already written the file. */
-async function unlessLater(written: Promise<{ readonly taken: boolean }>, name: string): Promise<void> {
+async function rejectIfFenced(written: Promise<{ readonly taken: boolean }>, name: string): Promise<void> {
   if (!(await written).taken) throw new Error(`${name} was written under a later term`);
 }
-const noLaterThan = (term: number | null): Condition | null =>
+const fencingCondition = (term: number | null): Condition | null =>
   term === null ? null : { atMost: { term }, orAbsent: true };
 
 export function createTableFiles(table: Table, owner: string): TableFiles {
@@ -46,10 +46,16 @@ export function createTableFiles(table: Table, owner: string): TableFiles {
     async write(folder, name, text, term) {
       const columns = { writer: table.writer, ...(term === null ? {} : { term }) };
       const row = { columns, body: await compress(text) };
-      await unlessLater(table.write({ pk: folderOf(owner, folder), sk: name }, row, noLaterThan(term), signal), name);
+      await rejectIfFenced(
+        table.write({ pk: folderOf(owner, folder), sk: name }, row, fencingCondition(term), signal),
+        name,
+      );
     },
     async remove(folder, name, term) {
-      await unlessLater(table.remove({ pk: folderOf(owner, folder), sk: name }, noLaterThan(term), signal), name);
+      await rejectIfFenced(
+        table.remove({ pk: folderOf(owner, folder), sk: name }, fencingCondition(term), signal),
+        name,
+      );
     },
   };
 }

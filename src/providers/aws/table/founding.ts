@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import type { ClusterName, MachineId, SwarmId } from '../../../model/ids.ts';
 import type { LiveSwarmOptions, SwarmInitOptions } from '../../../model/swarm/swarm-view.ts';
-import { named } from './field-types.ts';
+import { brandedString } from './field-types.ts';
 import { type ItemFormat, readItem, writeItem } from './item.ts';
 import { foundingKey } from './keys.ts';
 import type { Table } from './table.ts';
@@ -21,7 +21,7 @@ export const FOUNDING: ItemFormat<Founding> = {
   what: 'the founding of the swarm',
   format: 1,
   schema: z.object({
-    founder: named<MachineId>(),
+    founder: brandedString<MachineId>(),
     nonce: z.string(),
     term: z.int(),
     options: z.object({
@@ -32,7 +32,7 @@ export const FOUNDING: ItemFormat<Founding> = {
       dispatcherHeartbeatMs: z.number(),
       certExpiryMs: z.number(),
     }),
-    swarm: named<SwarmId>().nullable(),
+    swarm: brandedString<SwarmId>().nullable(),
   }),
   columns: ({ nonce, term, swarm }) => ({ nonce, term, ...(swarm === null ? {} : { swarm }) }),
 };
@@ -45,7 +45,7 @@ export const readFounding = (table: Table, cluster: ClusterName, signal: AbortSi
  * if a swarm exists or a newer term made an appointment.
  * @param lost the swarm that was declared lost, which is required to initialize a second one
  */
-export function appoint(
+export function appointFounder(
   table: Table,
   cluster: ClusterName,
   appointment: Omit<Founding, 'swarm'>,

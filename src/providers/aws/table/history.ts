@@ -4,7 +4,7 @@ import type { Row } from './row.ts';
 import type { Table } from './table.ts';
 
 /** One event in the history of an owner's clusters. */
-export interface Told {
+export interface TableHistoryEvent {
   /** ms since the epoch. */
   readonly at: number;
   /** Null if the event is not about one cluster. */
@@ -14,7 +14,7 @@ export interface Told {
   readonly text: string;
 }
 
-export interface ToldQuery {
+export interface TableHistoryQuery {
   /** Null selects all clusters. */
   readonly cluster: string | null;
   readonly levels: readonly string[];
@@ -26,21 +26,30 @@ export interface ToldQuery {
 }
 
 /** Same retention as the file-based history. */
-const KEPT_MS = 30 * 24 * 3_600_000;
+const RETENTION_MS = 30 * 24 * 3_600_000;
 /** The table applies its own timeout to each call. */
 const signal = new AbortController().signal;
 
 /** @param unique distinguishes events within the same millisecond */
-export async function tell(table: Table, owner: string, told: Told, unique: string): Promise<void> {
+export async function writeHistoryEvent(
+  table: Table,
+  owner: string,
+  told: TableHistoryEvent,
+  unique: string,
+): Promise<void> {
   const { at, cluster, level, code, text } = told;
-  const expires = Math.ceil((at + KEPT_MS) / 1_000);
+  const expires = Math.ceil((at + RETENTION_MS) / 1_000);
   const columns = { at, cluster: cluster ?? '', level, code, expires, writer: table.writer };
   const key = { pk: historyOf(owner), sk: `${new Date(at).toISOString()} ${unique}` };
   await table.write(key, { columns, body: text }, null, signal);
 }
 
 /** The latest events, oldest first. */
-export async function latestTold(table: Table, owner: string, query: ToldQuery): Promise<readonly Told[]> {
+export async function readLatestEvents(
+  table: Table,
+  owner: string,
+  query: TableHistoryQuery,
+): Promise<readonly TableHistoryEvent[]> {
   const { cluster, levels, before = Number.POSITIVE_INFINITY, codes, limit } = query;
   const isWanted = (columns: Columns): boolean =>
     (cluster === null || columns.cluster === cluster) &&
@@ -48,10 +57,10 @@ export async function latestTold(table: Table, owner: string, query: ToldQuery):
     Number(columns.at) < before &&
     (codes?.includes(String(columns.code)) ?? true);
   const rows = await table.latest(historyOf(owner), isWanted, limit, signal);
-  return rows.map(toldOf).reverse();
+  return rows.map(historyEventOf).reverse();
 }
 
-const toldOf = ({ columns: { at, cluster, level, code }, body }: Row): Told => ({
+const historyEventOf = ({ columns: { at, cluster, level, code }, body }: Row): TableHistoryEvent => ({
   at: Number(at),
   cluster: typeof cluster === 'string' && cluster !== '' ? cluster : null,
   level: String(level),

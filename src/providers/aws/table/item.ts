@@ -1,7 +1,7 @@
 import type { z } from 'zod';
 import { fail, ok, type Result } from '../../../base/result.ts';
 import type { Problem } from '../../../model/problem.ts';
-import { answer } from '../problems.ts';
+import { callAws } from '../problems.ts';
 import type { Columns, Condition } from './condition.ts';
 import type { Key } from './keys.ts';
 import type { Row } from './row.ts';
@@ -28,7 +28,7 @@ export async function readItem<T>(
   format: ItemFormat<T>,
   signal: AbortSignal,
 ): Promise<Result<T | null, Problem>> {
-  const rows = await answer(format.what, signal, () => table.read([key], signal));
+  const rows = await callAws(format.what, signal, () => table.read([key], signal));
   if (!rows.ok) return rows;
   const [row] = rows.value;
   return row ? decode(format, row) : ok(null);
@@ -44,7 +44,7 @@ export async function writeItem<T>(
   signal: AbortSignal,
 ): Promise<Result<void, Problem>> {
   const row = encode(format, value, table.writer);
-  const written = await answer(format.what, signal, () => table.write(key, row, condition, signal));
+  const written = await callAws(format.what, signal, () => table.write(key, row, condition, signal));
   if (!written.ok) return written;
   return written.value.taken ? ok(undefined) : fail({ kind: 'conflict', what: format.what });
 }

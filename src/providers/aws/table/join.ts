@@ -8,7 +8,7 @@ import type { Table } from './table.ts';
  * The details that a worker needs to join a swarm. The controller is not permitted to read this item. The manager join
  * token is never stored in the table.
  */
-export interface Joining {
+export interface JoinInfo {
   /** Addresses of all reachable managers, `host:port`. */
   readonly addresses: readonly string[];
   /** A secret. */
@@ -17,30 +17,30 @@ export interface Joining {
   readonly revision: number;
 }
 
-export const JOINING: ItemFormat<Joining> = {
+export const JOIN_INFO: ItemFormat<JoinInfo> = {
   what: 'how to join the swarm',
   format: 1,
   schema: z.object({ addresses: z.array(z.string()), workerToken: z.string(), revision: z.int() }),
   columns: ({ revision }) => ({ revision }),
 };
 
-export const readJoining = (table: Table, cluster: ClusterName, swarm: SwarmId, signal: AbortSignal) =>
-  readItem(table, joinKey(cluster, swarm), JOINING, signal);
+export const readJoinInfo = (table: Table, cluster: ClusterName, swarm: SwarmId, signal: AbortSignal) =>
+  readItem(table, joinKey(cluster, swarm), JOIN_INFO, signal);
 
 /**
  * Written by a manager before it publishes a new swarm, and by the leader's agent when the addresses or token change.
  * Fails with `conflict` if another manager wrote first.
  * @param seen null if the item does not exist yet
  */
-export function writeJoining(
+export function writeJoinInfo(
   table: Table,
   cluster: ClusterName,
   swarm: SwarmId,
-  seen: Joining | null,
-  next: Omit<Joining, 'revision'>,
+  seen: JoinInfo | null,
+  next: Omit<JoinInfo, 'revision'>,
   signal: AbortSignal,
 ) {
   const condition = seen ? { is: { revision: seen.revision } } : { orAbsent: true as const };
   const joining = { ...next, revision: (seen?.revision ?? 0) + 1 };
-  return writeItem(table, joinKey(cluster, swarm), JOINING, joining, condition, signal);
+  return writeItem(table, joinKey(cluster, swarm), JOIN_INFO, joining, condition, signal);
 }

@@ -10,7 +10,7 @@ export interface Key {
 }
 
 /** The sort key in a partition that has only one item. */
-const ONLY = '-';
+const SINGLETON_SORT_KEY = '-';
 
 /** The partition of all records, for every owner: a cluster's name is unique in an account and region. */
 export const RECORDS = 'record';
@@ -19,7 +19,7 @@ export const recordKey = (cluster: ClusterName): Key => ({ pk: RECORDS, sk: clus
 export const leaseKey = (owner: string): Key => ({ pk: 'lease', sk: owner });
 
 /** The controller's poll, which asks all nodes of a cluster to report. */
-export const lookKey = (cluster: ClusterName): Key => ({ pk: `ask/${cluster}`, sk: 'look' });
+export const pollKey = (cluster: ClusterName): Key => ({ pk: `ask/${cluster}`, sk: 'look' });
 /** The controller's request to one node. */
 export const requestKey = (cluster: ClusterName, machine: MachineId): Key => ({
   pk: `ask/${cluster}`,
@@ -31,13 +31,13 @@ export const machineOfRequest = (sk: string): MachineId | null =>
   sk.startsWith('machine/') ? (sk.slice('machine/'.length) as MachineId) : null;
 
 /** The machine that initializes the swarm, and the resulting swarm ID. */
-export const foundingKey = (cluster: ClusterName): Key => ({ pk: `founding/${cluster}`, sk: ONLY });
+export const foundingKey = (cluster: ClusterName): Key => ({ pk: `founding/${cluster}`, sk: SINGLETON_SORT_KEY });
 
 /** Join details for workers. Each swarm has its own item, so that a founder that lost the race overwrites nothing. */
 export const joinKey = (cluster: ClusterName, swarm: SwarmId): Key => ({ pk: `join/${cluster}`, sk: swarm });
 
 /** The one open order to the swarm's managers. */
-export const orderKey = (cluster: ClusterName): Key => ({ pk: `order/${cluster}`, sk: ONLY });
+export const orderKey = (cluster: ClusterName): Key => ({ pk: `order/${cluster}`, sk: SINGLETON_SORT_KEY });
 
 /** The swarm as its managers see it. */
 export const viewKey = (cluster: ClusterName): Key => ({ pk: `view/${cluster}`, sk: 'head' });
@@ -63,10 +63,10 @@ export const bootKey = (cluster: ClusterName, instanceArn: string): Key => ({
 });
 
 /** The key for the digests of secret values. */
-export const digestKeyKey = (cluster: ClusterName): Key => ({ pk: `key/${cluster}`, sk: ONLY });
+export const digestKeyKey = (cluster: ClusterName): Key => ({ pk: `key/${cluster}`, sk: SINGLETON_SORT_KEY });
 
 /** Any node may wake the controller, so that it reads the reports sooner. */
-export const wakeupKey = (cluster: ClusterName): Key => ({ pk: `bell/${cluster}`, sk: ONLY });
+export const wakeupKey = (cluster: ClusterName): Key => ({ pk: `bell/${cluster}`, sk: SINGLETON_SORT_KEY });
 
 /** Small files of a controller's state. */
 export const folderOf = (owner: string, folder: string): string => `state/${owner}/${folder}`;

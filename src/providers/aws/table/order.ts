@@ -1,8 +1,8 @@
 import { z } from 'zod';
 import type { ClusterName, MachineId, SwarmId } from '../../../model/ids.ts';
 import type { Problem } from '../../../model/problem.ts';
-import type { Act } from './act.ts';
-import { named, problemSchema } from './field-types.ts';
+import type { SwarmOperation } from './act.ts';
+import { brandedString, problemSchema } from './field-types.ts';
 import { type ItemFormat, readItem, writeItem } from './item.ts';
 import { orderKey } from './keys.ts';
 import type { Table } from './table.ts';
@@ -14,7 +14,7 @@ import type { Table } from './table.ts';
 export interface Order {
   readonly id: string;
   readonly term: number;
-  /** See `readAct`. */
+  /** See `parseSwarmOperation`. */
   readonly act: unknown;
   /** Deadline for an agent to start the order, in ms on its own clock from when it first saw the order. */
   readonly limitMs: number;
@@ -23,11 +23,11 @@ export interface Order {
   readonly state: 'open' | 'claimed' | 'done' | 'given-up';
   /** Identifies an agent's claim. Unique per attempt. */
   readonly claim: string | null;
-  readonly answer: Answer | null;
+  readonly answer: OrderResult | null;
 }
 
 /** The result of an order, and the manager that reported it. */
-export interface Answer {
+export interface OrderResult {
   /** Null if the swarm accepted the change. */
   readonly problem: Problem | null;
   readonly through: MachineId;
@@ -44,14 +44,14 @@ export const ORDER: ItemFormat<Order> = {
     term: z.int(),
     act: z.unknown(),
     limitMs: z.number(),
-    by: z.exactOptional(named<MachineId>()),
+    by: z.exactOptional(brandedString<MachineId>()),
     state: z.enum(['open', 'claimed', 'done', 'given-up']),
     claim: z.string().nullable(),
     answer: z
       .object({
         problem: problemSchema.nullable(),
-        through: named<MachineId>(),
-        swarm: named<SwarmId>().nullable(),
+        through: brandedString<MachineId>(),
+        swarm: brandedString<SwarmId>().nullable(),
         version: z.int().nullable(),
       })
       .nullable(),
@@ -63,7 +63,7 @@ export const readOrder = (table: Table, cluster: ClusterName, signal: AbortSigna
   readItem(table, orderKey(cluster), ORDER, signal);
 
 /** The condition that the stored order is unchanged since it was read. */
-const asSeen = ({ id, state, claim }: Order) =>
+const unchangedCondition = ({ id, state, claim }: Order) =>
   claim === null ? { is: { id, state }, lacks: ['claim'] } : { is: { id, state, claim } };
 
 /**
@@ -71,34 +71,47 @@ const asSeen = ({ id, state, claim }: Order) =>
  * Throws if `seen` is unfinished. Fails with `conflict` if the stored order has changed or has a newer term.
  * @param seen the previous order, or null
  */
-export function place(
+export function placeOrder(
   table: Table,
   cluster: ClusterName,
   seen: Order | null,
-  order: Pick<Order, 'id' | 'term' | 'limitMs' | 'by'> & { readonly act: Act },
+  order: Pick<Order, 'id' | 'term' | 'limitMs' | 'by'> & { readonly act: SwarmOperation },
   signal: AbortSignal,
 ) {
   const next: Order = { ...order, state: 'open', claim: null, answer: null };
-  const condition = seen ? { ...asSeen(seen), atMost: { term: order.term } } : { orAbsent: true as const };
-  if (seen && !isOver(seen)) throw new Error(`order ${seen.id} is ${seen.state}`);
+  const condition = seen ? { ...unchangedCondition(seen), atMost: { term: order.term } } : { orAbsent: true as const };
+  if (seen && !isOrderFinished(seen)) throw new Error(`order ${seen.id} is ${seen.state}`);
   return writeItem(table, orderKey(cluster), ORDER, next, condition, signal);
 }
 
-const isOver = ({ state }: Order): boolean => state === 'done' || state === 'given-up';
+const isOrderFinished = ({ state }: Order): boolean => state === 'done' || state === 'given-up';
 
 /**
  * Claims the order before an agent executes it. Fails with `conflict` if another agent claimed it or the controller
  * abandoned it.
  */
-export function claim(table: Table, cluster: ClusterName, order: Order, by: string, signal: AbortSignal) {
+export function claimOrder(table: Table, cluster: ClusterName, order: Order, by: string, signal: AbortSignal) {
   const next: Order = { ...order, state: 'claimed', claim: by };
-  return writeItem(table, orderKey(cluster), ORDER, next, asSeen({ ...order, state: 'open', claim: null }), signal);
+  return writeItem(
+    table,
+    orderKey(cluster),
+    ORDER,
+    next,
+    unchangedCondition({ ...order, state: 'open', claim: null }),
+    signal,
+  );
 }
 
 /** Stores the result of a claimed order. Fails with `conflict` if the controller has abandoned the order. */
-export function settle(table: Table, cluster: ClusterName, claimed: Order, result: Answer, signal: AbortSignal) {
+export function completeOrder(
+  table: Table,
+  cluster: ClusterName,
+  claimed: Order,
+  result: OrderResult,
+  signal: AbortSignal,
+) {
   const next: Order = { ...claimed, state: 'done', answer: result };
-  return writeItem(table, orderKey(cluster), ORDER, next, asSeen({ ...claimed, state: 'claimed' }), signal);
+  return writeItem(table, orderKey(cluster), ORDER, next, unchangedCondition({ ...claimed, state: 'claimed' }), signal);
 }
 
 /**
@@ -106,7 +119,7 @@ export function settle(table: Table, cluster: ClusterName, claimed: Order, resul
  * checks make a late change harmless. Fails with `conflict` if the order's state has changed.
  * @param term the term of the controller that abandons the order
  */
-export function giveUp(table: Table, cluster: ClusterName, order: Order, term: number, signal: AbortSignal) {
+export function abandonOrder(table: Table, cluster: ClusterName, order: Order, term: number, signal: AbortSignal) {
   const next: Order = { ...order, term, state: 'given-up' };
-  return writeItem(table, orderKey(cluster), ORDER, next, { ...asSeen(order), atMost: { term } }, signal);
+  return writeItem(table, orderKey(cluster), ORDER, next, { ...unchangedCondition(order), atMost: { term } }, signal);
 }

@@ -4,7 +4,7 @@ import type { ClusterName } from '../../../model/ids.ts';
 import type { Problem } from '../../../model/problem.ts';
 import { createRecordReader } from '../../../model/record-reader.ts';
 import type { Records } from '../../records.ts';
-import { answer } from '../problems.ts';
+import { callAws } from '../problems.ts';
 import { RECORDS, recordKey } from './keys.ts';
 import type { Row } from './row.ts';
 import type { Table } from './table.ts';
@@ -16,7 +16,7 @@ export function createTableRecords(table: Table, owner: string): Records {
 
   return {
     async list(signal) {
-      const rows = await answer('the records', signal, () => table.list(RECORDS, '', signal));
+      const rows = await callAws('the records', signal, () => table.list(RECORDS, '', signal));
       if (!rows.ok) return rows;
       const ours = rows.value.filter(({ columns }) => columns.owner === owner);
       return ok(
@@ -27,7 +27,7 @@ export function createTableRecords(table: Table, owner: string): Records {
       );
     },
     async read(cluster, signal) {
-      const rows = await answer(what(cluster), signal, () => table.read([recordKey(cluster)], signal));
+      const rows = await callAws(what(cluster), signal, () => table.read([recordKey(cluster)], signal));
       if (!rows.ok) return rows;
       const row = rows.value[0];
       if (row?.columns.owner === owner) return reader.read(cluster, row.body);
@@ -39,7 +39,7 @@ export function createTableRecords(table: Table, owner: string): Records {
         throw new Error(`revision ${next.revision} does not follow ${seen}`);
       const key = recordKey(cluster);
       const condition = seen === null ? { orAbsent: true as const } : { is: { owner, revision: seen } };
-      const written = await answer(what(cluster), signal, () => {
+      const written = await callAws(what(cluster), signal, () => {
         if (!next) return table.remove(key, condition, signal);
         const { term, revision } = next;
         return table.write(key, { columns: { owner, term, revision }, body: JSON.stringify(next) }, condition, signal);

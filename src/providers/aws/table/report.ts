@@ -4,9 +4,9 @@ import type { ClusterName, MachineId, NodeId } from '../../../model/ids.ts';
 import type { EngineView } from '../../../model/observed.ts';
 import type { Problem } from '../../../model/problem.ts';
 import type { Leaving } from '../../../model/swarm/leaving.ts';
-import { type LocalThing, localThingSchema } from '../../../model/swarm/local-thing.ts';
-import { answer } from '../problems.ts';
-import { named, problemSchema } from './field-types.ts';
+import { type LocalDataItem, localDataItemSchema } from '../../../model/swarm/local-data-item.ts';
+import { callAws } from '../problems.ts';
+import { brandedString, problemSchema } from './field-types.ts';
 import { decode, type ItemFormat, writeItem } from './item.ts';
 import { reportKey } from './keys.ts';
 import type { Table } from './table.ts';
@@ -33,36 +33,36 @@ export interface Report {
    * The node's local data, as last reported by its engine. Null if the engine never reported it. Omitted by agent
    * releases that do not support this.
    */
-  readonly things?: readonly LocalThing[] | null;
+  readonly things?: readonly LocalDataItem[] | null;
 }
 
 export const REPORT: ItemFormat<Report> = {
   what: 'the report of a node',
   format: 1,
   schema: z.object({
-    machine: named<MachineId>(),
+    machine: brandedString<MachineId>(),
     look: z.int(),
     address: z.string().nullable(),
     engine: z
       .object({
         version: z.string(),
         swarm: z.enum(['inactive', 'pending', 'active', 'locked', 'error']),
-        nodeId: named<NodeId>().nullable(),
+        nodeId: brandedString<NodeId>().nullable(),
         isManager: z.boolean(),
         error: z.string().nullable(),
-        peers: z.exactOptional(z.array(named<NodeId>())),
+        peers: z.exactOptional(z.array(brandedString<NodeId>())),
       })
       .nullable(),
     request: z.object({ id: z.string(), problem: problemSchema.nullable() }).nullable(),
     leaving: z.object({ cause: z.enum(['terminating', 'spot', 'rebalance']), at: z.number().nullable() }).nullable(),
     hash: z.exactOptional(z.string()),
-    things: z.exactOptional(z.array(localThingSchema).nullable()),
+    things: z.exactOptional(z.array(localDataItemSchema).nullable()),
   }),
   columns: ({ look }) => ({ look }),
 };
 
 /** A report expires after this time unless its node renews it. */
-const LIFE_MS = 7 * 86_400_000;
+const REPORT_TTL_MS = 7 * 86_400_000;
 
 /**
  * Fails with `conflict` if this node has already responded to a newer poll, or if its report was deleted with the
@@ -77,7 +77,7 @@ export function writeReport(
   report: Report,
   signal: AbortSignal,
 ) {
-  const expires = Math.ceil((from.now + LIFE_MS) / 1_000);
+  const expires = Math.ceil((from.now + REPORT_TTL_MS) / 1_000);
   const format = { ...REPORT, columns: (value: Report) => ({ ...REPORT.columns(value), expires }) };
   const atMost = { look: report.look };
   const condition = from.isNew === false ? { atMost } : { atMost, orAbsent: true as const };
@@ -95,6 +95,6 @@ export async function readReports(
   signal: AbortSignal,
 ): Promise<Result<readonly Result<Report | null, Problem>[], Problem>> {
   const keys = instanceArns.map((arn) => reportKey(cluster, arn));
-  const rows = await answer('the reports of the nodes', signal, () => table.read(keys, signal));
+  const rows = await callAws('the reports of the nodes', signal, () => table.read(keys, signal));
   return rows.ok ? ok(rows.value.map((row) => (row ? decode(REPORT, row) : ok(null)))) : rows;
 }

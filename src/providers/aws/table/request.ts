@@ -36,7 +36,7 @@ export const REQUEST: ItemFormat<NodeRequest> = {
  * Overwrites any earlier request, since all requests can be repeated or superseded. Fails with `conflict` if a newer
  * term wrote one.
  */
-export function ask(
+export function writeNodeRequest(
   table: Table,
   cluster: ClusterName,
   machine: MachineId,

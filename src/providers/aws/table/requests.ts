@@ -12,11 +12,11 @@ import type { Key } from './keys.ts';
 import { type Attributes, keyOf } from './row.ts';
 
 /** Timeout for a call, including SDK retries. DynamoDB usually responds within 10 ms. */
-const LIMIT_MS = 5_000;
+const CALL_TIMEOUT_MS = 5_000;
 /** BatchGetItem accepts at most this many keys (Amazon DynamoDB API reference). */
 const KEYS_PER_CALL = 100;
 /** Backoff before retrying unprocessed keys. DynamoDB returns at most 16 MB per call. */
-const AGAIN_MS = [25, 50, 100, 200, 400, 800] as const;
+const RETRY_DELAYS_MS = [25, 50, 100, 200, 400, 800] as const;
 
 export interface RequestsOptions {
   readonly client: DynamoDBClient;
@@ -28,7 +28,7 @@ export interface RequestsOptions {
 export function createRequests({ client, clock, random }: RequestsOptions, TableName: string) {
   /** Runs one call with a timeout. */
   const limited = <T>(signal: AbortSignal, call: (signal: AbortSignal) => Promise<T>): Promise<T> =>
-    withLimit(clock, LIMIT_MS, signal, call);
+    withLimit(clock, CALL_TIMEOUT_MS, signal, call);
 
   /** Yields the pages of a query, fetching each on demand. */
   async function* pages(
@@ -51,7 +51,7 @@ export function createRequests({ client, clock, random }: RequestsOptions, Table
   ): Promise<readonly Attributes[]> {
     const items: Attributes[] = [];
     let wanted = keys.map(keyOf);
-    for (const wait of [0, ...AGAIN_MS]) {
+    for (const wait of [0, ...RETRY_DELAYS_MS]) {
       if (wait > 0) await clock.sleep(wait * (0.5 + random.next()), signal);
       const RequestItems = { [TableName]: { Keys: wanted, ConsistentRead } };
       const { Responses, UnprocessedKeys } = await limited(signal, (abortSignal) =>

@@ -5,7 +5,7 @@ import type { Row } from './row.ts';
 import type { Table } from './table.ts';
 
 /** Reads within this window share one request. Much shorter than the interval between observations. */
-const GATHER_MS = 10;
+const BATCH_WINDOW_MS = 10;
 
 interface PendingRead {
   readonly keys: readonly Key[];
@@ -18,12 +18,12 @@ interface PendingRead {
  * whole, so use this only for items that one policy statement covers: the clusters' reports to the controller. `close`
  * rejects pending reads.
  */
-export function shareReads(table: Table, clock: Clock): Table & { close(): void } {
+export function withBatchedReads(table: Table, clock: Clock): Table & { close(): void } {
   const closing = new AbortController();
   let waiting: PendingRead[] = [];
 
   async function send(): Promise<void> {
-    await clock.sleep(GATHER_MS, closing.signal);
+    await clock.sleep(BATCH_WINDOW_MS, closing.signal);
     const asked = waiting;
     waiting = [];
     try {

@@ -5,7 +5,7 @@ import { createRequests, type RequestsOptions } from './requests.ts';
 import { attribute, attributes, conditional, keyOf, type Row, rowOf } from './row.ts';
 
 /** `stored` is the item that failed the condition, or null if there is none. */
-type Written = { readonly taken: true } | { readonly taken: false; readonly stored: Row | null };
+type WriteOutcome = { readonly taken: true } | { readonly taken: false; readonly stored: Row | null };
 
 /**
  * The DynamoDB table of one account and region. Reads are strongly consistent, except `glance`. Rejects with SDK
@@ -30,9 +30,9 @@ export interface Table {
     signal: AbortSignal,
   ): Promise<readonly Row[]>;
   /** Replaces the item. A write still counts as successful if its response was lost and the SDK retried it. */
-  write(key: Key, row: Row, condition: Condition | null, signal: AbortSignal): Promise<Written>;
+  write(key: Key, row: Row, condition: Condition | null, signal: AbortSignal): Promise<WriteOutcome>;
   /** Succeeds if the item does not exist. */
-  remove(key: Key, condition: Condition | null, signal: AbortSignal): Promise<Written>;
+  remove(key: Key, condition: Condition | null, signal: AbortSignal): Promise<WriteOutcome>;
 }
 
 export interface TableOptions extends RequestsOptions {
@@ -48,7 +48,10 @@ export function createTable({ name: TableName, writer, ...options }: TableOption
    * Runs a conditional call. If the condition fails, `isOurs` checks the stored item to see whether an earlier attempt
    * of this call succeeded.
    */
-  async function unlessFailed(call: () => Promise<unknown>, isOurs: (stored: Row | null) => boolean): Promise<Written> {
+  async function unlessFailed(
+    call: () => Promise<unknown>,
+    isOurs: (stored: Row | null) => boolean,
+  ): Promise<WriteOutcome> {
     try {
       await call();
       return { taken: true };

@@ -6,8 +6,8 @@ import type { ClusterName, MachineId } from '../../../model/ids.ts';
 import type { Problem } from '../../../model/problem.ts';
 import { readSwarmView } from '../../../model/swarm/read-swarm-view.ts';
 import type { SwarmView } from '../../../model/swarm/swarm-view.ts';
-import { answer } from '../problems.ts';
-import { named, problemSchema } from './field-types.ts';
+import { callAws } from '../problems.ts';
+import { brandedString, problemSchema } from './field-types.ts';
 import { type ItemFormat, readItem, writeItem } from './item.ts';
 import { viewKey, viewPartKey } from './keys.ts';
 import type { Table } from './table.ts';
@@ -35,7 +35,7 @@ export const HEAD: ItemFormat<ViewHead> = {
   format: 1,
   schema: z.object({
     look: z.int(),
-    through: named<MachineId>(),
+    through: brandedString<MachineId>(),
     digest: z.string().nullable(),
     problem: problemSchema.nullable(),
     parts: z.string(),
@@ -58,8 +58,8 @@ function unpack(bytes: Uint8Array): unknown {
 /** DynamoDB limits an item to 400 KB. The remainder is for its keys and columns. */
 const PART_BYTES = 390_000;
 /** TTL for orphaned chunks. Chunks in use are rewritten long before they expire. */
-const PART_LIFE_MS = 7 * 86_400_000;
-const FRESH_MS = 86_400_000;
+const PART_TTL_MS = 7 * 86_400_000;
+const REWRITE_INTERVAL_MS = 86_400_000;
 
 export const readHead = (table: Table, cluster: ClusterName, signal: AbortSignal) =>
   readItem(table, viewKey(cluster), HEAD, signal);
@@ -73,7 +73,7 @@ export async function readView(
 ): Promise<Result<SwarmView, Problem>> {
   if (problem) return fail(problem);
   const keys = Array.from({ length: count }, (_, index) => viewPartKey(cluster, parts, index));
-  const rows = await answer(HEAD.what, signal, () => table.read(keys, signal));
+  const rows = await callAws(HEAD.what, signal, () => table.read(keys, signal));
   if (!rows.ok) return rows;
   const bytes = rows.value.flatMap((row) => (row && typeof row.body !== 'string' ? [row.body] : []));
   if (bytes.length < count) return fail({ kind: 'conflict', what: HEAD.what });
@@ -111,12 +111,12 @@ export async function writeView(
   }
   const text = canonicalJson(view.value);
   const digest = sha256(text);
-  if (seen?.digest === digest && Math.abs(now - seen.writtenAt) < FRESH_MS)
+  if (seen?.digest === digest && Math.abs(now - seen.writtenAt) < REWRITE_INTERVAL_MS)
     return replaceHead(table, cluster, seen, { ...seen, ...rest }, by.look, signal);
   const bytes = gzipSync(text);
   const count = Math.ceil(bytes.length / PART_BYTES);
-  const columns = { expires: Math.ceil((now + PART_LIFE_MS) / 1_000) };
-  const stored = await answer(HEAD.what, signal, async () => {
+  const columns = { expires: Math.ceil((now + PART_TTL_MS) / 1_000) };
+  const stored = await callAws(HEAD.what, signal, async () => {
     for (let i = 0; i < count; i++) {
       const body = bytes.subarray(i * PART_BYTES, (i + 1) * PART_BYTES);
       await table.write(viewPartKey(cluster, parts, i), { columns, body }, null, signal);
@@ -144,7 +144,7 @@ async function replaceHead(
   if (!written.ok && written.problem.kind !== 'conflict') return written; // it is unknown which chunks are in use
   const unused = written.ok ? seen : next;
   if (!unused || seen?.parts === next.parts) return written;
-  const removed = await answer(HEAD.what, signal, async () => {
+  const removed = await callAws(HEAD.what, signal, async () => {
     for (let i = 0; i < unused.count; i++) await table.remove(viewPartKey(cluster, unused.parts, i), null, signal);
   });
   return removed.ok ? written : removed;

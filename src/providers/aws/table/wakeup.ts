@@ -20,5 +20,5 @@ export const WAKEUP: ItemFormat<Wakeup> = {
   columns: () => ({}),
 };
 
-export const ring = (table: Table, cluster: ClusterName, text: string, signal: AbortSignal) =>
+export const wakeController = (table: Table, cluster: ClusterName, text: string, signal: AbortSignal) =>
   writeItem(table, wakeupKey(cluster), WAKEUP, { ring: text }, null, signal);

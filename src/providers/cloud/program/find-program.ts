@@ -10,7 +10,7 @@ import { type ProgramFile, runProgram } from './run-program.ts';
 export const PROGRAMS = '/etc/skep/programs';
 
 /** The directory of the bundled plugins. */
-const OURS = fileURLToPath(new URL('../../../../programs', import.meta.url));
+const BUNDLED_PLUGIN_DIR = fileURLToPath(new URL('../../../../programs', import.meta.url));
 
 /**
  * Finds the plugin that a cluster spec names, or returns null. A spec can only name a plugin, so its authors cannot run
@@ -21,13 +21,13 @@ const OURS = fileURLToPath(new URL('../../../../programs', import.meta.url));
 export function findProgram(name: string, directory: string): ProgramFile | null {
   const own = resolve(directory, name); // plugins run in a different working directory
   if (isFile(own, constants.X_OK)) return { command: own, args: [] };
-  if (isModule(own)) return { command: process.execPath, args: [join(OURS, 'tofu.js'), own] };
-  const ours = join(OURS, `${name}.js`);
+  if (isModule(own)) return { command: process.execPath, args: [join(BUNDLED_PLUGIN_DIR, 'tofu.js'), own] };
+  const ours = join(BUNDLED_PLUGIN_DIR, `${name}.js`);
   return isFile(ours, constants.R_OK) ? { command: process.execPath, args: [ours] } : null;
 }
 
 /** @param env skep's environment, from which the plugins read their credentials */
-export const programsIn =
+export const createPluginRunner =
   (env: Readonly<Record<string, string | undefined>>, clock: Clock): AskProgram =>
   async (program, asker, request, closing) => {
     const directory = env.SKEP_PROGRAMS || PROGRAMS;

@@ -44,23 +44,23 @@ export interface Asker {
 export const requestText = ({ owner, settings }: Asker, request: Request): string =>
   `${JSON.stringify({ v: VERSION, owner, settings, ...request })}\n`;
 
-const known = <T extends z.ZodType>(type: T) => type.nullish().transform((value) => value ?? null);
+const optionalOrNull = <T extends z.ZodType>(type: T) => type.nullish().transform((value) => value ?? null);
 
 const machineSchema = z.object({
   id: z.string().min(1),
   name: z.string().min(1),
   /** `failed`: only a part of the machine exists, such as its disk. skep deletes it. */
   state: z.enum(['starting', 'running', 'stopped', 'deleting', 'failed']),
-  zone: known(z.string()),
+  zone: optionalOrNull(z.string()),
   /** The size name, as in `about`. */
   size: z.string().nullish(),
   /** The SSH destination. Validated because any other value would make skep's persisted state unreadable. */
-  address: known(z.string().regex(DESTINATION, 'no address')),
+  address: optionalOrNull(z.string().regex(DESTINATION, 'no address')),
   /** The address that the cluster's other machines use. If null, they use `address`. */
-  private: known(z.string().min(1)),
-  createdAt: known(z.iso.datetime({ offset: true })),
+  private: optionalOrNull(z.string().min(1)),
+  createdAt: optionalOrNull(z.iso.datetime({ offset: true })),
   /** When the cloud will reclaim the machine. */
-  ends: known(z.iso.datetime({ offset: true })),
+  ends: optionalOrNull(z.iso.datetime({ offset: true })),
   tags: z.record(z.string(), z.string()),
 });
 
@@ -72,7 +72,7 @@ export type ListedMachine = z.output<typeof machineSchema> & {
 
 const listingSchema = z.object({
   /** The account of these machines. Different credentials may select a different account. */
-  account: known(z.string().min(1)),
+  account: optionalOrNull(z.string().min(1)),
   // Pages of a cloud's response may overlap. Deduplicate by ID, or skep would delete the machine as its own duplicate.
   machines: z.array(machineSchema).transform((all) => [...new Map(all.map((each) => [each.id, each])).values()]),
 });
@@ -93,14 +93,14 @@ const ERROR_KINDS = ['refused', 'full', 'busy', 'denied', 'unsupported'] as cons
 const sizeSchema = z.object({
   name: z.string().min(1),
   /** Null if the same in all zones. */
-  zone: known(z.string()),
-  cpus: known(z.number()),
-  memoryGiB: known(z.number()),
-  perHour: known(z.number().min(0)),
+  zone: optionalOrNull(z.string()),
+  cpus: optionalOrNull(z.number()),
+  memoryGiB: optionalOrNull(z.number()),
+  perHour: optionalOrNull(z.number().min(0)),
   /** The monthly price cap. If null, a month costs the sum of its hours. */
-  perMonth: known(z.number().min(0)),
+  perMonth: optionalOrNull(z.number().min(0)),
   /** ISO 4217. */
-  currency: known(z.string().regex(/^[A-Z]{3}$/, 'no currency')),
+  currency: optionalOrNull(z.string().regex(/^[A-Z]{3}$/, 'no currency')),
   /** Whether there is currently capacity for this size. */
   available: z.boolean().nullish(),
 });
@@ -108,31 +108,31 @@ export type Size = z.output<typeof sizeSchema>;
 
 const aboutSchema = z.object({
   /** The setting that names a size. */
-  sizeIn: known(z.string()),
-  sizes: known(z.array(sizeSchema)).transform((sizes) => sizes ?? []),
-  zones: known(z.array(z.string())),
+  sizeIn: optionalOrNull(z.string()),
+  sizes: optionalOrNull(z.array(sizeSchema)).transform((sizes) => sizes ?? []),
+  zones: optionalOrNull(z.array(z.string())),
   /** The default zone, used if a spec names none. */
-  zone: known(z.string()),
+  zone: optionalOrNull(z.string()),
   /** The setting that names an image. */
-  imageIn: known(z.string()),
-  images: known(z.array(z.string())),
+  imageIn: optionalOrNull(z.string()),
+  images: optionalOrNull(z.array(z.string())),
   /** Groups of zones that share a private network. */
-  networks: known(z.array(z.array(z.string()))),
+  networks: optionalOrNull(z.array(z.array(z.string()))),
   /** The minimum interval for polling the listing, in seconds. */
-  every: known(z.number().min(0)),
+  every: optionalOrNull(z.number().min(0)),
 });
 
 /** A cloud's catalog. */
 export type About = z.output<typeof aboutSchema>;
 
-const doneSchema = z.object({ id: known(z.string().min(1)) });
+const doneSchema = z.object({ id: optionalOrNull(z.string().min(1)) });
 
 const errorSchema = z.object({
   error: z.object({
     kind: z.enum(ERROR_KINDS),
     message: z.string(),
     /** In seconds. */
-    retryAfter: known(z.number().min(0)),
+    retryAfter: optionalOrNull(z.number().min(0)),
   }),
 });
 
@@ -175,7 +175,9 @@ export function parseAnswer(request: Request['do'], text: string): ProgramAnswer
   }
   if (request === 'about') {
     const about = aboutSchema.safeParse(said);
-    return about.success ? { about: about.data } : unclear(faultIn('what it says of its cloud', about.error));
+    return about.success
+      ? { about: about.data }
+      : unclear(describeSchemaError('what it says of its cloud', about.error));
   }
   if (request !== 'list') {
     const done = doneSchema.safeParse(said);
@@ -183,10 +185,10 @@ export function parseAnswer(request: Request['do'], text: string): ProgramAnswer
   }
   const listing = listingSchema.safeParse(said);
   if (listing.success) return { listing: listing.data };
-  return unclear(faultIn('its list', listing.error));
+  return unclear(describeSchemaError('its list', listing.error));
 }
 
-function faultIn(what: string, { issues: [first] }: z.ZodError): string {
+function describeSchemaError(what: string, { issues: [first] }: z.ZodError): string {
   return `${what} has a fault at ${first?.path.join('.') || 'the top'}: ${first?.message}`;
 }
 

@@ -1,8 +1,8 @@
 import { spawn } from 'node:child_process';
+import { started } from '../../../base/assert-spawned.ts';
 import type { Clock } from '../../../base/clock.ts';
-import { NO_LONGER } from '../../../base/clock.ts';
-import { withWayOut } from '../../../base/http/trust.ts';
-import { started } from '../../../base/started.ts';
+import { SLEEP_CANCELLED } from '../../../base/clock.ts';
+import { withOutboundSettings } from '../../../base/http/trust.ts';
 import {
   type Asker,
   NO_JSON,
@@ -12,19 +12,19 @@ import {
   requestText,
   unclear,
 } from './protocol.ts';
-import { reasonIn, withoutSecrets } from './without-secrets.ts';
+import { failureReasonOf, withoutSecrets } from './without-secrets.ts';
 
 /** A cloud query takes seconds, but creating or deleting a machine may take minutes. */
-const LIST_LIMIT_MS = 60_000;
-const ACT_LIMIT_MS = 15 * 60_000;
+const QUERY_TIMEOUT_MS = 60_000;
+const MUTATION_TIMEOUT_MS = 15 * 60_000;
 /** Grace period for a plugin to exit cleanly. */
 const GRACE_MS = 30_000;
 /** A plugin's child processes may hold its output open after it exits. Its own response has arrived by this time. */
-const LEFT_OPEN_MS = 1_000;
+const OUTPUT_DRAIN_MS = 1_000;
 const MAX_OUTPUT = 16 * 1024 * 1024;
-const MAX_SAID = 64 * 1024;
+const MAX_STDERR = 64 * 1024;
 /** How many characters of a non-JSON response are quoted, to show its source. */
-const FIRST_WORDS = 60;
+const EXCERPT_LENGTH = 60;
 
 /** The command line of a plugin. */
 export interface ProgramFile {
@@ -49,9 +49,9 @@ interface RunOptions {
  */
 export const runProgram = (...how: Parameters<typeof run>): Promise<ProgramAnswer> =>
   // Node throws some spawn errors synchronously, and emits others later.
-  run(...how).catch((error: Error) => unclear(noStart(error)));
+  run(...how).catch((error: Error) => unclear(spawnErrorMessage(error)));
 
-const noStart = ({ message }: Error): string => `it could not be started: ${message}`;
+const spawnErrorMessage = ({ message }: Error): string => `it could not be started: ${message}`;
 
 async function run(
   { command, args }: ProgramFile,
@@ -62,16 +62,16 @@ async function run(
 ): Promise<ProgramAnswer> {
   // Use a separate process group, so that Ctrl-C reaches only skep, which then terminates the plugin.
   const child = started(
-    spawn(command, args, { env: withWayOut(env), cwd: '/', detached: true, stdio: ['pipe', 'pipe', 'pipe'] }),
+    spawn(command, args, { env: withOutboundSettings(env), cwd: '/', detached: true, stdio: ['pipe', 'pipe', 'pipe'] }),
   );
   const over = new AbortController();
   const ended = new Promise<string | null>((resolve) => {
-    child.once('error', (error: Error) => resolve(noStart(error)));
+    child.once('error', (error: Error) => resolve(spawnErrorMessage(error)));
     child.once('close', (code, by) => resolve(code === 0 ? null : `it ended with ${code ?? by}`));
-  }).finally(() => over.abort(NO_LONGER));
+  }).finally(() => over.abort(SLEEP_CANCELLED));
   const closeOutput = (): void => [child.stdout, child.stderr].forEach((stream) => void stream.destroy());
   child.once('exit', (code) => {
-    if (code === 0) clock.sleep(LEFT_OPEN_MS, over.signal).then(closeOutput, () => {}); // the output closed by itself
+    if (code === 0) clock.sleep(OUTPUT_DRAIN_MS, over.signal).then(closeOutput, () => {}); // the output closed by itself
   });
   const kill = (how: NodeJS.Signals): void => {
     try {
@@ -93,12 +93,13 @@ async function run(
   });
   child.stderr.setEncoding('utf8').on('data', (more: string) => {
     hear(more);
-    said = (said + more).slice(-MAX_SAID);
+    said = (said + more).slice(-MAX_STDERR);
   });
   child.stdin.on('error', () => {}); // the plugin exited before reading all input; its response reports why
   child.stdin.end(requestText(asker, request));
 
-  const limitMs = options.limitMs ?? (request.do === 'list' || request.do === 'about' ? LIST_LIMIT_MS : ACT_LIMIT_MS);
+  const limitMs =
+    options.limitMs ?? (request.do === 'list' || request.do === 'about' ? QUERY_TIMEOUT_MS : MUTATION_TIMEOUT_MS);
   let isLate = false;
   const stop = async (): Promise<void> => {
     kill('SIGTERM');
@@ -118,11 +119,11 @@ async function run(
   const failure = await ended;
   if (isTooLong) return unclear('its answer is too long');
   if (isLate) return unclear(`it did not answer within ${limitMs / 1_000} s`);
-  const reason = reasonIn(said, env);
+  const reason = failureReasonOf(said, env);
   if (failure !== null) return unclear(reason === null ? failure : `${failure}: ${reason}`);
   const answer = parseAnswer(request.do, out);
   if (!('error' in answer)) return answer;
   if (answer.error.kind === 'unclear' && answer.error.message === NO_JSON)
-    return unclear(`${NO_JSON}, and begins with: ${withoutSecrets(out, env).slice(0, FIRST_WORDS)}`);
+    return unclear(`${NO_JSON}, and begins with: ${withoutSecrets(out, env).slice(0, EXCERPT_LENGTH)}`);
   return { error: { ...answer.error, message: withoutSecrets(answer.error.message, env) } };
 }

@@ -5,7 +5,7 @@ const MAX_LENGTH = 300;
  * ordinary words.
  */
 const SECRET_NAME = /TOKEN|SECRET|PASS|KEY|CREDENTIAL/i;
-const SECRET_LENGTH = 8;
+const MIN_SECRET_LENGTH = 8;
 
 /** Whether a variable of this name may hold credentials. */
 export const isSecretName = (name: string): boolean => SECRET_NAME.test(name);
@@ -15,12 +15,12 @@ type Environment = Readonly<Record<string, string | undefined>>;
 
 /** Redacts secrets from a plugin's output and reduces it to one line. */
 export const withoutSecrets = (text: string, env: Environment): string =>
-  hidden(text, env).replace(/\s+/g, ' ').trim().slice(0, MAX_LENGTH);
+  redactSecrets(text, env).replace(/\s+/g, ' ').trim().slice(0, MAX_LENGTH);
 
 /** Extracts the reason for a plugin's failure from its stderr. Null if that is empty. */
-export function reasonIn(said: string, env: Environment): string | null {
+export function failureReasonOf(said: string, env: Environment): string | null {
   // Redact before splitting, because a single line is not recognizable as part of a key.
-  const lines = hidden(said, env)
+  const lines = redactSecrets(said, env)
     .split('\n')
     .filter((line) => line.trim() !== '');
   const last = lines.at(-1);
@@ -30,9 +30,9 @@ export function reasonIn(said: string, env: Environment): string | null {
   return withoutSecrets(error ?? last, env);
 }
 
-function hidden(text: string, env: Environment): string {
+function redactSecrets(text: string, env: Environment): string {
   const secrets = Object.entries(env).flatMap(([name, value = '']) =>
-    isSecretName(name) && value.length >= SECRET_LENGTH ? [value] : [],
+    isSecretName(name) && value.length >= MIN_SECRET_LENGTH ? [value] : [],
   );
   return secrets.reduce((rest, secret) => rest.replaceAll(secret, '(secret)'), text).replace(PRIVATE_KEY, '(secret)');
 }

@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import type { Clock } from '../../../base/clock.ts';
-import type { TrialRequest } from '../../../model/program-trial.ts';
+import type { PluginTestRequest } from '../../../model/plugin-test.ts';
 import { type HostKey, newHostKey } from '../host-key.ts';
 import type { ListedMachine, ProgramAnswer, Request } from '../program/protocol.ts';
 import { type ProgramFile, runProgram } from '../program/run-program.ts';
@@ -8,20 +8,20 @@ import { tagsFor } from '../tags.ts';
 import { userDataOf } from '../user-data.ts';
 
 /** The listing lag that skep tolerates. */
-const LATE_MS = 60_000;
+const MAX_LISTING_LAG_MS = 60_000;
 /** How long a request is retried while the cloud is busy with earlier ones. */
-const PATIENCE_MS = 300_000;
+const BUSY_RETRY_BUDGET_MS = 300_000;
 const PAUSE_MS = 2_000;
 /** Maximum attempts for a request with an inconclusive response, such as an HTTP 500 from the cloud. */
-const TRIES = 3;
+const MAX_ATTEMPTS = 3;
 
 /** The plugin violates docs/guides/clouds.md. */
-export class Wrong extends Error {}
+export class CheckFailed extends Error {}
 /** The check cannot determine whether the plugin conforms. */
-export class Skipped extends Error {}
+export class CheckSkipped extends Error {}
 
 /** The machine that most checks use. */
-export interface Made {
+export interface TestMachine {
   readonly machine: ListedMachine;
   /** In `known_hosts` format. */
   readonly hostKey: string;
@@ -30,7 +30,7 @@ export interface Made {
 }
 
 /** Overrides for a request and for how the plugin is run. */
-interface How {
+interface RequestOverrides {
   readonly owner?: string;
   readonly settings?: Readonly<Record<string, unknown>>;
   readonly env?: Readonly<Record<string, string | undefined>>;
@@ -42,7 +42,7 @@ interface How {
   readonly graceMs?: number;
 }
 
-export interface BenchOptions extends Pick<TrialRequest, 'settings' | 'zone'> {
+export interface BenchOptions extends Pick<PluginTestRequest, 'settings' | 'zone'> {
   readonly file: ProgramFile;
   readonly env: Readonly<Record<string, string | undefined>>;
   readonly clock: Clock;
@@ -66,7 +66,7 @@ export interface Bench {
   readonly asked: ReadonlySet<string>;
   /** The requested machines for which the plugin gave no conclusive response. */
   readonly unanswered: ReadonlySet<string>;
-  ask(request: Request, signal: AbortSignal, how?: How): Promise<ProgramAnswer>;
+  ask(request: Request, signal: AbortSignal, how?: RequestOverrides): Promise<ProgramAnswer>;
   /** Retries while the cloud is busy or the response is inconclusive, as skep does. */
   insist(request: Request, signal: AbortSignal): Promise<ProgramAnswer>;
   /** Builds a create request for a machine whose name ends in `name`, with its host key. */
@@ -93,7 +93,7 @@ export function createBench({ file, settings, zone, env, clock, run = runProgram
   /** The longest listing lag seen so far. */
   let latestMs = PAUSE_MS;
 
-  async function ask(request: Request, signal: AbortSignal, how: How = {}): Promise<ProgramAnswer> {
+  async function ask(request: Request, signal: AbortSignal, how: RequestOverrides = {}): Promise<ProgramAnswer> {
     signal.throwIfAborted();
     const asker = { owner: how.owner ?? owner, settings: how.settings ?? settings };
     const limits = { limitMs: how.endAfterMs, graceMs: how.graceMs };
@@ -114,9 +114,9 @@ export function createBench({ file, settings, zone, env, clock, run = runProgram
 
   async function insist(request: Request, signal: AbortSignal): Promise<ProgramAnswer> {
     const begun = clock.monotonic();
-    for (let left = TRIES; ; ) {
+    for (let left = MAX_ATTEMPTS; ; ) {
       const answer = await ask(request, signal);
-      if (!('error' in answer) || clock.monotonic() - begun > PATIENCE_MS) return answer;
+      if (!('error' in answer) || clock.monotonic() - begun > BUSY_RETRY_BUDGET_MS) return answer;
       if (answer.error.kind === 'unclear') left -= 1;
       if (left === 0 || !['busy', 'unclear'].includes(answer.error.kind)) return answer;
       await clock.sleep(answer.error.retryAfterMs ?? PAUSE_MS, signal);
@@ -126,7 +126,7 @@ export function createBench({ file, settings, zone, env, clock, run = runProgram
   async function ours(signal: AbortSignal): Promise<readonly ListedMachine[]> {
     const answer = await insist({ do: 'list' }, signal);
     if ('listing' in answer) return answer.listing.machines.filter(({ tags }) => tags['skep-owner'] === owner);
-    throw new Wrong(`list: ${'error' in answer ? answer.error.message : 'it gave no list'}`);
+    throw new CheckFailed(`list: ${'error' in answer ? answer.error.message : 'it gave no list'}`);
   }
 
   async function listed(isSo: (ours: readonly ListedMachine[]) => boolean, signal: AbortSignal) {
@@ -134,7 +134,7 @@ export function createBench({ file, settings, zone, env, clock, run = runProgram
     for (;;) {
       const machines = await ours(signal);
       if (isSo(machines)) latestMs = Math.max(latestMs, clock.monotonic() - begun);
-      if (isSo(machines) || clock.monotonic() - begun > LATE_MS) return machines;
+      if (isSo(machines) || clock.monotonic() - begun > MAX_LISTING_LAG_MS) return machines;
       await clock.sleep(PAUSE_MS, signal);
     }
   }
@@ -177,9 +177,9 @@ export function createBench({ file, settings, zone, env, clock, run = runProgram
 
   async function remove({ id, name }: Pick<ListedMachine, 'id' | 'name'>, signal: AbortSignal): Promise<void> {
     const answer = await insist({ do: 'delete', machine: { id, name } }, signal);
-    if ('error' in answer) throw new Wrong(`delete: ${answer.error.message}`);
+    if ('error' in answer) throw new CheckFailed(`delete: ${answer.error.message}`);
     const isThere = (one: ListedMachine): boolean => one.id === id && one.state !== 'deleting';
     const left = await listed((machines) => !machines.some(isThere), signal);
-    if (left.some(isThere)) throw new Wrong(`${name} is still listed a minute after it was deleted`);
+    if (left.some(isThere)) throw new CheckFailed(`${name} is still listed a minute after it was deleted`);
   }
 }

@@ -2,17 +2,17 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { runProgram } from '../../../base/run-program.ts';
-import { only } from '../../../docker/client-env.ts';
+import { filterEnv } from '../../../docker/client-env.ts';
 import { connectionArgs } from '../../remote/ssh/ssh-args.ts';
 import { LOGIN } from '../user-data.ts';
-import { type Bench, type Made, Wrong } from './bench.ts';
+import { type Bench, CheckFailed, type TestMachine } from './bench.ts';
 
 /** Boot timeout. Clouds take up to two minutes. */
-const BOOT_MS = 300_000;
+const BOOT_TIMEOUT_MS = 300_000;
 const PAUSE_MS = 5_000;
 
 /** Waits until skep can log in to the machine with its own keys, then verifies the hostname. */
-export async function logIn(bench: Bench, signal: AbortSignal, { machine, hostKey }: Made): Promise<void> {
+export async function logIn(bench: Bench, signal: AbortSignal, { machine, hostKey }: TestMachine): Promise<void> {
   const folder = await mkdtemp(join(tmpdir(), 'skep-trial-'));
   try {
     const [key, known] = [join(folder, 'key'), join(folder, 'known')];
@@ -22,16 +22,16 @@ export async function logIn(bench: Bench, signal: AbortSignal, { machine, hostKe
     const begun = bench.clock.monotonic();
     for (;;) {
       const [now] = (await bench.ours(signal)).filter(({ id }) => id === machine.id);
-      if (!now) throw new Wrong('the list has lost it');
+      if (!now) throw new CheckFailed('the list has lost it');
       const args = now.address && connectionArgs({ ssh: now.address, hostKey, options: ssh }, { known, via: null });
       const ran = args ? await ask([...args, 'sudo -n hostname']) : null;
       if (ran?.code === 0) {
         const name = ran.stdout.toString('utf8').trim();
         if (name === machine.name) return;
-        throw new Wrong(`it calls itself ${name}, and skep would not find it in the swarm`);
+        throw new CheckFailed(`it calls itself ${name}, and skep would not find it in the swarm`);
       }
-      if (bench.clock.monotonic() - begun > BOOT_MS)
-        throw new Wrong(`five minutes later: ${ran?.said || 'it has no address'}`);
+      if (bench.clock.monotonic() - begun > BOOT_TIMEOUT_MS)
+        throw new CheckFailed(`five minutes later: ${ran?.said || 'it has no address'}`);
       await bench.clock.sleep(PAUSE_MS, signal);
     }
   } finally {
@@ -39,6 +39,6 @@ export async function logIn(bench: Bench, signal: AbortSignal, { machine, hostKe
   }
 
   async function ask(args: readonly string[]) {
-    return runProgram('ssh', args, { env: only(bench.env, () => true), limitMs: 60_000 }, signal);
+    return runProgram('ssh', args, { env: filterEnv(bench.env, () => true), limitMs: 60_000 }, signal);
   }
 }

@@ -1,9 +1,17 @@
 import { resolve } from 'node:path';
-import type { ProgramTrial, TrialFinding, TrialRequest } from '../../../model/program-trial.ts';
+import type { PluginTest, PluginTestFinding, PluginTestRequest } from '../../../model/plugin-test.ts';
 import { findProgram, PROGRAMS } from '../program/find-program.ts';
 import type { ListedMachine } from '../program/protocol.ts';
-import { type Bench, type BenchOptions, createBench, Skipped, Wrong } from './bench.ts';
-import { AFTER, BEFORE, LAST, LISTS, LOGIN, listsNone, makeFirst } from './checks.ts';
+import { type Bench, type BenchOptions, CheckFailed, CheckSkipped, createBench } from './bench.ts';
+import {
+  CHECKS_BEFORE_CREATE,
+  CHECKS_WITH_MACHINE,
+  checkEmptyListing,
+  createTestMachine,
+  FINAL_CHECKS,
+  LISTS,
+  LOGIN,
+} from './checks.ts';
 
 interface TrialOptions extends Pick<BenchOptions, 'env' | 'clock' | 'run'> {
   /** The base directory for a relative plugin path. */
@@ -14,7 +22,7 @@ interface TrialOptions extends Pick<BenchOptions, 'env' | 'clock' | 'run'> {
 const MACHINES = 13;
 
 /** Returns null if the plugin does not exist. */
-export function createTrial(request: TrialRequest, { cwd, ...options }: TrialOptions): ProgramTrial | null {
+export function createTrial(request: PluginTestRequest, { cwd, ...options }: TrialOptions): PluginTest | null {
   const { program, logsIn } = request;
   const isPath = program.includes('/');
   const file = findProgram(program, isPath ? cwd : resolve(options.env.SKEP_PROGRAMS || PROGRAMS));
@@ -32,7 +40,7 @@ export function createTrial(request: TrialRequest, { cwd, ...options }: TrialOpt
 }
 
 /** Returns an empty string if the plugin reports no price. */
-async function priceOfAll(bench: Bench, { settings, zone }: TrialRequest, signal: AbortSignal): Promise<string> {
+async function priceOfAll(bench: Bench, { settings, zone }: PluginTestRequest, signal: AbortSignal): Promise<string> {
   const answer = await bench.ask({ do: 'about' }, signal);
   if (!('about' in answer) || answer.about.sizeIn === null) return '';
   const { sizes, sizeIn } = answer.about;
@@ -44,7 +52,7 @@ async function priceOfAll(bench: Bench, { settings, zone }: TrialRequest, signal
 async function run(
   bench: Bench,
   logsIn: boolean,
-  onFinding: (finding: TrialFinding) => void,
+  onFinding: (finding: PluginTestFinding) => void,
   signal: AbortSignal,
 ): Promise<void> {
   /** Returns undefined if the check failed or was skipped. */
@@ -54,17 +62,18 @@ async function run(
       onFinding({ check, level: 'good', saw: null });
       return done;
     } catch (error) {
-      if (!(error instanceof Wrong || error instanceof Skipped)) throw error;
-      onFinding({ check, level: error instanceof Wrong ? 'wrong' : 'skipped', saw: error.message });
+      if (!(error instanceof CheckFailed || error instanceof CheckSkipped)) throw error;
+      onFinding({ check, level: error instanceof CheckFailed ? 'wrong' : 'skipped', saw: error.message });
       return undefined;
     }
   }
   // Without a working listing, created machines could not be found again.
-  if (!(await look(LISTS, () => listsNone(bench, signal)))) return;
-  for (const { what, run: check } of BEFORE) await look(what, () => check(bench, signal, undefined as never));
-  const made = await look('makes a machine, and lists it with its tags', () => makeFirst(bench, signal));
+  if (!(await look(LISTS, () => checkEmptyListing(bench, signal)))) return;
+  for (const { what, run: check } of CHECKS_BEFORE_CREATE)
+    await look(what, () => check(bench, signal, undefined as never));
+  const made = await look('makes a machine, and lists it with its tags', () => createTestMachine(bench, signal));
   if (made === undefined) return;
-  for (const { what, run: check } of [...AFTER, ...(logsIn ? [LOGIN] : []), ...LAST])
+  for (const { what, run: check } of [...CHECKS_WITH_MACHINE, ...(logsIn ? [LOGIN] : []), ...FINAL_CHECKS])
     await look(what, () => check(bench, signal, made));
 }
 
@@ -80,7 +89,7 @@ async function clean(bench: Bench, signal: AbortSignal): Promise<readonly string
     if (!asked.has(machine.name)) tell(machine, 'it has the tag of this trial, which never asked for it');
     else
       await bench.delete(machine, signal).catch((error) => {
-        if (!(error instanceof Wrong)) throw error;
+        if (!(error instanceof CheckFailed)) throw error;
         tell(machine, error.message);
       });
   }

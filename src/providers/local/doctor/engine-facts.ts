@@ -1,8 +1,8 @@
 import type { Clock } from '../../../base/clock.ts';
-import { type Engine, OUR_API } from '../../../docker/engine.ts';
+import { type Engine, SUPPORTED_API } from '../../../docker/engine.ts';
 import type { EngineFacts, EngineNetwork, PublishedPort } from '../../../model/hosts/host-facts.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
-import { type ContainerRow, type NetworkRow, nameOf } from '../world.ts';
+import { type ContainerRow, type NetworkRow, nameOf } from '../resources.ts';
 import { dataRootsOf, type StorageInfo } from './host-facts.ts';
 
 /**
@@ -29,7 +29,7 @@ interface PortRow extends ContainerRow {
 }
 
 /** Timeout for the engine's first response. A slow engine takes 0.5 s. */
-const FIRST_LIMIT_MS = 3_000;
+const FIRST_RESPONSE_TIMEOUT_MS = 3_000;
 
 export interface SeenEngine {
   readonly facts: Omit<EngineFacts, 'host' | 'place' | 'socket'>;
@@ -42,7 +42,10 @@ export interface SeenEngine {
 /** Reads facts about the host's engine. Read-only. Rejects with the errors of `Engine`. */
 export async function readEngineFacts(host: Engine, clock: Clock, signal: AbortSignal): Promise<SeenEngine> {
   const get = <T>(path: string): Promise<T> => host.call({ method: 'GET', path }, signal);
-  const version = await host.call<Version>({ method: 'GET', path: '/version', limitMs: FIRST_LIMIT_MS }, signal);
+  const version = await host.call<Version>(
+    { method: 'GET', path: '/version', limitMs: FIRST_RESPONSE_TIMEOUT_MS },
+    signal,
+  );
   const asked = clock.now();
   const info = await get<Info>('/info');
   const answered = clock.now();
@@ -54,7 +57,7 @@ export async function readEngineFacts(host: Engine, clock: Clock, signal: AbortS
   const facts = {
     version: version.Version,
     api: { lowest: version.MinAPIVersion, highest: version.ApiVersion },
-    ourApi: OUR_API,
+    ourApi: SUPPORTED_API,
     operatingSystem: info.OperatingSystem,
     rootless: (info.SecurityOptions ?? []).some((option) => option.startsWith('name=rootless')),
     cgroupVersion: ([1, 2] as const).find((number) => String(number) === info.CgroupVersion) ?? null,

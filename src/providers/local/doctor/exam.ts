@@ -4,7 +4,7 @@ import type { Clock } from '../../../base/clock.ts';
 import { describeError } from '../../../base/events.ts';
 import type { Random } from '../../../base/random.ts';
 import { isVersionRefused } from '../../../docker/engine.ts';
-import type { HostExam } from '../../host-exam.ts';
+import type { HostPreflight } from '../../host-preflight.ts';
 import { createHostEngine, describePlace, type EnginePlace } from '../host.ts';
 import { readEngineFacts } from './engine-facts.ts';
 import { readHostFacts } from './host-facts.ts';
@@ -19,7 +19,7 @@ export interface ExamOptions {
 }
 
 /** Checks the local Docker engine and its host. */
-export function createHostExam({ find, clock, random, onProgress }: ExamOptions): HostExam {
+export function createHostExam({ find, clock, random, onProgress }: ExamOptions): HostPreflight {
   let place = '';
   let socket = '';
   const host = createHostEngine(async (signal) => {

@@ -43,7 +43,7 @@ export async function readHostFacts({ root, release, dataRoots }: HostPlace): Pr
     Promise.all(KERNEL_MODULES.map(async (name) => [name, await moduleState(name, release, text)] as const)),
     number('proc/sys/fs/inotify/max_user_watches'),
     number('proc/sys/fs/inotify/max_user_instances'),
-    Promise.all(dataRoots.map((at) => roomAt(root, at))),
+    Promise.all(dataRoots.map((at) => diskSpaceAt(root, at))),
     text('proc/meminfo'),
     text('proc/net/route'),
     text('proc/net/tcp'),
@@ -60,7 +60,7 @@ export async function readHostFacts({ root, release, dataRoots }: HostPlace): Pr
   };
 }
 
-async function roomAt(root: string, at: string): Promise<HostFacts['disk']> {
+async function diskSpaceAt(root: string, at: string): Promise<HostFacts['disk']> {
   const disk = await statfs(join(root, at)).catch(() => null);
   return disk && { free: disk.bavail * disk.bsize, total: disk.blocks * disk.bsize, at };
 }
@@ -69,7 +69,7 @@ async function roomAt(root: string, at: string): Promise<HostFacts['disk']> {
  * For each module, a file and a pattern that show that it is loaded or built in. `sys/module` has every loaded module,
  * but only some built-in ones.
  */
-const SIGNS: Readonly<Record<KernelModule, readonly [path: string, sign: RegExp]>> = {
+const MODULE_INDICATORS: Readonly<Record<KernelModule, readonly [path: string, sign: RegExp]>> = {
   overlay: ['proc/filesystems', /^nodev\s+overlay$/m],
   vxlan: ['sys/module/vxlan/version', /./],
   ip_vs: ['proc/net/ip_vs', /^IP Virtual Server/],
@@ -83,7 +83,7 @@ async function moduleState(
   const shows = async (path: string, sign: RegExp): Promise<boolean> => sign.test((await text(path)) ?? '');
   // kmod treats - and _ as the same.
   const file = new RegExp(`/${name.replace('_', '[_-]')}\\.ko`, 'm');
-  if (await shows(...SIGNS[name])) return 'present';
+  if (await shows(...MODULE_INDICATORS[name])) return 'present';
   if (await shows('proc/modules', new RegExp(`^${name} `, 'm'))) return 'present';
   if (await shows(`lib/modules/${release}/modules.builtin`, file)) return 'present';
   return (await shows(`lib/modules/${release}/modules.dep`, file)) ? 'loadable' : 'unknown';

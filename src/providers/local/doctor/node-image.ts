@@ -6,23 +6,23 @@ import { segment } from '../../../docker/engine.ts';
 import { isStatus } from '../../../docker/problems.ts';
 import { readProgress } from '../../../docker/pull.ts';
 
-export interface ImageNeeds {
+export interface ImageDependencies {
   readonly host: Engine;
   readonly clock: Clock;
   /** Called before a slow operation, e.g. a download. */
   readonly onProgress: (text: string) => void;
 }
 
-const PULL_LIMIT_MS = 10 * 60_000;
+const PULL_TIMEOUT_MS = 10 * 60_000;
 /** Timeout for a pull's first response. A slow registry takes a few seconds. */
-const PULL_BEGIN_LIMIT_MS = 120_000;
+const PULL_START_TIMEOUT_MS = 120_000;
 
 /**
  * Returns the node image's origin, or `why` it is missing, which is null if `pull` is false. Rejects if the image
  * cannot be inspected.
  */
-export async function haveImage(
-  { host, clock, onProgress }: ImageNeeds,
+export async function ensureNodeImage(
+  { host, clock, onProgress }: ImageDependencies,
   image: string,
   pull: boolean,
   signal: AbortSignal,
@@ -38,8 +38,8 @@ export async function haveImage(
   onProgress(`pulling ${image} (about 150 MB to download, once) …`);
   try {
     const query = { fromImage: image };
-    const request = { method: 'POST', path: '/images/create', query, limitMs: PULL_BEGIN_LIMIT_MS } as const;
-    await withLimit(clock, PULL_LIMIT_MS, signal, async (inner) => readProgress(await host.stream(request, inner)));
+    const request = { method: 'POST', path: '/images/create', query, limitMs: PULL_START_TIMEOUT_MS } as const;
+    await withLimit(clock, PULL_TIMEOUT_MS, signal, async (inner) => readProgress(await host.stream(request, inner)));
     return { origin: `${image}, just pulled to this engine` };
   } catch (error) {
     signal.throwIfAborted();

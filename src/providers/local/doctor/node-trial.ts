@@ -3,16 +3,16 @@ import type { Random } from '../../../base/random.ts';
 import { removeContainer, runContainer } from '../../../docker/containers.ts';
 import { type Engine, EngineError } from '../../../docker/engine.ts';
 import type { ClusterSpec } from '../../../model/cluster-spec/schema.ts';
-import type { NodeTrial } from '../../../model/hosts/host-facts.ts';
+import type { NodeTestResult } from '../../../model/hosts/host-facts.ts';
 import type { ClusterName, MachineId } from '../../../model/ids.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import { machineOptions } from '../machine-options.ts';
 import { labelFilter } from '../names.ts';
-import { haveImage, type ImageNeeds } from './node-image.ts';
+import { ensureNodeImage, type ImageDependencies } from './node-image.ts';
 
 type LocalSpec = ClusterSpec['spec']['local'];
 
-export interface TrialNeeds extends ImageNeeds {
+export interface TrialDependencies extends ImageDependencies {
   readonly random: Random;
 }
 
@@ -20,17 +20,17 @@ export interface TrialNeeds extends ImageNeeds {
  * The minimal options for running swarms with tasks and overlay networks on engines that reject `privileged` (measured
  * on 20.10 to 28.5). Tried after the options in the spec.
  */
-export const LEAST = {
+export const MINIMAL_PRIVILEGES = {
   privileged: false,
   capAdd: ['SYS_ADMIN', 'NET_ADMIN'],
   securityOpt: ['seccomp=unconfined', 'systempaths=unconfined'],
   binds: ['/sys/fs/cgroup:/sys/fs/cgroup:rw'],
 } satisfies Partial<LocalSpec>;
 /** A node's engine responds after 0.6–2 s (measured), so a minute is generous. */
-const NODE_LIMIT_MS = 60_000;
-const REMOVAL_LIMIT_MS = 30_000;
+const NODE_START_TIMEOUT_MS = 60_000;
+const REMOVAL_TIMEOUT_MS = 30_000;
 /** No trial takes this long, so an older container was left by one that was killed. */
-const LEFT_AFTER_MS = 10 * 60_000;
+const STALE_AFTER_MS = 10 * 60_000;
 /**
  * The owner label of the trial container. Cluster owners have longer or user-chosen names, and this owner has no
  * clusters.
@@ -39,11 +39,11 @@ const OWNER = 'probe';
 
 /** Tests whether the local Docker engine can run a node, by running one and removing it. */
 export async function tryNode(
-  needs: TrialNeeds,
+  needs: TrialDependencies,
   local: LocalSpec,
   pull: boolean,
   signal: AbortSignal,
-): Promise<NodeTrial> {
+): Promise<NodeTestResult> {
   try {
     return await runTrial(needs, local, pull, signal);
   } catch (error) {
@@ -52,12 +52,17 @@ export async function tryNode(
   }
 }
 
-async function runTrial(needs: TrialNeeds, local: LocalSpec, pull: boolean, signal: AbortSignal): Promise<NodeTrial> {
-  const image = await haveImage(needs, local.image, pull, signal);
+async function runTrial(
+  needs: TrialDependencies,
+  local: LocalSpec,
+  pull: boolean,
+  signal: AbortSignal,
+): Promise<NodeTestResult> {
+  const image = await ensureNodeImage(needs, local.image, pull, signal);
   if ('why' in image) return { kind: 'no-image', why: image.why };
-  await removeLeft(needs, signal).catch(() => signal.throwIfAborted()); // the next trial retries
+  await removeStaleTrials(needs, signal).catch(() => signal.throwIfAborted()); // the next trial retries
   const reasons: string[] = [];
-  for (const further of local.privileged ? [{}, LEAST] : [{}]) {
+  for (const further of local.privileged ? [{}, MINIMAL_PRIVILEGES] : [{}]) {
     const how = Object.keys(further).length > 0 ? ' without privileged' : '';
     needs.onProgress(`trying whether a node runs here${how} …`);
     const why = await runOne(needs, { ...local, ...further }, signal);
@@ -68,7 +73,7 @@ async function runTrial(needs: TrialNeeds, local: LocalSpec, pull: boolean, sign
 }
 
 /** Returns null if the node's engine started and responded, or else the reason for the failure. */
-async function runOne(needs: TrialNeeds, local: LocalSpec, signal: AbortSignal): Promise<string | null> {
+async function runOne(needs: TrialDependencies, local: LocalSpec, signal: AbortSignal): Promise<string | null> {
   const { host, clock, random } = needs;
   const name = `skep-probe-${random.id(6)}`;
   try {
@@ -93,9 +98,9 @@ async function containerFor(name: string, local: LocalSpec, createdAt: number): 
 }
 
 const remove = (host: Engine, container: string): Promise<void> =>
-  removeContainer(host, container, AbortSignal.timeout(REMOVAL_LIMIT_MS));
+  removeContainer(host, container, AbortSignal.timeout(REMOVAL_TIMEOUT_MS));
 
-async function removeLeft({ host, clock }: TrialNeeds, signal: AbortSignal): Promise<void> {
+async function removeStaleTrials({ host, clock }: TrialDependencies, signal: AbortSignal): Promise<void> {
   const query = { all: true, filters: labelFilter({ [LABEL.owner]: OWNER, [LABEL.pool]: 'probe' }) };
   const rows = await host.call<readonly { Id: string; Names: readonly string[]; Labels: Record<string, string> }[]>(
     { method: 'GET', path: '/containers/json', query },
@@ -103,13 +108,17 @@ async function removeLeft({ host, clock }: TrialNeeds, signal: AbortSignal): Pro
   );
   const left = rows.filter(
     ({ Names, Labels }) =>
-      Names[0]?.startsWith('/skep-probe-') && clock.now() - Number(Labels[LABEL.created]) > LEFT_AFTER_MS,
+      Names[0]?.startsWith('/skep-probe-') && clock.now() - Number(Labels[LABEL.created]) > STALE_AFTER_MS,
   );
   for (const { Id } of left) await remove(host, Id).catch(() => {}); // another trial may be removing it too
 }
 
-async function waitForEngine({ host, clock }: TrialNeeds, name: string, signal: AbortSignal): Promise<string | null> {
-  const end = clock.monotonic() + NODE_LIMIT_MS;
+async function waitForEngine(
+  { host, clock }: TrialDependencies,
+  name: string,
+  signal: AbortSignal,
+): Promise<string | null> {
+  const end = clock.monotonic() + NODE_START_TIMEOUT_MS;
   while (clock.monotonic() < end) {
     const { State } = await host.call<{ State: { Running: boolean; ExitCode: number } }>(
       { method: 'GET', path: `/containers/${name}/json` },
@@ -121,7 +130,7 @@ async function waitForEngine({ host, clock }: TrialNeeds, name: string, signal: 
       return `its engine ended with code ${State.ExitCode}: ${log.trim().split('\n').at(-1)?.slice(-200) ?? ''}`;
     await clock.sleep(200, signal);
   }
-  return `its engine did not answer within ${NODE_LIMIT_MS / 1_000} s`;
+  return `its engine did not answer within ${NODE_START_TIMEOUT_MS / 1_000} s`;
 }
 
 async function logOf(host: Engine, name: string, signal: AbortSignal): Promise<string> {

@@ -1,17 +1,17 @@
 import type { Clock } from '../../../base/clock.ts';
 import { type Engine, segment } from '../../../docker/engine.ts';
-import { answer, isStatus } from '../../../docker/problems.ts';
+import { isStatus, tryEngineCall } from '../../../docker/problems.ts';
 import type { ClusterSpec } from '../../../model/cluster-spec/schema.ts';
-import { type DiskUse, isFuller, type LeftImage } from '../../../model/hosts/disk-use.ts';
+import { type DiskUse, exceedsDiskLimit, type UnusedImage } from '../../../model/hosts/disk-use.ts';
 import type { ClusterName, MachineId } from '../../../model/ids.ts';
 import type { Infrastructure } from '../../provider.ts';
 import type { Connections } from '../connections.ts';
-import { roomIn } from './parse-signs.ts';
+import { parseDiskSpace } from './parse-signs.ts';
 
 /** A full disk is often slow too. */
-const LIMIT_MS = 60_000;
+const REQUEST_TIMEOUT_MS = 60_000;
 /** The engine scans every file in its volumes to compute their sizes, so this is done rarely. */
-const VOLUMES_MS = 6 * 3_600_000;
+const VOLUME_SCAN_INTERVAL_MS = 6 * 3_600_000;
 
 /** Tracks and removes unused service images, if the cluster spec enables it. */
 export interface Images {
@@ -34,7 +34,7 @@ interface DiskHistory {
   readonly measuredAt?: number;
   readonly volumes: DiskUse['volumes'];
 }
-const NOTHING: DiskHistory = { unusedSince: new Map(), volumes: [] };
+const EMPTY_HISTORY: DiskHistory = { unusedSince: new Map(), volumes: [] };
 
 interface Listeners {
   /** Called when disk usage exceeds the spec's threshold. */
@@ -58,9 +58,9 @@ export function createImages(
     { measuredAt, volumes }: DiskHistory,
   ): Promise<Pick<DiskHistory, 'measuredAt' | 'volumes'>> {
     const now = clock.monotonic();
-    if (measuredAt !== undefined && now - measuredAt < VOLUMES_MS) return { measuredAt, volumes };
+    if (measuredAt !== undefined && now - measuredAt < VOLUME_SCAN_INTERVAL_MS) return { measuredAt, volumes };
     // Images matter more, so a timeout here is ignored.
-    return { measuredAt: now, volumes: await volumesOn(engine, closing).catch(() => volumes) };
+    return { measuredAt: now, volumes: await readVolumeSizes(engine, closing).catch(() => volumes) };
   }
 
   return {
@@ -72,14 +72,14 @@ export function createImages(
         return undefined;
       }
       return async (signs) => {
-        const room = roomIn(signs);
+        const room = parseDiskSpace(signs);
         if (room === null) return;
         const engine = connections.to(cluster, machine);
-        const left = await leftImages(engine, closing);
-        const isFull = isFuller(room, limit);
-        const before = known.get(key) ?? NOTHING;
+        const left = await listUnusedImages(engine, closing);
+        const isFull = exceedsDiskLimit(room, limit);
+        const before = known.get(key) ?? EMPTY_HISTORY;
         const { measuredAt, volumes } =
-          isFull && room.imagesAt === undefined ? await measured(engine, before) : NOTHING;
+          isFull && room.imagesAt === undefined ? await measured(engine, before) : EMPTY_HISTORY;
         const now = clock.monotonic();
         const unusedSince = new Map(left.map(({ id }) => [id, before.unusedSince.get(id) ?? now]));
         const images = left.map((image) => ({ ...image, unusedMs: now - (unusedSince.get(image.id) ?? now) }));
@@ -90,13 +90,13 @@ export function createImages(
     },
     diskOf: (cluster, machine) => known.get(keyOf(cluster, machine))?.disk,
     removeImages: ({ cluster }, machine, images, signal) =>
-      answer(machine, signal, async () => {
+      tryEngineCall(machine, signal, async () => {
         const key = keyOf(cluster, machine);
-        const { disk: _, ...before } = known.get(key) ?? NOTHING;
+        const { disk: _, ...before } = known.get(key) ?? EMPTY_HISTORY;
         // An image that Docker refuses to remove is in use, so its unused time starts over.
         const unusedSince = new Map([...before.unusedSince].filter(([id]) => !images.includes(id)));
         known.set(key, { ...before, unusedSince });
-        if (await removeLeft(connections.to(cluster, machine), images, signal)) onRoom(cluster, machine);
+        if (await removeUnusedImages(connections.to(cluster, machine), images, signal)) onRoom(cluster, machine);
       }),
   };
 }
@@ -113,9 +113,12 @@ interface ImageRow {
  * Lists the images that can be pulled again, have no tag and are not used by a container. With the containerd image
  * store, service images appear among the tags as `name:tag@digest`. Before API 1.43, a missing tag is `<none>:<none>`.
  */
-async function leftImages(engine: Engine, signal: AbortSignal): Promise<readonly Omit<LeftImage, 'unusedMs'>[]> {
+async function listUnusedImages(
+  engine: Engine,
+  signal: AbortSignal,
+): Promise<readonly Omit<UnusedImage, 'unusedMs'>[]> {
   const get = <T>(path: string, query = {}): Promise<T> =>
-    engine.call({ method: 'GET', path, query, limitMs: LIMIT_MS }, signal);
+    engine.call({ method: 'GET', path, query, limitMs: REQUEST_TIMEOUT_MS }, signal);
   const rows = await get<readonly ImageRow[]>('/images/json');
   // List containers last, because one may have been created meanwhile. Any mention of an image counts as a use.
   const containers = JSON.stringify(await get('/containers/json', { all: true }));
@@ -128,26 +131,26 @@ async function leftImages(engine: Engine, signal: AbortSignal): Promise<readonly
 }
 
 /** Expensive: the engine scans every file in its volumes. */
-async function volumesOn(engine: Engine, signal: AbortSignal): Promise<DiskUse['volumes']> {
+async function readVolumeSizes(engine: Engine, signal: AbortSignal): Promise<DiskUse['volumes']> {
   interface Row {
     readonly Name: string;
     readonly UsageData?: { readonly Size: number } | null;
   }
   const { Volumes } = await engine.call<{ readonly Volumes?: readonly Row[] | null }>(
-    { method: 'GET', path: '/system/df', query: { type: 'volume' }, limitMs: LIMIT_MS },
+    { method: 'GET', path: '/system/df', query: { type: 'volume' }, limitMs: REQUEST_TIMEOUT_MS },
     signal,
   );
   return (Volumes ?? []).map(({ Name, UsageData }) => ({ name: Name, size: UsageData?.Size ?? 0 }));
 }
 
 /** Returns whether any image was removed. Skips images that have since been used or tagged. */
-async function removeLeft(engine: Engine, ids: readonly string[], signal: AbortSignal): Promise<boolean> {
+async function removeUnusedImages(engine: Engine, ids: readonly string[], signal: AbortSignal): Promise<boolean> {
   let isRoomier = false;
-  for (const { id } of await leftImages(engine, signal)) {
+  for (const { id } of await listUnusedImages(engine, signal)) {
     if (!ids.includes(id)) continue;
     const call = { method: 'DELETE', path: `/images/${segment(id)}`, query: { noprune: true } } as const;
     try {
-      await engine.call({ ...call, limitMs: LIMIT_MS }, signal);
+      await engine.call({ ...call, limitMs: REQUEST_TIMEOUT_MS }, signal);
       isRoomier = true;
     } catch (error) {
       if (!isStatus(error, 404, 409)) throw error;

@@ -1,21 +1,21 @@
 import type { Clock } from '../../../base/clock.ts';
 import type { Hints } from '../../../base/hints.ts';
-import { answer } from '../../../docker/problems.ts';
+import { tryEngineCall } from '../../../docker/problems.ts';
 import { ON_SERVER } from '../../../model/commands.ts';
-import type { SshMachine, SshMachines } from '../../../model/hosts/host-places.ts';
+import type { SshMachine, SshMachines } from '../../../model/hosts/ssh-machines.ts';
 import type { ClusterName, MachineId } from '../../../model/ids.ts';
 import { withDataAddresses } from '../../../model/network/data-addresses.ts';
-import type { EntryAsked, EntryFound } from '../../../model/network.ts';
+import type { ExpectedEntry, FaultyEntry } from '../../../model/network.ts';
 import { createNetworkWatch, type NetworkWatch } from '../../network-watch.ts';
 import type { Infrastructure, Provider } from '../../provider.ts';
 import { examineMachines } from '../../swarm/network/examine-networks.ts';
 import { readNetworks } from '../../swarm/networks-view.ts';
 import type { Connections } from '../connections.ts';
-import { type SshTarget, wayTo } from '../ssh/ssh-args.ts';
+import { type SshTarget, sshTargetOf } from '../ssh/ssh-args.ts';
 import type { Tunnels } from '../ssh/tunnels.ts';
-import { askNetwork, WITHOUT_ROOT } from './ask-network.ts';
+import { probeNetwork, WITHOUT_ROOT } from './probe-network.ts';
 
-interface NetworksNeeds {
+interface NetworksDependencies {
   readonly places: SshMachines;
   readonly connections: Connections;
   readonly tunnels: Tunnels;
@@ -31,10 +31,17 @@ export interface Networks extends Pick<NetworkWatch, 'of'> {
 }
 
 /** A repair only writes a few FDB and neighbor entries. */
-const MEND_MS = 30_000;
+const REPAIR_TIMEOUT_MS = 30_000;
 
 /** Probes a swarm's overlay networks from its servers over SSH, and repairs their FDB and neighbor tables. */
-export function createNetworks({ places, connections, tunnels, hints, clock, closing }: NetworksNeeds): Networks {
+export function createNetworks({
+  places,
+  connections,
+  tunnels,
+  hints,
+  clock,
+  closing,
+}: NetworksDependencies): Networks {
   /** Hosts where sudo denied the user. Each denial notifies the administrators, so skep tries only once. */
   const withoutRoot = new Set<string>();
 
@@ -57,20 +64,20 @@ export function createNetworks({ places, connections, tunnels, hints, clock, clo
       return readNetworks(connections.to(cluster, manager.id), closing);
     },
     async ask(cluster, machine, question) {
-      const way = wayTo(placeOf(cluster, machine));
+      const way = sshTargetOf(placeOf(cluster, machine));
       const key = JSON.stringify(way);
-      const said = withoutRoot.has(key) ? WITHOUT_ROOT : await askNetwork(tunnels, way, question, clock, closing);
+      const said = withoutRoot.has(key) ? WITHOUT_ROOT : await probeNetwork(tunnels, way, question, clock, closing);
       if (said === WITHOUT_ROOT) withoutRoot.add(key);
       return said;
     },
   });
-  /** The entries that tasks still need, and that the table still has wrong. */
+  /** Returns the entries that tasks still need and that are still missing or wrong. */
   async function stillWrong(
     cluster: ClusterName,
     way: SshTarget,
-    entries: readonly EntryAsked[],
+    entries: readonly ExpectedEntry[],
     signal: AbortSignal,
-  ): Promise<readonly EntryFound[]> {
+  ): Promise<readonly FaultyEntry[]> {
     const manager = managers.get(cluster);
     if (!manager) return [];
     const swarm = await readNetworks(connections.to(cluster, manager), signal);
@@ -84,7 +91,7 @@ export function createNetworks({ places, connections, tunnels, hints, clock, clo
     // A misdirected entry can only be detected by comparison with those of other tasks.
     const all = services.flatMap(({ tasks }) =>
       tasks.flatMap((task) =>
-        those.flatMap(({ id: network }): readonly EntryAsked[] => {
+        those.flatMap(({ id: network }): readonly ExpectedEntry[] => {
           const server = servers.find(({ id }) => id === task.server);
           const via = server?.dataAddress ?? server?.address;
           const address = task.addresses[network];
@@ -92,7 +99,13 @@ export function createNetworks({ places, connections, tunnels, hints, clock, clo
         }),
       ),
     );
-    const found = await askNetwork(tunnels, way, { networks: those, ways: [], names: [], entries: all }, clock, signal);
+    const found = await probeNetwork(
+      tunnels,
+      way,
+      { networks: those, ways: [], names: [], entries: all },
+      clock,
+      signal,
+    );
     return found.entries.filter(({ network, address, server }) =>
       entries.some((one) => one.network === network && one.address === address && one.server === server),
     );
@@ -104,20 +117,20 @@ export function createNetworks({ places, connections, tunnels, hints, clock, clo
       examineMachines(
         machines,
         (id) => connections.to(cluster, id),
-        (id, question) => askNetwork(tunnels, wayTo(placeOf(cluster, id)), question, clock, signal),
+        (id, question) => probeNetwork(tunnels, sshTargetOf(placeOf(cluster, id)), question, clock, signal),
         clock,
         signal,
       ),
     mendWay: ({ cluster }, machine, entries, signal) =>
-      answer(machine, signal, async () => {
-        const way = wayTo(placeOf(cluster, machine));
+      tryEngineCall(machine, signal, async () => {
+        const way = sshTargetOf(placeOf(cluster, machine));
         const wrong = await stillWrong(cluster, way, entries, signal);
         const lines = wrong.flatMap(({ namespace, address, via, is }) => {
           if (namespace === undefined) return [];
           const restored = ON_SERVER.restoreWay(namespace, address, via);
           return is === 'no-neighbour' ? [ON_SERVER.restoreNeighbour(namespace, address), restored] : [restored];
         });
-        if (lines.length > 0) await tunnels.run(way, ['set -e', ...lines].join('\n'), MEND_MS, signal);
+        if (lines.length > 0) await tunnels.run(way, ['set -e', ...lines].join('\n'), REPAIR_TIMEOUT_MS, signal);
         watch.askAgain(cluster);
       }),
   };

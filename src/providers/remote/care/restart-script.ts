@@ -1,5 +1,10 @@
 import { CANARY } from '../engine/install-script.ts';
-import { NOT_BACK, noteOwn, START_OWN, WRITE_STARTER } from '../engine/own-containers.ts';
+import {
+  PENDING_CONTAINERS_FILE,
+  recordStandalone,
+  START_STANDALONE,
+  WRITE_STARTER,
+} from '../engine/standalone-containers.ts';
 
 /** Records the server's last reboot: its ID, its phase and any failure. The file survives a reboot. */
 const STATE = '/var/lib/skep/restart';
@@ -9,7 +14,7 @@ const MARK = '/run/skep-restart';
  * Standalone containers to start after the reboot: those that were running, and those still pending from an earlier
  * engine stop.
  */
-const OWN = '/var/lib/skep/containers';
+const CONTAINER_LIST = '/var/lib/skep/containers';
 
 /**
  * Prints `NAME asked`, `NAME back`, `NAME over` or `NAME back WHY`, or nothing if skep never rebooted the server. Does
@@ -24,7 +29,7 @@ echo "$name $is $why"
  * Checks for anything that would prevent the server from coming back, or that a reboot would interrupt. Fails with `no
  * REASON`. The kernel truncates process names to 15 characters.
  */
-export const BARS = `
+export const REBOOT_BLOCKERS = `
 command -v systemctl >/dev/null || no "it has no systemctl, which skep needs to restart it"
 case $(systemctl is-enabled docker.service 2>/dev/null) in enabled|enabled-runtime) ;; *)
   [ "$(systemctl is-enabled docker.socket 2>/dev/null)" = enabled ] || no "its Docker does not start at boot: systemctl enable docker there" ;;
@@ -56,9 +61,9 @@ restart() {
 }
 if [ "$known" != $want ] || [ "$is" = barred ]; then
   no() { tell barred "$1"; echo "failed $1"; exit 0; }
-  ${BARS}
-  cat ${NOT_BACK} >${OWN} 2>/dev/null
-  ${noteOwn(OWN)}
+  ${REBOOT_BLOCKERS}
+  cat ${PENDING_CONTAINERS_FILE} >${CONTAINER_LIST} 2>/dev/null
+  ${recordStandalone(CONTAINER_LIST)}
   restart
 elif [ "$is" = over ]; then echo over
 elif [ "$(cat ${MARK} 2>/dev/null)" = $want ]; then restart
@@ -67,10 +72,10 @@ else
   systemctl start docker.service || no "its engine does not start (journalctl -u docker.service there says why)"
   ${CANARY}
   # The first start may be cut off: then the next call has the list again.
-  cat ${OWN} >>${NOT_BACK} 2>/dev/null
+  cat ${CONTAINER_LIST} >>${PENDING_CONTAINERS_FILE} 2>/dev/null
   ${WRITE_STARTER}
-  ${START_OWN}
-  rm -f ${OWN}
+  ${START_STANDALONE}
+  rm -f ${CONTAINER_LIST}
   tell over
   echo over
 fi

@@ -1,23 +1,23 @@
 import { fail, ok } from '../../../base/result.ts';
-import { answer } from '../../../docker/problems.ts';
-import type { SshMachines } from '../../../model/hosts/host-places.ts';
-import type { ListedMember, SeenHost } from '../../../model/hosts/seen-host.ts';
-import { isInHand } from '../../../model/hosts/stale-engine.ts';
+import { tryEngineCall } from '../../../docker/problems.ts';
+import type { ListedMember, ObservedHost } from '../../../model/hosts/observed-host.ts';
+import type { SshMachines } from '../../../model/hosts/ssh-machines.ts';
+import { isDrainedForUpgrade } from '../../../model/hosts/stale-engine.ts';
 import type { Machine } from '../../../model/observed.ts';
 import { refused } from '../../../model/problem.ts';
 import type { Infrastructure } from '../../provider.ts';
-import { wayTo } from '../ssh/ssh-args.ts';
+import { sshTargetOf } from '../ssh/ssh-args.ts';
 import type { Tunnels } from '../ssh/tunnels.ts';
 import { RESTART_STATE, restartScript } from './restart-script.ts';
 import type { Signs } from './signs.ts';
 
-const LOOK_MS = 10_000;
+const STATE_TIMEOUT_MS = 10_000;
 /** Allows for starting the engine and then a container. */
-const LIMIT_MS = 180_000;
+const RESTART_TIMEOUT_MS = 180_000;
 
 export interface Restarts {
   /** The phase of the last reboot. Undefined if there was none or the server is unreachable. */
-  stateOf(host: SeenHost, member: ListedMember | null, signal: AbortSignal): Promise<Machine['restart']>;
+  stateOf(host: ObservedHost, member: ListedMember | null, signal: AbortSignal): Promise<Machine['restart']>;
   readonly restartMachine: NonNullable<Infrastructure['restartMachine']>;
 }
 
@@ -26,15 +26,19 @@ export function createRestarts(places: SshMachines, tunnels: Tunnels, signs: Sig
   return {
     async stateOf({ id, place, engine, silence }, member, signal) {
       const isUp = engine !== null || silence?.kind === 'docker-silent';
-      if (!isInHand(member) || !isUp) return undefined;
-      const said = await answer(id, signal, () => tunnels.runAsUser(wayTo(place), RESTART_STATE, LOOK_MS, signal));
+      if (!isDrainedForUpgrade(member) || !isUp) return undefined;
+      const said = await tryEngineCall(id, signal, () =>
+        tunnels.runAsUser(sshTargetOf(place), RESTART_STATE, STATE_TIMEOUT_MS, signal),
+      );
       return said.ok ? parseRestart(said.value) : undefined;
     },
     async restartMachine({ cluster }, machine, at, signal) {
       const place = places.find(cluster, machine);
       if (place === null) return fail({ kind: 'gone', what: places.words.entryOf(machine) });
-      const way = wayTo(place);
-      const said = await answer(machine, signal, () => tunnels.run(way, restartScript(at), LIMIT_MS, signal));
+      const way = sshTargetOf(place);
+      const said = await tryEngineCall(machine, signal, () =>
+        tunnels.run(way, restartScript(at), RESTART_TIMEOUT_MS, signal),
+      );
       if (!said.ok) return said;
       if (said.value === 'over') signs.forget(cluster, way);
       return said.value.startsWith('failed ') ? refused(`${machine}: ${said.value.slice(7)}`) : ok(undefined);

@@ -1,7 +1,7 @@
 import { HOST_CHECKS } from '../../../model/hosts/skipped-check.ts';
-import { NOT_BACK } from '../engine/own-containers.ts';
+import { PENDING_CONTAINERS_FILE } from '../engine/standalone-containers.ts';
 import { ROOT } from '../engine/switch-scripts.ts';
-import { BARS } from './restart-script.ts';
+import { REBOOT_BLOCKERS } from './restart-script.ts';
 
 /**
  * Sets `system` to the distribution and its relatives from /etc/os-release. Sets `installs` if the server installs
@@ -63,7 +63,7 @@ elif [ -z "$reboot" ]; then
   fi
 fi
 tell reboot "$reboot"
-tell barred "$(no() { echo "$1"; exit 0; }; ${BARS})"
+tell barred "$(no() { echo "$1"; exit 0; }; ${REBOOT_BLOCKERS})"
 locked=$(awk '!/^ *#/ && NF > 1 && $3 ~ /^(none|-|)$/ && $4 !~ /noauto|keyscript=|tpm2-device=/ { print $1, $2 }' /etc/crypttab 2>/dev/null |
   while read -r name disk; do
     case $disk in *=*) disk=$(findfs "$disk" 2>/dev/null) ;; esac
@@ -74,7 +74,7 @@ tell console "$locked"
 `;
 
 /** Counts pending security updates from cached metadata, without contacting a mirror. */
-const WAITING = String.raw`
+const PENDING_UPDATES = String.raw`
 said=
 case $system in
   *" debian "*)
@@ -133,8 +133,8 @@ fi
 tell killed "$(echo "$log" | sed -n 's/^Out of memory: Killed process [0-9]* (\([^)]*\)).*/\1/p' | sort -u)"
 tell memory "$(awk '{ m[$1] = $2 } END { print m["MemTotal:"], m["MemAvailable:"] }' /proc/meminfo)"
 tell units "$(systemctl --failed --plain --no-legend 2>/dev/null | awk '{ print $1 }' | grep -E '^(docker|containerd)\.service$|\.mount$')"
-[ ! -s ${NOT_BACK} ] ||
-  tell off "$(($(date +%s) - $(stat -c %Y ${NOT_BACK}))) $(xargs docker inspect -f '{{.Name}}' <${NOT_BACK} 2>/dev/null | tr -d /)"
+[ ! -s ${PENDING_CONTAINERS_FILE} ] ||
+  tell off "$(($(date +%s) - $(stat -c %Y ${PENDING_CONTAINERS_FILE}))) $(xargs docker inspect -f '{{.Name}}' <${PENDING_CONTAINERS_FILE} 2>/dev/null | tr -d /)"
 certificate=$(awk '/BEGIN/ { n++ } n == 1 && !/---/' "$root/swarm/certificates/swarm-node.crt" 2>/dev/null | tr -d '\n')
 tell certificate "$certificate"
 # Only members of a swarm have one.
@@ -157,6 +157,6 @@ skip() { printf 'unknown %s\t' "$*"; }
 # CHECKS TOOL
 needs() { command -v "$2" >/dev/null || { skip "$1" missing-tool "$2"; return 1; }; }
 for tool in awk sed grep tr cut sort; do needs ${HOST_CHECKS.join(',')} $tool || { echo; exit 0; }; done
-${ROOT}${UPDATES}${RESTART}${WAITING}${HEALTH}tell now "$(date +%s)"
+${ROOT}${UPDATES}${RESTART}${PENDING_UPDATES}${HEALTH}tell now "$(date +%s)"
 echo
 `;

@@ -1,23 +1,23 @@
 import type { Clock } from '../../../base/clock.ts';
 import { createGate } from '../../../base/gate.ts';
 import type { Hints } from '../../../base/hints.ts';
-import type { Sign } from '../../../model/hosts/signs.ts';
+import type { HostCondition } from '../../../model/hosts/host-conditions.ts';
 import { HOST_CHECKS, type SkippedCheck, skipAll } from '../../../model/hosts/skipped-check.ts';
 import type { ClusterName } from '../../../model/ids.ts';
 import { isSameJson } from '../../../model/same-json.ts';
 import { NeedsRoot } from '../ssh/run-script.ts';
 import type { SshTarget } from '../ssh/ssh-args.ts';
 import type { Tunnels } from '../ssh/tunnels.ts';
-import { parseSigns, skippedIn } from './parse-signs.ts';
+import { parseSigns, parseSkippedChecks } from './parse-signs.ts';
 import { SIGNS_SCRIPT } from './signs-script.ts';
 
 /** One check costs a server about a second of CPU time. */
-const EVERY_MS = 15 * 60_000;
+const CHECK_INTERVAL_MS = 15 * 60_000;
 /** Shorter while a server has conditions, so that operators see their fix confirmed. */
-const SICK_EVERY_MS = 5 * 60_000;
-const LIMIT_MS = 120_000;
+const UNHEALTHY_CHECK_INTERVAL_MS = 5 * 60_000;
+const CHECK_TIMEOUT_MS = 120_000;
 /** Each check is a local ssh process. */
-const AT_ONCE = 4;
+const MAX_CONCURRENT_CHECKS = 4;
 
 /** The servers' host conditions. Checks run in the background, and observations get the last result. */
 export interface Signs {
@@ -25,7 +25,12 @@ export interface Signs {
    * @param since check now if the last check was before this time, in ms since the epoch
    * @param onAnswer receives the script's full output if this call started a check
    */
-  of(cluster: ClusterName, way: SshTarget, since: number, onAnswer?: (text: string) => Promise<void>): readonly Sign[];
+  of(
+    cluster: ClusterName,
+    way: SshTarget,
+    since: number,
+    onAnswer?: (text: string) => Promise<void>,
+  ): readonly HostCondition[];
   /** The checks that could not run last time. */
   skipped(cluster: ClusterName, way: SshTarget): readonly SkippedCheck[];
   /** Makes the next observation check the server again. The current conditions remain until then. */
@@ -35,7 +40,7 @@ export interface Signs {
 }
 
 interface SignHistory {
-  signs: readonly Sign[];
+  signs: readonly HostCondition[];
   skipped: readonly SkippedCheck[];
   /** Monotonic clock. */
   askedAt: number;
@@ -56,19 +61,19 @@ export function createSigns(
   clock: Clock,
   closing: AbortSignal,
 ): Signs {
-  const gate = createGate(AT_ONCE);
+  const gate = createGate(MAX_CONCURRENT_CHECKS);
   const known = new Map<string, SignHistory>();
 
   async function run(way: SshTarget, host: SignHistory): Promise<string> {
     if (!host.asUser) {
       try {
-        return await tunnels.run(way, SIGNS_SCRIPT, LIMIT_MS, closing);
+        return await tunnels.run(way, SIGNS_SCRIPT, CHECK_TIMEOUT_MS, closing);
       } catch (error) {
         if (!(error instanceof NeedsRoot)) throw error;
         host.asUser = true;
       }
     }
-    return tunnels.runAsUser(way, SIGNS_SCRIPT, LIMIT_MS, closing);
+    return tunnels.runAsUser(way, SIGNS_SCRIPT, CHECK_TIMEOUT_MS, closing);
   }
 
   async function ask(cluster: ClusterName, way: SshTarget, host: SignHistory): Promise<string> {
@@ -82,10 +87,10 @@ export function createSigns(
       throw error;
     });
     const seen = parseSigns(text, clock.now());
-    const isShort = ({ sign, what }: Sign): boolean => sign === 'MemoryLow' && what === '';
+    const isShort = ({ sign, what }: HostCondition): boolean => sign === 'MemoryLow' && what === '';
     const signs = host.wasShort ? seen : seen.filter((sign) => !isShort(sign));
     host.wasShort = seen.some(isShort);
-    const isNews = noteSkipped(skippedIn(text)) || !isSameJson(signs, host.signs);
+    const isNews = noteSkipped(parseSkippedChecks(text)) || !isSameJson(signs, host.signs);
     host.signs = signs;
     if (isNews) hints.give(cluster);
     return text;
@@ -98,7 +103,7 @@ export function createSigns(
       const host = known.get(key) ?? { signs: [], skipped: [], ...never, wasShort: false, asUser: false };
       known.set(key, host);
       const mayRecover = host.signs.length > 0 || host.skipped.some(({ reason }) => reason === 'no-result');
-      const everyMs = mayRecover ? SICK_EVERY_MS : EVERY_MS;
+      const everyMs = mayRecover ? UNHEALTHY_CHECK_INTERVAL_MS : CHECK_INTERVAL_MS;
       const isDue = clock.monotonic() - host.askedAt >= everyMs || host.askedWhen < since;
       if (hints.areHeard() && isDue) {
         Object.assign(host, { askedAt: clock.monotonic(), askedWhen: clock.now() });

@@ -4,7 +4,7 @@ import { ROOT } from './switch-scripts.ts';
  * A marker volume for an engine that has not started a container since its packages changed. skep allows no tasks on
  * the node while it exists.
  */
-export const UNPROVEN = 'skep-unproven';
+export const UNVERIFIED_ENGINE_VOLUME = 'skep-unproven';
 
 /**
  * Root scripts that inspect a host's engine and the packages available for another version, using plain sh and apt. If
@@ -12,7 +12,7 @@ export const UNPROVEN = 'skep-unproven';
  */
 
 /** Sets `package` and `version`. `version` is empty if only Docker's own repository may have it. */
-export const FIND = String.raw`
+export const FIND_PACKAGE = String.raw`
 command -v apt-get >/dev/null ||
   no "it has no apt, and skep installs and upgrades Docker on Debian and Ubuntu only: do it there by hand, or leave spec.engine.version out"
 export DEBIAN_FRONTEND=noninteractive NEEDRESTART_SUSPEND=1 LC_ALL=C DOCKER_HOST=unix:///var/run/docker.sock
@@ -103,7 +103,7 @@ get() { fetch || { renew; [ -n "$version" ] || lacks; plan; fetch; }; }
  * Validates the current daemon configuration against the new engine, which would not start with options that were
  * removed. `dockerd --validate` exists since version 23. Skipped if the configuration is the package default.
  */
-const SETTINGS = `
+const VALIDATE_SETTINGS = `
 pid=$(systemctl show -p MainPID --value docker.service 2>/dev/null)
 case "$(cat /etc/docker/daemon.json 2>/dev/null)$(tr '\\0' ' ' <"/proc/$pid/cmdline" 2>/dev/null)" in
   /usr/*bin/dockerd" -H fd:// " | /usr/*bin/dockerd" -H fd:// --containerd=/run/containerd/containerd.sock ") pid=0 ;;
@@ -134,21 +134,21 @@ export const checkScript = (want: string, since: number): string => `want=${want
 exec 3>&1 >/dev/null
 no() { echo "no $1" >&3; exit 0; }
 case $(systemctl show -p ActiveState --value skep-engine.service 2>/dev/null) in active|activating) echo facts >&3; exit 0 ;; esac
-${FIND}
+${FIND_PACKAGE}
 if [ -n "$version" ] && [ "$(installed "$package")" != "$version" ]; then
   end=/run/skep-engine/end
   read -r kind next _ 2>/dev/null <$end
   [ "$kind" != later ] || [ "$(date +%s)" -ge "$next" ] || [ "$(stat -c %Y $end)" -lt ${Math.ceil(since / 1_000)} ] || { cat $end >&3; exit 0; }
   plan
   ${ROOT}  # What an upgrade of skep left half done, the next one finishes.
-  if systemctl is-active --quiet docker.service && [ ! -e "$root/volumes/${UNPROVEN}" ]; then
+  if systemctl is-active --quiet docker.service && [ ! -e "$root/volumes/${UNVERIFIED_ENGINE_VOLUME}" ]; then
     # No node is drained while its packages are still on their way, or while apt could not install them.
     get || no "apt cannot install $wanted there: $(said)"
     half=$(dpkg -l | awk '/^.[UFH]/ && $2 !~ /^(docker|containerd|runc)/ { print $2 }' | paste -sd ' ')
     [ -z "$half" ] || no "packages are half installed there ($half), and apt would fail: dpkg --configure -a"
   fi
 fi
-${SETTINGS}
+${VALIDATE_SETTINGS}
 info=$(timeout 10 docker info -f '{{.ServerVersion}} {{.Driver}} {{.LiveRestoreEnabled}}' 2>/dev/null || echo - - -)
 ! grep -qs '"live-restore" *: *true' /etc/docker/daemon.json || info="$(echo "$info" | cut -d ' ' -f 1,2) true"
 secret=$(timeout 10 docker network ls -qf driver=overlay 2>/dev/null | xargs -r docker network inspect -f '{{.Name}} {{.Options}}' | sed -n 's/ .*encrypted.*//p' | paste -sd,)

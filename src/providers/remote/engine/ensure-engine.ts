@@ -1,16 +1,16 @@
 import { ok, type Result } from '../../../base/result.ts';
-import { answer } from '../../../docker/problems.ts';
+import { tryEngineCall } from '../../../docker/problems.ts';
 import type { ClusterSpec } from '../../../model/cluster-spec/schema.ts';
-import type { SshMachines } from '../../../model/hosts/host-places.ts';
-import { otherEngine } from '../../../model/hosts/stale-engine.ts';
+import type { SshMachines } from '../../../model/hosts/ssh-machines.ts';
+import { engineVersionMismatch } from '../../../model/hosts/stale-engine.ts';
 import type { ClusterName, MachineId } from '../../../model/ids.ts';
 import { type Problem, refused } from '../../../model/problem.ts';
 import type { Connections } from '../connections.ts';
-import { wayTo } from '../ssh/ssh-args.ts';
+import { sshTargetOf } from '../ssh/ssh-args.ts';
 import type { Tunnels } from '../ssh/tunnels.ts';
-import { type InstallEngine, isUnproven } from './install-engine.ts';
+import { type InstallEngine, isEngineUnverified } from './install-engine.ts';
 
-const LIMIT_MS = 5_000;
+const VERSION_TIMEOUT_MS = 5_000;
 
 /**
  * Ensures that a new host has an engine. If `spec.engine.version` is set, installs Docker on a host that lacks it. If
@@ -37,7 +37,9 @@ export function createEnsureEngine(options: EnsureEngineOptions): EnsureEngine {
 
   /** Whether an earlier attempt installed the engine, but it has not started a container yet. */
   async function isHalfDone(cluster: ClusterName, machine: MachineId, signal: AbortSignal): Promise<boolean> {
-    const unproven = await answer(machine, signal, () => isUnproven(connections.to(cluster, machine), signal));
+    const unproven = await tryEngineCall(machine, signal, () =>
+      isEngineUnverified(connections.to(cluster, machine), signal),
+    );
     return unproven.ok && unproven.value;
   }
 
@@ -47,11 +49,11 @@ export function createEnsureEngine(options: EnsureEngineOptions): EnsureEngine {
     want: string,
     signal: AbortSignal,
   ): Promise<boolean> {
-    const call = { method: 'GET', path: '/version', limitMs: LIMIT_MS } as const;
-    const said = await answer(machine, signal, () =>
+    const call = { method: 'GET', path: '/version', limitMs: VERSION_TIMEOUT_MS } as const;
+    const said = await tryEngineCall(machine, signal, () =>
       connections.to(cluster, machine).call<{ readonly Version: string }>(call, signal),
     );
-    return said.ok && otherEngine({ version: said.value.Version }, want) !== null;
+    return said.ok && engineVersionMismatch({ version: said.value.Version }, want) !== null;
   }
 
   return async (cluster, { spec }, machine, signal) => {
@@ -59,7 +61,7 @@ export function createEnsureEngine(options: EnsureEngineOptions): EnsureEngine {
     const place = places.find(cluster, machine);
     if (place === null) return ok(undefined);
     const refuse = (why: string): Result<void, Problem> => refused(`${machine}: ${why}`);
-    const lack = await tunnels.lack(wayTo(place), signal);
+    const lack = await tunnels.lack(sshTargetOf(place), signal);
     if (lack?.engine === 'bare' && want === null)
       return refuse(`${lack.message}: install one, or declare spec.engine.version, and skep does`);
     if (lack && lack.engine !== 'bare') return refuse(lack.message);
@@ -70,7 +72,7 @@ export function createEnsureEngine(options: EnsureEngineOptions): EnsureEngine {
       (!upgradesEngines && (await isOther(cluster, machine, want, signal)));
     if (!isWrong) return ok(undefined);
     const installed = await installEngine(place, want, 'new', signal);
-    const closed = installed.ok ? await tunnels.lack(wayTo(place), signal) : null;
+    const closed = installed.ok ? await tunnels.lack(sshTargetOf(place), signal) : null;
     return closed ? refuse(closed.message) : installed;
   };
 }

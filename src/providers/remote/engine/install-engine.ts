@@ -1,18 +1,18 @@
 import { ok, type Result } from '../../../base/result.ts';
 import type { Engine } from '../../../docker/engine.ts';
 import { listVolumes } from '../../../docker/label-volume.ts';
-import { answer } from '../../../docker/problems.ts';
-import type { SshMachine } from '../../../model/hosts/host-places.ts';
+import { tryEngineCall } from '../../../docker/problems.ts';
+import type { SshMachine } from '../../../model/hosts/ssh-machines.ts';
 import { type Problem, refused } from '../../../model/problem.ts';
 import { ScriptFailed } from '../ssh/run-script.ts';
-import { wayTo } from '../ssh/ssh-args.ts';
+import { sshTargetOf } from '../ssh/ssh-args.ts';
 import type { Tunnels } from '../ssh/tunnels.ts';
-import { UNPROVEN } from './check-script.ts';
+import { UNVERIFIED_ENGINE_VOLUME } from './check-script.ts';
 import { installScript } from './install-script.ts';
 import { parseFailure, type UpgradeBlockers } from './upgrade-blockers.ts';
 
 /** Allows for downloading packages, waiting for apt's lock (5 min), installing and starting. */
-const LIMIT_MS = 900_000;
+const INSTALL_TIMEOUT_MS = 900_000;
 
 /**
  * Installs or upgrades a host's engine to the declared version. If an installation is still running from before skep
@@ -32,20 +32,20 @@ export const createInstallEngine =
     const script = installScript(want, host === 'new');
     const run = async (): Promise<string> => {
       try {
-        return await tunnels.run(wayTo(place), script, LIMIT_MS, signal);
+        return await tunnels.run(sshTargetOf(place), script, INSTALL_TIMEOUT_MS, signal);
       } catch (error) {
         if (error instanceof ScriptFailed) return error.message;
         throw error;
       }
     };
-    const ended = await answer(name, signal, run);
+    const ended = await tryEngineCall(name, signal, run);
     if (!ended.ok) return ended;
     if (ended.value === 'done') {
-      blockers.forget(wayTo(place), want);
+      blockers.forget(sshTargetOf(place), want);
       return ok(undefined);
     }
     const failure = parseFailure(ended.value);
-    blockers.note(wayTo(place), want, failure);
+    blockers.note(sshTargetOf(place), want, failure);
     return refused(`${name}: ${failure.said}`);
   };
 
@@ -53,6 +53,8 @@ export const createInstallEngine =
  * Whether the engine has not started a container since its packages changed. Lists the volumes instead of inspecting
  * one, because a manager looks up an unknown volume in the swarm, which may fail.
  */
-export async function isUnproven(engine: Engine, signal: AbortSignal): Promise<boolean> {
-  return (await listVolumes(engine, { name: [UNPROVEN] }, signal)).some(({ Name }) => Name === UNPROVEN);
+export async function isEngineUnverified(engine: Engine, signal: AbortSignal): Promise<boolean> {
+  return (await listVolumes(engine, { name: [UNVERIFIED_ENGINE_VOLUME] }, signal)).some(
+    ({ Name }) => Name === UNVERIFIED_ENGINE_VOLUME,
+  );
 }

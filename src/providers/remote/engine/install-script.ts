@@ -1,7 +1,7 @@
 import { LABEL } from '../../../model/swarm/labels.ts';
-import { BEGUN } from '../ssh/ssh-args.ts';
-import { FIND, UNPROVEN } from './check-script.ts';
-import { NOTE_OWN, START_OWN } from './own-containers.ts';
+import { INSTALL_MARKER } from '../ssh/ssh-args.ts';
+import { FIND_PACKAGE, UNVERIFIED_ENGINE_VOLUME } from './check-script.ts';
+import { RECORD_STANDALONE, START_STANDALONE } from './standalone-containers.ts';
 import { ROOT } from './switch-scripts.ts';
 
 /**
@@ -35,7 +35,7 @@ fi
  * ALPN), and keep serving clients that Docker 29 would reject as too old, such as Traefik before 3.6.1. The drop-in is
  * written only once, so an operator's edits persist, and drop-ins that sort later override it.
  */
-export const BRIDGES = `
+export const COMPAT_DROP_IN = `
 bridges=/etc/systemd/system/docker.service.d/10-skep.conf
 if [ "$(echo "$version" | sed 's/^[0-9]*://; s/[.].*//')" -ge 28 ] && [ ! -e $bridges ]; then
   mkdir -p /etc/systemd/system/docker.service.d
@@ -64,7 +64,7 @@ ended=$?
 docker image rm -f skep-canary >/dev/null 2>&1
 [ $ended = 0 ] ||
   no "its engine answers and starts no container: $(echo "$trouble" | grep -Ev "^$|^See |^Run '" | tail -n 1 | sed 's/^docker: //')"
-docker volume rm ${UNPROVEN} >/dev/null 2>&1
+docker volume rm ${UNVERIFIED_ENGINE_VOLUME} >/dev/null 2>&1
 `;
 
 /**
@@ -73,8 +73,8 @@ docker volume rm ${UNPROVEN} >/dev/null 2>&1
  */
 const STOP = `
 cat >$at/stop <<'STOP'
-! systemctl is-active --quiet docker.service || docker volume create --label ${LABEL.data}=discard ${UNPROVEN} >/dev/null 2>&1
-${NOTE_OWN}
+! systemctl is-active --quiet docker.service || docker volume create --label ${LABEL.data}=discard ${UNVERIFIED_ENGINE_VOLUME} >/dev/null 2>&1
+${RECORD_STANDALONE}
 systemctl stop docker.socket docker.service
 exit 0
 STOP
@@ -84,7 +84,7 @@ STOP
  * Keeps the engine stopped during the upgrade. Some packages start it, and some fail if it does not start. With this
  * systemd condition, a start succeeds as a no-op. Masking would not work for a unit in /etc.
  */
-const KEEP_OFF = `
+const INHIBIT_START = `
 off=/run/skep-engine/off
 drop_ins='/run/systemd/system/docker.service.d /run/systemd/system/docker.socket.d'
 keep_off() {
@@ -99,23 +99,23 @@ let_on() {
 }
 `;
 
-const BRING = `
+const INSTALL_PACKAGES = `
 plan
-mark() { docker volume create --label ${LABEL.data}=discard ${UNPROVEN} >/dev/null 2>&1; }
+mark() { docker volume create --label ${LABEL.data}=discard ${UNVERIFIED_ENGINE_VOLUME} >/dev/null 2>&1; }
 # Each attempt costs a drain at least, so the pauses grow: 1, 2, 4 … 64 minutes.
 later() {
   echo >>$at/failures
   times=$(sed 7q $at/failures | wc -l)
   no "later $(($(date +%s) + 30 * (1 << times))) $1"
 }
-${KEEP_OFF}
+${INHIBIT_START}
 # The client comes first, since it says which containers run.
 command -v docker >/dev/null || [ "$others" != docker-cli ] || apt install docker-cli || later "apt could not install docker-cli: $(said)"
 before=$(installed $package)
 # Trouble with other packages is no reason to stop an engine.
 if [ "$before" != "$version" ] || [ -n "$(dpkg --audit $package $others)" ]; then
   ${STOP}
-  trap 'let_on; systemctl start docker.service; ${START_OWN}' EXIT
+  trap 'let_on; systemctl start docker.service; ${START_STANDALONE}' EXIT
   keep_off
   # An interrupted installation may have left half-installed packages. If this fails, the packages below may repair them.
   [ -z "$before" ] || [ -z "$(dpkg --audit $package $others)" ] || sh $at/stop
@@ -134,7 +134,7 @@ if [ "$before" != "$version" ] || [ -n "$(dpkg --audit $package $others)" ]; the
 fi
 let_on
 [ -n "$before" ] || systemctl enable --quiet docker.service
-${BRIDGES}
+${COMPAT_DROP_IN}
 since=$(date +%s)
 # After a first failure, its systemd unit may start it again.
 systemctl reset-failed docker.service 2>/dev/null
@@ -145,20 +145,20 @@ systemctl start docker.service || { sleep 10; systemctl is-active --quiet docker
   no "its engine does not start: $(echo "$why" | sed -E 's/^time=.* msg="(.*)"$/\\1/') (journalctl -u docker.service there says more)"
 }
 mark
-${CANARY}rm -f ${BEGUN}
-${START_OWN}
+${CANARY}rm -f ${INSTALL_MARKER}
+${START_STANDALONE}
 `;
 
 /**
  * Checks for a host that is new to the cluster. skep must not start a Docker that an operator disabled or left
  * containers in.
  */
-const NEW = `
-if [ ! -e ${BEGUN} ] && [ -n "$(installed "$package")" ] && ! systemctl is-active --quiet docker.service; then
+const NEW_HOST_CHECKS = `
+if [ ! -e ${INSTALL_MARKER} ] && [ -n "$(installed "$package")" ] && ! systemctl is-active --quiet docker.service; then
   case $(systemctl is-enabled docker.service 2>/dev/null) in disabled|masked) no "its Docker is switched off: systemctl enable --now docker there" ;; esac
   ${ROOT}  [ -z "$(ls "$root/containers" 2>/dev/null)" ] || no "its Docker does not run, and has containers: systemctl start docker there, and see whose they are"
 fi
-touch ${BEGUN}
+touch ${INSTALL_MARKER}
 `;
 
 /**
@@ -176,7 +176,7 @@ if ! runs; then
 want=${want} patience=300
 exec >$at/log 2>&1
 no() { echo "$1" >$at/end; exit 1; }
-${FIND}${isNew ? NEW : ''}${REPOSITORY}${BRING}
+${FIND_PACKAGE}${isNew ? NEW_HOST_CHECKS : ''}${REPOSITORY}${INSTALL_PACKAGES}
 echo done >$at/end
 SKEP
   systemd-run --quiet --collect --no-block --unit=skep-engine --property=Type=oneshot --setenv=at=$at sh $at/run || exit 1

@@ -1,13 +1,13 @@
-import { answer } from '../../../docker/problems.ts';
+import { tryEngineCall } from '../../../docker/problems.ts';
 import type { ClusterSpec } from '../../../model/cluster-spec/schema.ts';
-import type { SshMachines } from '../../../model/hosts/host-places.ts';
-import type { ListedMember, SeenHost } from '../../../model/hosts/seen-host.ts';
-import { isInHand, staleEngine } from '../../../model/hosts/stale-engine.ts';
+import type { ListedMember, ObservedHost } from '../../../model/hosts/observed-host.ts';
+import type { SshMachines } from '../../../model/hosts/ssh-machines.ts';
+import { isDrainedForUpgrade, staleEngine } from '../../../model/hosts/stale-engine.ts';
 import type { ClusterName } from '../../../model/ids.ts';
 import type { Machine } from '../../../model/observed.ts';
 import type { Connections } from '../connections.ts';
-import { wayTo } from '../ssh/ssh-args.ts';
-import { isUnproven } from './install-engine.ts';
+import { sshTargetOf } from '../ssh/ssh-args.ts';
+import { isEngineUnverified } from './install-engine.ts';
 import type { UpgradeBlockers } from './upgrade-blockers.ts';
 
 const UNPROVEN_ENGINE = 'its new engine has not started a container yet';
@@ -15,7 +15,7 @@ const UNPROVEN_ENGINE = 'its new engine has not started a container yet';
 /** How a host's engine differs from the declared one. Null if it matches or skep cannot tell. */
 export type Staleness = (
   cluster: ClusterName,
-  host: SeenHost,
+  host: ObservedHost,
   member: ListedMember | null,
   spec: ClusterSpec,
   signal: AbortSignal,
@@ -27,12 +27,12 @@ export function createStaleness(places: SshMachines, connections: Connections, b
    */
   async function isHalfDone(
     cluster: ClusterName,
-    { engine, id }: SeenHost,
+    { engine, id }: ObservedHost,
     member: ListedMember | null,
     signal: AbortSignal,
   ): Promise<boolean> {
-    if (engine === null || !isInHand(member)) return false;
-    const unproven = await answer(id, signal, () => isUnproven(connections.to(cluster, id), signal));
+    if (engine === null || !isDrainedForUpgrade(member)) return false;
+    const unproven = await tryEngineCall(id, signal, () => isEngineUnverified(connections.to(cluster, id), signal));
     return !unproven.ok || unproven.value;
   }
 
@@ -43,7 +43,7 @@ export function createStaleness(places: SshMachines, connections: Connections, b
     const what = staleEngine(host.engine, member, want) ?? (isBegun ? UNPROVEN_ENGINE : null);
     if (what === null) return null;
     const since = places.pardonedAt(cluster);
-    const { said, isReached, ...asked } = await blockers.of(wayTo(host.place), want, since, signal);
+    const { said, isReached, ...asked } = await blockers.of(sshTargetOf(host.place), want, since, signal);
     if (host.engine === null && !isReached) return null;
     return { what, hindrance: said, ...asked, ...(isBegun && { isBegun }) };
   };

@@ -2,36 +2,36 @@ import { Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import type { Failpoint } from '../../../base/failpoint.ts';
 import { fail, ok, type Result } from '../../../base/result.ts';
-import { answer, oneLine } from '../../../docker/problems.ts';
-import type { SshMachines } from '../../../model/hosts/host-places.ts';
+import { oneLine, tryEngineCall } from '../../../docker/problems.ts';
+import type { SshMachines } from '../../../model/hosts/ssh-machines.ts';
 import type { ClusterName, MachineId } from '../../../model/ids.ts';
 import { type Problem, refused } from '../../../model/problem.ts';
 import type { ClusterRef, Infrastructure } from '../../provider.ts';
-import { isLocked, isOfManager, unlocked } from '../../swarm/manager-key.ts';
+import { isLocked, isManagerCertificate, unlockKeyFile } from '../../swarm/manager-key.ts';
 import { ScriptFailed } from '../ssh/run-script.ts';
-import { wayTo } from '../ssh/ssh-args.ts';
+import { sshTargetOf } from '../ssh/ssh-args.ts';
 import type { Tunnels } from '../ssh/tunnels.ts';
-import { BASE, startScript, stopScript } from './switch-scripts.ts';
+import { SCRIPT_PREAMBLE, startScript, stopScript } from './switch-scripts.ts';
 
 /** An engine gives its tasks 10–15 s to stop. The timeout allows for a busy machine. */
-const SWITCH_LIMIT_MS = 150_000;
-const FILE_LIMIT_MS = 30_000;
+const START_STOP_TIMEOUT_MS = 150_000;
+const FILE_TIMEOUT_MS = 30_000;
 /** The Raft log alone is at least 64 MB. The timeout allows for a slow link. */
-const COPY_LIMIT_MS = 10 * 60_000;
+const COPY_TIMEOUT_MS = 10 * 60_000;
 
 const KEY = '$root/swarm/certificates/swarm-node.key';
 
 /** A running engine writes to the swarm state, which would invalidate what skep read. */
-const OFF = `! runs || no "its engine runs: it must be stopped"`;
+const REQUIRE_STOPPED = `! runs || no "its engine runs: it must be stopped"`;
 
-const READ = `${BASE}${OFF}
+const READ = `${SCRIPT_PREAMBLE}${REQUIRE_STOPPED}
 [ -e "$root/swarm" ] || no "$root/swarm is not there"
 tar -cf - -C "$root" swarm || no "its swarm state could not be read"
-${OFF}
+${REQUIRE_STOPPED}
 `;
 
 /** Extracts the upload into a staging directory, so that a dropped connection leaves no partial swarm state. */
-const RECEIVE = `${BASE}${OFF}
+const RECEIVE = `${SCRIPT_PREAMBLE}${REQUIRE_STOPPED}
 [ ! -e "$root/swarm/docker-state.json" ] || no "it has swarm state already"
 rm -rf "$root/skep-restore"; umask 077; mkdir -p "$root/skep-restore"
 tar -xpf - -C "$root/skep-restore" || no "its disk did not take the swarm state"
@@ -41,7 +41,7 @@ tar -xpf - -C "$root/skep-restore" || no "its disk did not take the swarm state"
  * Existing state without `docker-state.json` may be the last copy of a swarm (see `setsAside`), so it is renamed
  * instead of deleted.
  */
-const PUT_IN = `${BASE}${OFF}
+const INSTALL_STATE = `${SCRIPT_PREAMBLE}${REQUIRE_STOPPED}
 [ ! -e "$root/swarm/docker-state.json" ] || no "it has swarm state already"
 [ -e "$root/skep-restore/swarm/docker-state.json" ] || no "what was sent holds no swarm state"
 rmdir "$root/swarm" 2>/dev/null
@@ -49,7 +49,7 @@ rmdir "$root/swarm" 2>/dev/null
 mv "$root/skep-restore/swarm" "$root/swarm" && rmdir "$root/skep-restore" && sync
 `;
 
-const FORGET = `${BASE}${OFF}
+const DELETE_STATE = `${SCRIPT_PREAMBLE}${REQUIRE_STOPPED}
 rm -rf "$root/swarm"
 `;
 
@@ -79,14 +79,14 @@ export function createSwarmStates(places: SshMachines, tunnels: Tunnels, failpoi
     cluster: ClusterName,
     machine: MachineId,
     signal: AbortSignal,
-    act: (way: ReturnType<typeof wayTo>) => Promise<T>,
+    act: (way: ReturnType<typeof sshTargetOf>) => Promise<T>,
   ): Promise<Result<T, Problem>> {
     const place = places.find(cluster, machine);
     if (place === null) return fail({ kind: 'gone', what: places.words.entryOf(machine) });
-    return answer(
+    return tryEngineCall(
       machine,
       signal,
-      () => act(wayTo(place)),
+      () => act(sshTargetOf(place)),
       (error) =>
         error instanceof ScriptFailed
           ? { kind: 'refused', field: null, detail: `${machine}: ${oneLine(error.message)}` }
@@ -99,9 +99,9 @@ export function createSwarmStates(places: SshMachines, tunnels: Tunnels, failpoi
 
   /** Returns null if the file does not exist or cannot be read. */
   async function fileOf(cluster: ClusterName, machine: MachineId, path: string, signal: AbortSignal) {
-    const script = `${BASE}cat "${path}"\n`;
+    const script = `${SCRIPT_PREAMBLE}cat "${path}"\n`;
     const read = await on(cluster, machine, signal, async (way) =>
-      text(await tunnels.read(way, script, FILE_LIMIT_MS, signal)),
+      text(await tunnels.read(way, script, FILE_TIMEOUT_MS, signal)),
     );
     return read.ok ? read.value : null;
   }
@@ -110,7 +110,7 @@ export function createSwarmStates(places: SshMachines, tunnels: Tunnels, failpoi
     const isOff = await on(cluster, machine, signal, (way) => tunnels.isOff(way, signal));
     if (isOff.ok && !isOff.value)
       return refused(`skep cannot switch ${machine} on: do that on site, or at its provider`);
-    return isOff.ok ? run(cluster, machine, startScript, SWITCH_LIMIT_MS, signal) : isOff;
+    return isOff.ok ? run(cluster, machine, startScript, START_STOP_TIMEOUT_MS, signal) : isOff;
   }
 
   return {
@@ -122,44 +122,46 @@ export function createSwarmStates(places: SshMachines, tunnels: Tunnels, failpoi
         : 'skep stopped this engine, and starts it again within half an hour.';
       const script = stopScript({ isForGood, why, setsAside });
       failpoint('stop-machine:during');
-      return run(cluster, machine, script, SWITCH_LIMIT_MS, signal);
+      return run(cluster, machine, script, START_STOP_TIMEOUT_MS, signal);
     },
-    mayStop: ({ cluster }, machine, signal) => run(cluster, machine, BASE, FILE_LIMIT_MS, signal),
+    mayStop: ({ cluster }, machine, signal) => run(cluster, machine, SCRIPT_PREAMBLE, FILE_TIMEOUT_MS, signal),
     readSwarmState: ({ cluster }, machine, signal) =>
-      on(cluster, machine, signal, (way) => tunnels.read(way, READ, FILE_LIMIT_MS, signal)),
+      on(cluster, machine, signal, (way) => tunnels.read(way, READ, FILE_TIMEOUT_MS, signal)),
     async writeSwarmState({ cluster }, machine, state, signal) {
-      const sent = await on(cluster, machine, signal, (way) => tunnels.run(way, RECEIVE, COPY_LIMIT_MS, signal, state));
-      return sent.ok ? run(cluster, machine, PUT_IN, FILE_LIMIT_MS, signal) : sent;
+      const sent = await on(cluster, machine, signal, (way) =>
+        tunnels.run(way, RECEIVE, COPY_TIMEOUT_MS, signal, state),
+      );
+      return sent.ok ? run(cluster, machine, INSTALL_STATE, FILE_TIMEOUT_MS, signal) : sent;
     },
     async unlockManager({ cluster }, machine, unlockKey, signal) {
       const found = await on(cluster, machine, signal, async (way) =>
-        text(await tunnels.read(way, `${BASE}cat "${KEY}"\n`, FILE_LIMIT_MS, signal)),
+        text(await tunnels.read(way, `${SCRIPT_PREAMBLE}cat "${KEY}"\n`, FILE_TIMEOUT_MS, signal)),
       );
       if (!found.ok) return found;
-      const plain = unlocked(found.value, unlockKey);
+      const plain = unlockKeyFile(found.value, unlockKey);
       if (plain === null) return refused('the unlock key does not fit');
       if (plain === found.value) return ok(false);
       // The old key is retained as a backup.
-      const receive = `${BASE}umask 077; cat >"${KEY}.skep"\n`;
+      const receive = `${SCRIPT_PREAMBLE}umask 077; cat >"${KEY}.skep"\n`;
       const sent = await on(cluster, machine, signal, (way) =>
-        tunnels.run(way, receive, FILE_LIMIT_MS, signal, Readable.from([plain])),
+        tunnels.run(way, receive, FILE_TIMEOUT_MS, signal, Readable.from([plain])),
       );
       if (!sent.ok) return sent;
-      const swap = `${BASE}cp -p "${KEY}" "${KEY}.locked" && mv "${KEY}.skep" "${KEY}" && sync\n`;
-      const put = await run(cluster, machine, swap, FILE_LIMIT_MS, signal);
+      const swap = `${SCRIPT_PREAMBLE}cp -p "${KEY}" "${KEY}.locked" && mv "${KEY}.skep" "${KEY}" && sync\n`;
+      const put = await run(cluster, machine, swap, FILE_TIMEOUT_MS, signal);
       return put.ok ? ok(true) : put;
     },
     async managed(machine, signal, cluster) {
       const certificate = await fileOf(cluster, machine, '$root/swarm/certificates/swarm-node.crt', signal);
-      return certificate !== null && isOfManager(certificate);
+      return certificate !== null && isManagerCertificate(certificate);
     },
     async hasLockedKeys(machine, signal, cluster) {
       const key = await fileOf(cluster, machine, KEY, signal);
       return key !== null && isLocked(key);
     },
     async startAnew(cluster, machine, signal) {
-      const forgotten = await run(cluster, machine, FORGET, FILE_LIMIT_MS, signal);
-      return forgotten.ok ? run(cluster, machine, startScript, SWITCH_LIMIT_MS, signal) : forgotten;
+      const forgotten = await run(cluster, machine, DELETE_STATE, FILE_TIMEOUT_MS, signal);
+      return forgotten.ok ? run(cluster, machine, startScript, START_STOP_TIMEOUT_MS, signal) : forgotten;
     },
   };
 }

@@ -1,5 +1,5 @@
-import { OFF_MARKS } from '../ssh/ssh-args.ts';
-import { NOTE_OWN, START_OWN, WRITE_STARTER } from './own-containers.ts';
+import { ENGINE_OFF_DROP_INS } from '../ssh/ssh-args.ts';
+import { RECORD_STANDALONE, START_STANDALONE, WRITE_STARTER } from './standalone-containers.ts';
 
 /**
  * Root scripts that stop a host's engine so that nothing can start it, and start it again. They use a condition in a
@@ -11,9 +11,9 @@ import { NOTE_OWN, START_OWN, WRITE_STARTER } from './own-containers.ts';
  * If skep crashes during a backup, the engine starts automatically after this many minutes. No operation on a stopped
  * engine may take longer.
  */
-const BACK_WITHIN_MIN = 20;
+const AUTO_START_MINUTES = 20;
 
-const [UNTIL_BOOT, FOR_GOOD] = OFF_MARKS;
+const [UNTIL_BOOT, FOR_GOOD] = ENGINE_OFF_DROP_INS;
 
 /** Sets `root` to the engine's data root. */
 export const ROOT = String.raw`root=$(sed -n "s/.*\"data-root\" *: *\"\([^\"]*\)\".*/\1/p" /etc/docker/daemon.json 2>/dev/null | head -n 1)
@@ -22,7 +22,7 @@ export const ROOT = String.raw`root=$(sed -n "s/.*\"data-root\" *: *\"\([^\"]*\)
 `;
 
 /** The preamble of every script: finds the data root and defines `no`, which exits with a reason. */
-export const BASE = `
+export const SCRIPT_PREAMBLE = `
 export DOCKER_HOST=unix:///var/run/docker.sock
 no() { echo "$1" >&2; exit 1; }
 command -v systemctl >/dev/null && [ "$(systemctl show -p LoadState --value docker.service)" = loaded ] ||
@@ -34,7 +34,7 @@ const socketOf = (mark: string): string => mark.replace('docker.service.d', 'doc
 
 const dirOf = (path: string): string => path.slice(0, path.lastIndexOf('/'));
 
-const starting = (marks: readonly string[]): readonly string[] => [
+const startCommands = (marks: readonly string[]): readonly string[] => [
   `rm -f ${marks.flatMap((mark) => [mark, socketOf(mark)]).join(' ')}`,
   `rmdir ${marks.flatMap((mark) => [dirOf(mark), dirOf(socketOf(mark))]).join(' ')} 2>/dev/null`,
   'systemctl daemon-reload',
@@ -45,7 +45,7 @@ const starting = (marks: readonly string[]): readonly string[] => [
 export interface Stop {
   /**
    * If true, the engine stays stopped until `startScript` runs, even across reboots. If false, it also starts at the
-   * next boot or after `BACK_WITHIN_MIN` minutes.
+   * next boot or after `AUTO_START_MINUTES` minutes.
    */
   readonly isForGood: boolean;
   /** The reason, for an operator who finds the engine stopped. */
@@ -66,23 +66,23 @@ export function stopScript({ isForGood, why, setsAside }: Stop): string {
     '[Unit]',
     `ConditionPathExists=!${mark}`,
   ].join('\\n');
-  const back = [...starting([UNTIL_BOOT]), START_OWN].join('; ');
-  return `${BASE}
+  const back = [...startCommands([UNTIL_BOOT]), START_STANDALONE].join('; ');
+  return `${SCRIPT_PREAMBLE}
 systemctl stop skep-on.timer 2>/dev/null
-${isForGood ? '' : `systemd-run --quiet --collect --on-active=${BACK_WITHIN_MIN}m --unit=skep-on sh -c "${back}" || no "systemd there takes no timer"`}
+${isForGood ? '' : `systemd-run --quiet --collect --on-active=${AUTO_START_MINUTES}m --unit=skep-on sh -c "${back}" || no "systemd there takes no timer"`}
 mkdir -p ${dirOf(mark)} ${dirOf(socketOf(mark))}
 printf "${text}\\n" | tee ${mark} >${socketOf(mark)} || no "skep cannot write ${mark}"
 systemctl daemon-reload
 ${setsAside ? SET_ASIDE : ''}
-${NOTE_OWN}
+${RECORD_STANDALONE}
 systemctl stop docker.socket docker.service
 ! runs || no "its engine does not stop"
 `;
 }
 
-export const startScript = `${BASE}${WRITE_STARTER}
-${starting(OFF_MARKS).join('\n')} ||
+export const startScript = `${SCRIPT_PREAMBLE}${WRITE_STARTER}
+${startCommands(ENGINE_OFF_DROP_INS).join('\n')} ||
   no "its engine does not start: $(journalctl -u docker.service -n 50 -o cat | grep -E "failed|level=(error|fatal)" | tail -n 1)"
-${START_OWN}
+${START_STANDALONE}
 systemctl stop skep-on.timer 2>/dev/null || true
 `;

@@ -1,19 +1,19 @@
 import type { Clock } from '../../../base/clock.ts';
-import { NoAnswerInTime, withLimit } from '../../../base/limit.ts';
-import { answer } from '../../../docker/problems.ts';
+import { RequestTimeoutError, withLimit } from '../../../base/limit.ts';
+import { tryEngineCall } from '../../../docker/problems.ts';
 import { detailOf } from '../../../model/problem.ts';
 import type { SshTarget } from '../ssh/ssh-args.ts';
 import type { Tunnels } from '../ssh/tunnels.ts';
-import { breakAhead, parseFacts } from './breaks.ts';
 import { checkScript } from './check-script.ts';
+import { findIncompatibility, parseFacts } from './compatibility.ts';
 
 /** apt may first have to download its package lists and the packages. */
-const LIMIT_MS = 300_000;
+const CHECK_TIMEOUT_MS = 300_000;
 /** How long an observation waits for the result. */
-const PATIENCE_MS = 20_000;
+const MAX_WAIT_MS = 20_000;
 /** How long results are cached. Blockers expire sooner because operators fix them, but each check costs a login. */
-const GOOD_MS = 300_000;
-const BAD_MS = 30_000;
+const CLEAR_TTL_MS = 300_000;
+const BLOCKED_TTL_MS = 30_000;
 const AWAITS = 'fetches packages, to see whether Docker can be upgraded there';
 
 export interface UpgradeBlocker {
@@ -60,7 +60,9 @@ export function createUpgradeBlockers(tunnels: Tunnels, clock: Clock, closing: A
   const keyOf = (way: SshTarget, want: string): string => JSON.stringify([way, want]);
 
   async function ask(way: SshTarget, want: string, since: number): Promise<UpgradeBlocker> {
-    const asked = await answer(way.ssh, closing, () => tunnels.run(way, checkScript(want, since), LIMIT_MS, closing));
+    const asked = await tryEngineCall(way.ssh, closing, () =>
+      tunnels.run(way, checkScript(want, since), CHECK_TIMEOUT_MS, closing),
+    );
     if (!asked.ok) {
       const said = detailOf(asked.problem);
       return { said, isReached: false };
@@ -69,7 +71,7 @@ export function createUpgradeBlockers(tunnels: Tunnels, clock: Clock, closing: A
     if (kind === 'no') return { said: words, isReached: true };
     if (kind === 'later') return parseFailure(asked.value);
     const facts = parseFacts(words, clock.now());
-    return { said: facts && breakAhead(facts), isReached: true };
+    return { said: facts && findIncompatibility(facts), isReached: true };
   }
 
   return {
@@ -80,7 +82,7 @@ export function createUpgradeBlockers(tunnels: Tunnels, clock: Clock, closing: A
         const fresh: PendingCheck = { answer: ask(way, want, since), until: null, since };
         fresh.answer.then(
           ({ said }) => {
-            fresh.until = clock.monotonic() + (said === null ? GOOD_MS : BAD_MS);
+            fresh.until = clock.monotonic() + (said === null ? CLEAR_TTL_MS : BLOCKED_TTL_MS);
           },
           () => known.delete(key),
         );
@@ -89,11 +91,11 @@ export function createUpgradeBlockers(tunnels: Tunnels, clock: Clock, closing: A
       }
       const { answer: coming } = asked;
       try {
-        const hindrance = await withLimit(clock, PATIENCE_MS, signal, () => coming);
+        const hindrance = await withLimit(clock, MAX_WAIT_MS, signal, () => coming);
         const failed = hindrance.said === null ? failures.get(key) : undefined;
         return failed === undefined ? hindrance : { ...hindrance, failed };
       } catch (error) {
-        if (!(error instanceof NoAnswerInTime)) throw error;
+        if (!(error instanceof RequestTimeoutError)) throw error;
         return { said: null, isReached: true, awaits: AWAITS };
       }
     },
@@ -101,7 +103,7 @@ export function createUpgradeBlockers(tunnels: Tunnels, clock: Clock, closing: A
       const key = keyOf(way, want);
       if (failure.said !== null) failures.set(key, failure.said);
       const { since = 0 } = known.get(key) ?? {};
-      known.set(key, { answer: Promise.resolve(failure), until: clock.monotonic() + BAD_MS, since });
+      known.set(key, { answer: Promise.resolve(failure), until: clock.monotonic() + BLOCKED_TTL_MS, since });
     },
     forget: (way, want) => void failures.delete(keyOf(way, want)),
   };

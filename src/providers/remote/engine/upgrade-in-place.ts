@@ -1,5 +1,5 @@
 import { fail, ok, type Result } from '../../../base/result.ts';
-import type { SshMachines } from '../../../model/hosts/host-places.ts';
+import type { SshMachines } from '../../../model/hosts/ssh-machines.ts';
 import type { MachineId } from '../../../model/ids.ts';
 import type { Problem } from '../../../model/problem.ts';
 import type { ClusterRef } from '../../provider.ts';

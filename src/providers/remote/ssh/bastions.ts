@@ -4,12 +4,12 @@ import { withLimit } from '../../../base/limit.ts';
 import { tailOf } from '../../../base/tail.ts';
 import { NotReached } from '../../../docker/not-reached.ts';
 import type { Spawn } from './engine-by-ssh.ts';
-import { createKeptLogins, type Login } from './kept-logins.ts';
+import { createLoginCache, type Login } from './login-cache.ts';
 import { bastionsOf, connectionArgs, type SshTarget } from './ssh-args.ts';
-import { whySilent } from './why-silent.ts';
+import { parseSshError } from './ssh-errors.ts';
 
 /** The same login timeout as for a host. */
-const LIMIT_MS = 15_000;
+const LOGIN_TIMEOUT_MS = 15_000;
 
 interface Bastion extends Login {
   /** The ControlPath of the master connection. */
@@ -36,7 +36,7 @@ export function createBastions(
   signal: AbortSignal,
   run: Spawn = spawn,
 ): Bastions {
-  const kept = createKeptLogins<Bastion>(clock);
+  const kept = createLoginCache<Bastion>(clock);
 
   /** @param jump as for `ssh -J`: a comma-separated chain of hops */
   function reach(jump: string, config: string | null): Promise<Bastion> {
@@ -65,7 +65,7 @@ export function createBastions(
     const word = new Promise<boolean>((resolve) => void child.stdout?.once('data', () => resolve(true)));
     const isIn = Promise.race([word, ended.then(() => false)]);
     try {
-      if (!(await withLimit(clock, LIMIT_MS, signal, () => isIn))) throw whySilent(err(), way);
+      if (!(await withLimit(clock, LOGIN_TIMEOUT_MS, signal, () => isIn))) throw parseSshError(err(), way);
       return { control, ended, close: () => void child.kill() };
     } catch (error) {
       child.kill();

@@ -1,14 +1,14 @@
 import { type ChildProcess, type SpawnOptions, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { Duplex } from 'node:stream';
+import { started } from '../../../base/assert-spawned.ts';
 import type { Clock } from '../../../base/clock.ts';
-import { NoAnswerInTime, withLimit } from '../../../base/limit.ts';
-import { started } from '../../../base/started.ts';
+import { RequestTimeoutError, withLimit } from '../../../base/limit.ts';
 import { lastLine, tailOf } from '../../../base/tail.ts';
 import { asSocket } from '../../../docker/exec-stream.ts';
 
 /** Timeout for the remote engine to respond over an open SSH connection. Allows for a slow link. */
-const LIMIT_MS = 20_000;
+const ENGINE_TIMEOUT_MS = 20_000;
 /** How many characters of ssh's error output are kept. */
 const MAX_DETAIL = 300;
 
@@ -47,11 +47,11 @@ export async function engineBySsh(
   failed.catch(() => {}); // the race below reports it; later the stream just ends
   stdin.on('error', () => {}); // reported when ssh exits
   try {
-    await withLimit(clock, LIMIT_MS, signal, () => Promise.race([greeting(stdout), failed]));
+    await withLimit(clock, ENGINE_TIMEOUT_MS, signal, () => Promise.race([greeting(stdout), failed]));
   } catch (error) {
     child.kill();
     signal.throwIfAborted();
-    throw error instanceof NoAnswerInTime ? new Error(lastLine(said()) || error.message) : error;
+    throw error instanceof RequestTimeoutError ? new Error(lastLine(said()) || error.message) : error;
   }
   const stream = asSocket(Duplex.from({ readable: stdout, writable: stdin }));
   stream.on('error', () => {}); // reported when the stream closes

@@ -5,10 +5,10 @@ import { withLimit } from '../../../base/limit.ts';
 import type { Spawn } from './engine-by-ssh.ts';
 import { dialCommand, engineBySsh } from './engine-by-ssh.ts';
 import { runSsh } from './run-ssh.ts';
-import { ENGINE, overLogin } from './ssh-args.ts';
+import { DOCKER_SOCKET, multiplexArgs } from './ssh-args.ts';
 
 /** Timeout for ssh to create the socket, and for the engine's first response. */
-const LIMIT_MS = 5_000;
+const CONNECT_TIMEOUT_MS = 5_000;
 
 export interface EngineStreamsOptions {
   /** Whether the user can access the remote Docker socket. */
@@ -32,13 +32,13 @@ export function createEngineStreams(options: EngineStreamsOptions): () => Promis
   const { isOpen, socket, control, listens, clock, signal, run } = options;
 
   async function forward(): Promise<void> {
-    const args = ['-O', 'forward', '-L', `${socket}:${ENGINE}`, ...overLogin(control)];
-    const { code, stderr } = await runSsh(args, LIMIT_MS, { clock, signal, run });
+    const args = ['-O', 'forward', '-L', `${socket}:${DOCKER_SOCKET}`, ...multiplexArgs(control)];
+    const { code, stderr } = await runSsh(args, CONNECT_TIMEOUT_MS, { clock, signal, run });
     if (code !== 0) throw new Error(stderr.trim() || 'its ssh connection ended a moment ago');
   }
 
   async function dial(): Promise<Duplex> {
-    const args = [...overLogin(control), dialCommand(isOpen ? ` -H unix://${ENGINE}` : '')];
+    const args = [...multiplexArgs(control), dialCommand(isOpen ? ` -H unix://${DOCKER_SOCKET}` : '')];
     return engineBySsh(args, { clock, signal, run }).catch((error: Error) => {
       signal.throwIfAborted();
       if (!isOpen) throw error;
@@ -52,7 +52,7 @@ export function createEngineStreams(options: EngineStreamsOptions): () => Promis
   async function choose(): Promise<() => Promise<Duplex>> {
     if (!isOpen) return dial;
     await forward();
-    if (await speaks(socket, clock, signal)) return () => connected(socket);
+    if (await engineResponds(socket, clock, signal)) return () => connectToSocket(socket);
     // ssh reports the same error for an engine that is not listening and for forbidden forwarding.
     if (!(await listens())) throw new Error('its engine ended a moment ago');
     let first: Duplex | null = await dial();
@@ -74,7 +74,7 @@ export function createEngineStreams(options: EngineStreamsOptions): () => Promis
   };
 }
 
-const connected = (socket: string): Promise<Duplex> =>
+const connectToSocket = (socket: string): Promise<Duplex> =>
   new Promise((resolve, reject) => {
     const connection = connect(socket);
     connection.once('connect', () => resolve(connection));
@@ -83,7 +83,7 @@ const connected = (socket: string): Promise<Duplex> =>
   });
 
 /** Whether an engine responds on the socket. A timeout counts as a slow engine. */
-async function speaks(socket: string, clock: Clock, signal: AbortSignal): Promise<boolean> {
+async function engineResponds(socket: string, clock: Clock, signal: AbortSignal): Promise<boolean> {
   const connection = connect(socket);
   const answer = new Promise<boolean>((resolve) => {
     connection.once('data', () => resolve(true)).once('close', () => resolve(false));
@@ -91,7 +91,7 @@ async function speaks(socket: string, clock: Clock, signal: AbortSignal): Promis
   connection.on('error', () => {}); // handled by the close event
   connection.write('HEAD /_ping HTTP/1.1\r\nHost: docker\r\n\r\n');
   try {
-    return await withLimit(clock, LIMIT_MS, signal, () => answer);
+    return await withLimit(clock, CONNECT_TIMEOUT_MS, signal, () => answer);
   } catch {
     signal.throwIfAborted();
     return true;

@@ -3,11 +3,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Clock } from '../../../base/clock.ts';
 import { NotReached } from '../../../docker/not-reached.ts';
-import type { Silence } from '../../../model/hosts/silence.ts';
+import type { UnreachableCause } from '../../../model/hosts/unreachable-cause.ts';
 import { createBastions } from './bastions.ts';
 import type { Spawn } from './engine-by-ssh.ts';
 import { openTunnel, type Tunnel } from './open-tunnel.ts';
-import { knownHostsOf, notedKey, notingKeys } from './shown-key.ts';
+import { knownHostsOf, readRecordedKey, recordKeyOptions } from './scan-host-key.ts';
 import { bastionsOf, type SshSession, type SshTarget } from './ssh-args.ts';
 
 interface Prepared {
@@ -65,7 +65,7 @@ export function createLogIns(clock: Clock, signal: AbortSignal, spawn?: Spawn): 
     try {
       return await openTunnel({ way, socket, how, first }, clock, signal, spawn);
     } catch (error) {
-      if (how.via === null || !hasSilence(error, 'no-way')) throw error;
+      if (how.via === null || !isSshFailure(error, 'no-way')) throw error;
       // The bastion reports why it cannot reach the host only to the master connection. Log in separately to get that
       // error.
       const alone = { way, socket: await newSocket(), how: { ...how, via: null }, first };
@@ -80,7 +80,7 @@ export function createLogIns(clock: Clock, signal: AbortSignal, spawn?: Spawn): 
       try {
         return await enter(at);
       } catch (error) {
-        if (others.length === 0 || !hasSilence(error, 'no-way')) throw error;
+        if (others.length === 0 || !isSshFailure(error, 'no-way')) throw error;
         return open({ ...way, options: { ...way.options, jump: others } });
       }
     });
@@ -91,9 +91,9 @@ export function createLogIns(clock: Clock, signal: AbortSignal, spawn?: Spawn): 
       const file = `${at.socket}.shown`;
       // If ssh cannot read its configuration, the login reports why.
       const files = await knownHostsOf(way, { clock, signal, ...(spawn && { run: spawn }) }).catch(() => '');
-      const first = notingKeys(file, files);
+      const first = recordKeyOptions(file, files);
       const tunnel = await enter(at, first);
-      return { tunnel, hostKey: await notedKey(file) };
+      return { tunnel, hostKey: await readRecordedKey(file) };
     });
 
   return {
@@ -107,5 +107,5 @@ export function createLogIns(clock: Clock, signal: AbortSignal, spawn?: Spawn): 
   };
 }
 
-export const hasSilence = (error: unknown, kind: Silence['kind']): boolean =>
+export const isSshFailure = (error: unknown, kind: UnreachableCause['kind']): boolean =>
   error instanceof NotReached && error.silence.kind === kind;

@@ -1,22 +1,22 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import type { Duplex } from 'node:stream';
+import { started } from '../../../base/assert-spawned.ts';
 import type { Clock } from '../../../base/clock.ts';
-import { NoAnswerInTime, withLimit } from '../../../base/limit.ts';
-import { started } from '../../../base/started.ts';
+import { RequestTimeoutError, withLimit } from '../../../base/limit.ts';
 import { tailOf } from '../../../base/tail.ts';
 import { NotReached } from '../../../docker/not-reached.ts';
 import { ON_SERVER } from '../../../model/commands.ts';
 import type { Spawn } from './engine-by-ssh.ts';
 import { createEngineStreams } from './engine-streams.ts';
-import type { Login } from './kept-logins.ts';
+import type { Login } from './login-cache.ts';
 import { type Greeting, greetingArgs, parseGreeting, type SshSession, type SshTarget } from './ssh-args.ts';
-import { whySilent } from './why-silent.ts';
+import { parseSshError } from './ssh-errors.ts';
 
 /** Timeout for connecting, logging in and receiving the greeting. ssh's own 5 s timeout ends at the server's banner. */
-const LIMIT_MS = 15_000;
+const LOGIN_TIMEOUT_MS = 15_000;
 /** Timeout for a later greeting over the open connection. */
-const GREET_LIMIT_MS = 3_000;
+const GREETING_TIMEOUT_MS = 3_000;
 
 /** An SSH master connection to a host, which carries streams to its engine. */
 export interface Tunnel extends Login {
@@ -30,7 +30,7 @@ export interface Tunnel extends Login {
   greet(signal: AbortSignal, limitMs?: number): Promise<Greeting>;
 }
 
-const WHY = {
+const NO_ENGINE_MESSAGES = {
   bare: () => 'there is no Docker',
   none: () =>
     `its Docker does not run: ${ON_SERVER.startEngine()} there, and ${ON_SERVER.showEngineLog()} says why it stopped`,
@@ -39,9 +39,9 @@ const WHY = {
 
 /** The login succeeded, but there is no Docker that the user can access. */
 export class NoEngine extends NotReached {
-  readonly engine: keyof typeof WHY;
-  constructor(engine: keyof typeof WHY, user: string) {
-    super(WHY[engine](user), { kind: 'docker-silent' });
+  readonly engine: keyof typeof NO_ENGINE_MESSAGES;
+  constructor(engine: keyof typeof NO_ENGINE_MESSAGES, user: string) {
+    super(NO_ENGINE_MESSAGES[engine](user), { kind: 'docker-silent' });
     this.engine = engine;
   }
 }
@@ -85,7 +85,7 @@ export async function openTunnel(
       const isOurs = code === 255 || code === null;
       reject(
         isOurs
-          ? whySilent(err(), way)
+          ? parseSshError(err(), way)
           : new NotReached('the login worked, but no command ran: skep needs a shell there', { kind: 'login-refused' }),
       );
     });
@@ -97,10 +97,10 @@ export async function openTunnel(
     return value ?? failed;
   };
   try {
-    const greeting = await withLimit(clock, LIMIT_MS, signal, next);
+    const greeting = await withLimit(clock, LOGIN_TIMEOUT_MS, signal, next);
     const { engine, user } = greeting;
     if (engine !== 'yes' && engine !== 'off' && !way.mayUseClient) throw new NoEngine(engine, user);
-    const greet = (inner: AbortSignal, limitMs = GREET_LIMIT_MS): Promise<Greeting> => {
+    const greet = (inner: AbortSignal, limitMs = GREETING_TIMEOUT_MS): Promise<Greeting> => {
       stdin.write('\n');
       return withLimit(clock, limitMs, inner, next);
     };
@@ -124,8 +124,8 @@ export async function openTunnel(
   } catch (error) {
     child.kill();
     signal.throwIfAborted();
-    if (!(error instanceof NoAnswerInTime)) throw error;
-    throw err().trim() === '' ? new NotReached(error.message, { kind: 'unclear' }) : whySilent(err(), way);
+    if (!(error instanceof RequestTimeoutError)) throw error;
+    throw err().trim() === '' ? new NotReached(error.message, { kind: 'unclear' }) : parseSshError(err(), way);
   }
 }
 

@@ -1,8 +1,8 @@
 import { spawn } from 'node:child_process';
 import { Duplex } from 'node:stream';
-import { started } from '../../../base/started.ts';
+import { started } from '../../../base/assert-spawned.ts';
 import type { Spawn } from './engine-by-ssh.ts';
-import { overLogin } from './ssh-args.ts';
+import { multiplexArgs } from './ssh-args.ts';
 
 /**
  * Opens a TCP connection from a host to an address, with `ssh -W` over the master connection at `control`. The stream
@@ -14,7 +14,7 @@ export function portBySsh(
   run: Spawn = spawn,
 ): Duplex {
   const to = `${address.includes(':') ? `[${address}]` : address}:${port}`;
-  const child = started(run('ssh', ['-W', to, ...overLogin(control)], { stdio: ['pipe', 'pipe', 'pipe'] }));
+  const child = started(run('ssh', ['-W', to, ...multiplexArgs(control)], { stdio: ['pipe', 'pipe', 'pipe'] }));
   const { stdin, stdout, stderr } = child;
   if (!stdin || !stdout || !stderr) throw new Error('ssh without pipes');
   stderr.resume();

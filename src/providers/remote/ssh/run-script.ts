@@ -90,7 +90,11 @@ export async function readScript(
   let code: number | null = null;
   let broken: Error | null = null;
   // A slow reader may still be consuming data when ssh exits, so completeness is checked only after the last byte.
-  const marked = markedData(mark, onData, () => (code === null && broken) || whyNot(err(), marked.place(), code));
+  const marked = markedData(
+    mark,
+    onData,
+    () => (code === null && broken) || scriptErrorOf(err(), marked.place(), code),
+  );
   const out = marked.data;
   const whole = finished(out, { readable: false });
   whole.catch(() => {}); // the reader gets the error too
@@ -105,7 +109,7 @@ export async function readScript(
       child.kill();
     });
   } else child.stdin?.end(text);
-  const ended = endOf(child).then((status) => {
+  const ended = exitCodeOf(child).then((status) => {
     code = status;
     out.end();
     return whole;
@@ -124,13 +128,13 @@ export async function readScript(
   }
 }
 
-const endOf = (child: ChildProcess): Promise<number | null> =>
+const exitCodeOf = (child: ChildProcess): Promise<number | null> =>
   new Promise((resolve, reject) => {
     child.once('error', reject).once('close', resolve);
   });
 
 /** Returns null if the script succeeded and its output is complete. */
-function whyNot(err: string, place: ReturnType<MarkedData['place']>, code: number | null): Error | null {
+function scriptErrorOf(err: string, place: ReturnType<MarkedData['place']>, code: number | null): Error | null {
   if (code === 0 && place === 'after') return null;
   const last = lastLine(err);
   // ssh exits with 255 for its own errors.

@@ -1,7 +1,7 @@
 import { parseDestination } from '../../../model/cluster-spec/ssh-destination.ts';
 import type { SshSettings } from '../../../model/cluster-spec/ssh-schema.ts';
-import type { SshMachine } from '../../../model/hosts/host-places.ts';
-import { unattended } from './ssh-options.ts';
+import type { SshMachine } from '../../../model/hosts/ssh-machines.ts';
+import { nonInteractiveOptions } from './ssh-options.ts';
 
 /** How to reach a host: the spec's settings for this host and for all hosts. */
 export interface SshTarget {
@@ -30,7 +30,7 @@ export interface SshTarget {
   readonly mayUseClient?: true;
 }
 
-export const wayTo = ({ line, ssh, isDeclared }: SshMachine): SshTarget => ({
+export const sshTargetOf = ({ line, ssh, isDeclared }: SshMachine): SshTarget => ({
   ssh: line.ssh,
   hostKey: line.hostKey,
   options: ssh,
@@ -53,27 +53,27 @@ export interface SshSession {
  * The systemd drop-ins that prevent Docker from starting while skep has it stopped. The first lasts until the next
  * boot, the second permanently. Both are visible to all users.
  */
-export const OFF_MARKS = ['/run/systemd/system', '/etc/systemd/system'].map(
+export const ENGINE_OFF_DROP_INS = ['/run/systemd/system', '/etc/systemd/system'].map(
   (at) => `${at}/docker.service.d/skep-off.conf`,
 ) as [string, string];
 
 /** Exists while skep installs an engine on an unused host, and after a failed attempt. */
-export const BEGUN = '/run/skep-engine/new';
+export const INSTALL_MARKER = '/run/skep-engine/new';
 
 /** Docker's socket, on every system that installs Docker as a service. */
-export const ENGINE = '/var/run/docker.sock';
+export const DOCKER_SOCKET = '/var/run/docker.sock';
 
 /** Connect timeout for a host that accepts the connection but sends nothing (measured: 5.1 s). */
-const CONNECT_S = 5;
+const CONNECT_TIMEOUT_S = 5;
 /**
  * Added for a host behind a bastion, so that an unreachable bastion times out first and is not mistaken for an
  * unreachable host.
  */
-const BEHIND_S = 3;
+const BASTION_EXTRA_S = 3;
 /** Added for an operator's ProxyCommand, such as Session Manager's, which takes 2–5 s. */
-const PROXY_S = 7;
+const PROXY_EXTRA_S = 7;
 /** ServerAliveInterval. ssh disconnects from a frozen host after two missed keepalives (measured: 13–14 s in total). */
-const ALIVE_S = 5;
+const KEEPALIVE_INTERVAL_S = 5;
 
 /**
  * Prints the greeting: whether the user can access Docker's socket, the host address on this connection, and the user
@@ -85,7 +85,7 @@ const ALIVE_S = 5;
  * in /usr/sbin, which is only on root's PATH. A stopped engine may leave a stale socket file, which the kernel does not
  * list.
  */
-const REMOTE = `sh -c 'PATH=$PATH:/usr/sbin; g() { s=${ENGINE}; d=/var/lib/docker; w=bare; { [ -e $d/containers ] || { [ -e $d ] && [ ! -r $d ]; } || { command -v dockerd >/dev/null && [ -e /etc/docker -o -e /etc/systemd/system/docker.service.d ]; }; } && [ ! -e ${BEGUN} ] && w=none; p=/proc/net/unix; { grep -qs /run/systemd/ $p && ! grep -q docker.sock$ $p; } || { [ -e $s ] && w=no; [ -w $s ] && w=yes; }; for f in ${OFF_MARKS.join(' ')}; do [ -e $f ] && w=off; done; set -- $SSH_CONNECTION; echo "skep $w $3 $LOGNAME"; }; g; while read -r _; do g; done'`;
+const GREETING_COMMAND = `sh -c 'PATH=$PATH:/usr/sbin; g() { s=${DOCKER_SOCKET}; d=/var/lib/docker; w=bare; { [ -e $d/containers ] || { [ -e $d ] && [ ! -r $d ]; } || { command -v dockerd >/dev/null && [ -e /etc/docker -o -e /etc/systemd/system/docker.service.d ]; }; } && [ ! -e ${INSTALL_MARKER} ] && w=none; p=/proc/net/unix; { grep -qs /run/systemd/ $p && ! grep -q docker.sock$ $p; } || { [ -e $s ] && w=no; [ -w $s ] && w=yes; }; for f in ${ENGINE_OFF_DROP_INS.join(' ')}; do [ -e $f ] && w=off; done; set -- $SSH_CONNECTION; echo "skep $w $3 $LOGNAME"; }; g; while read -r _; do g; done'`;
 
 export interface Greeting {
   /**
@@ -110,14 +110,14 @@ export function parseGreeting(line: string): Greeting | null {
 /** ssh arguments that log in to a host and run the greeting command. */
 export const greetingArgs = (way: SshTarget, how: SshSession): readonly string[] => [
   ...connectionArgs(way, how),
-  REMOTE,
+  GREETING_COMMAND,
 ];
 
 /**
  * ssh arguments that reuse the master connection at `control` and never log in themselves. No configuration is needed,
  * but ssh still requires a host argument.
  */
-export const overLogin = (control: string): readonly string[] => [
+export const multiplexArgs = (control: string): readonly string[] => [
   ...['-F', 'none', '-o', `ControlPath=${control}`, '-o', 'ProxyCommand=false', '-o', 'BatchMode=yes'],
   ...['--', 'host'],
 ];
@@ -130,13 +130,13 @@ export function connectionArgs(way: SshTarget, { known, via }: SshSession): read
   const { user, host, port } = parseDestination(way.ssh);
   const { config, identityFile } = way.options;
   const [jump = null] = bastionsOf(way);
-  const proxy = way.proxyCommand ?? (via !== null ? throughOpen(via) : jump && throughBastion(jump, config));
+  const proxy = way.proxyCommand ?? (via !== null ? proxyViaMaster(via) : jump && proxyViaBastion(jump, config));
   const isNewAccepted = way.name !== undefined || way.alias !== undefined;
   const login = user ?? way.options.user;
   const options = [
-    ...unattended(),
-    `ConnectTimeout=${CONNECT_S + (way.proxyCommand !== undefined ? PROXY_S : proxy === null ? 0 : BEHIND_S)}`,
-    `ServerAliveInterval=${ALIVE_S}`,
+    ...nonInteractiveOptions(),
+    `ConnectTimeout=${CONNECT_TIMEOUT_S + (way.proxyCommand !== undefined ? PROXY_EXTRA_S : proxy === null ? 0 : BASTION_EXTRA_S)}`,
+    `ServerAliveInterval=${KEEPALIVE_INTERVAL_S}`,
     'ServerAliveCountMax=2',
     // The operator's own master connection could close at any time.
     'ControlMaster=no',
@@ -164,7 +164,7 @@ const aliased = ({ alias, proxyCommand }: SshTarget): readonly string[] =>
   alias === undefined ? [] : [`HostKeyAlias=${alias}`, ...(proxyCommand === undefined ? [] : [`HostName=${alias}`])];
 
 /** The ssh command with which an operator reaches the same host. */
-export function asTyped(way: SshTarget): string {
+export function sshCommandLine(way: SshTarget): string {
   const { user, config, identityFile } = way.options;
   const [jump = null] = bastionsOf(way);
   const { host, port, ...login } = parseDestination(way.ssh);
@@ -180,25 +180,26 @@ export function asTyped(way: SshTarget): string {
   return ['ssh', ...flags, `${as === null ? '' : `${as}@`}${host}`].join(' ');
 }
 
-const throughOpen = (control: string): string => `ssh -W '[%h]:%p' ${inShell(overLogin(control))}`;
+const proxyViaMaster = (control: string): string => `ssh -W '[%h]:%p' ${quoteProxyArgs(multiplexArgs(control))}`;
 
 /** Equivalent to ProxyJump, but never prompts to confirm an unknown bastion key. */
-function throughBastion(jump: string, config: string | null): string {
+function proxyViaBastion(jump: string, config: string | null): string {
   const [, before = null, last = jump] = /^(.*),([^,]*)$/.exec(jump) ?? [];
   const { user, host, port } = parseDestination(last);
   const args = [
     ...(config === null ? [] : ['-F', config]),
-    ...['-o', 'BatchMode=yes', '-o', `ConnectTimeout=${CONNECT_S}`, '-o', 'StrictHostKeyChecking=accept-new'],
+    ...['-o', 'BatchMode=yes', '-o', `ConnectTimeout=${CONNECT_TIMEOUT_S}`, '-o', 'StrictHostKeyChecking=accept-new'],
     ...['-o', 'PermitLocalCommand=no', '-o', 'LogLevel=INFO'],
     ...(before === null ? [] : ['-J', before]),
     ...(user === null ? [] : ['-l', user]),
     ...(port === null ? [] : ['-p', port]),
   ];
-  return `ssh ${inShell(args)} -W '[%h]:%p' -- ${inShell([host])}`;
+  return `ssh ${quoteProxyArgs(args)} -W '[%h]:%p' -- ${quoteProxyArgs([host])}`;
 }
 
 /** Quotes words for a ProxyCommand, which a shell reads after ssh has expanded its % tokens. */
-const inShell = (words: readonly string[]): string => words.map((word) => quoted(word).replaceAll('%', '%%')).join(' ');
+const quoteProxyArgs = (words: readonly string[]): string =>
+  words.map((word) => quoted(word).replaceAll('%', '%%')).join(' ');
 
 /** The target's bastions. They are alternatives, not a chain. */
 export const bastionsOf = ({ options: { jump } }: SshTarget): readonly string[] => (jump === null ? [] : [jump].flat());

@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process';
 /** Options added in OpenSSH 8.7. Older versions exit with an error on them. */
 const SINCE_8_7 = ['SessionType=default', 'StdinNull=no', 'ForkAfterAuthentication=no'] as const;
 /** `ssh -V` returns immediately. */
-const LIMIT_MS = 2_000;
+const VERSION_TIMEOUT_MS = 2_000;
 
 let known: readonly string[] | null = null;
 
@@ -11,7 +11,7 @@ let known: readonly string[] | null = null;
  * Options for non-interactive ssh. They disable interactive settings in the user's configuration: prompts, commands,
  * and port forwardings, which only one ssh can hold at a time.
  */
-export const unattended = (): readonly string[] => [
+export const nonInteractiveOptions = (): readonly string[] => [
   'BatchMode=yes',
   'ClearAllForwardings=yes',
   'ForwardAgent=no',
@@ -21,13 +21,13 @@ export const unattended = (): readonly string[] => [
   'PermitLocalCommand=no',
   // At lower levels, ssh does not report why it failed.
   'LogLevel=INFO',
-  ...forCommands(),
+  ...commandOptions(),
 ];
 
 /** Options that make ssh run a command and wait for it. The ssh version is checked once. */
-function forCommands(): readonly string[] {
+function commandOptions(): readonly string[] {
   if (known === null) {
-    const said = spawnSync('ssh', ['-V'], { encoding: 'utf8', timeout: LIMIT_MS }).stderr ?? '';
+    const said = spawnSync('ssh', ['-V'], { encoding: 'utf8', timeout: VERSION_TIMEOUT_MS }).stderr ?? '';
     const [, major = 0, minor = 0] = /OpenSSH\w*_(\d+)\.(\d+)/.exec(said)?.map(Number) ?? [];
     known = major > 8 || (major === 8 && minor >= 7) ? SINCE_8_7 : [];
   }

@@ -3,12 +3,12 @@ import type { Duplex, Readable } from 'node:stream';
 import type { Clock } from '../../../base/clock.ts';
 import { createGate } from '../../../base/gate.ts';
 import type { Spawn } from './engine-by-ssh.ts';
-import { createKeptLogins } from './kept-logins.ts';
-import { createLogIns, hasSilence } from './log-in.ts';
+import { createLogIns, isSshFailure } from './log-in.ts';
+import { createLoginCache } from './login-cache.ts';
 import { NoEngine, type Tunnel } from './open-tunnel.ts';
 import { portBySsh } from './port-by-ssh.ts';
 import { readScript, runScript, type ScriptOptions } from './run-script.ts';
-import { shownKey } from './shown-key.ts';
+import { scanHostKey } from './scan-host-key.ts';
 import type { SshTarget } from './ssh-args.ts';
 import { unlessAborted } from './unless-aborted.ts';
 import { withVerifiedEnd } from './verified-stream.ts';
@@ -17,9 +17,9 @@ import { withVerifiedEnd } from './verified-stream.ts';
  * Maximum tunnels being opened at once. A key exchange takes 0.15 s of CPU, and by default sshd drops logins beyond ten
  * concurrent ones.
  */
-const AT_ONCE = 10;
+const MAX_CONCURRENT_LOGINS = 10;
 /** Time limit for the probe at the end of a stream. Longer than ssh needs to give up on an unresponsive host. */
-const PROBE_LIMIT_MS = 30_000;
+const PROBE_TIMEOUT_MS = 30_000;
 
 /** One ssh process per host, opened on first use and reused. */
 export interface Tunnels {
@@ -67,12 +67,12 @@ const keyOf = ({ ssh, hostKey, options, alias, proxyCommand }: SshTarget): strin
   JSON.stringify([ssh, hostKey, options, alias, proxyCommand]);
 
 export function createTunnels(clock: Clock, spawn?: Spawn): Tunnels {
-  const gate = createGate(AT_ONCE);
+  const gate = createGate(MAX_CONCURRENT_LOGINS);
   /** A separate queue for hosts whose last attempt failed, so that an unreachable cluster does not delay others. */
-  const silentGate = createGate(AT_ONCE);
+  const silentGate = createGate(MAX_CONCURRENT_LOGINS);
   const closing = new AbortController();
   setMaxListeners(0, closing.signal); // there is one listener for each host
-  const opened = createKeptLogins<Tunnel>(clock);
+  const opened = createLoginCache<Tunnel>(clock);
   const logIns = createLogIns(clock, closing.signal, spawn);
 
   function tunnelOf(way: SshTarget): Promise<Tunnel> {
@@ -84,7 +84,7 @@ export function createTunnels(clock: Clock, spawn?: Spawn): Tunnels {
 
   const shown = (way: SshTarget, signal: AbortSignal): Promise<string> =>
     logIns.prepared({ ...way, hostKey: null }, ({ way: by, socket, how: { via } }) =>
-      shownKey(by, { file: `${socket}.shown`, via }, { clock, signal, ...(spawn && { run: spawn }) }),
+      scanHostKey(by, { file: `${socket}.shown`, via }, { clock, signal, ...(spawn && { run: spawn }) }),
     );
 
   /**
@@ -93,7 +93,7 @@ export function createTunnels(clock: Clock, spawn?: Spawn): Tunnels {
    */
   async function controlOf(way: SshTarget, signal: AbortSignal): Promise<string | null> {
     const open = opened.find(keyOf(way))?.catch((error: unknown) => {
-      if (hasSilence(error, 'login-refused')) throw error;
+      if (isSshFailure(error, 'login-refused')) throw error;
       return null;
     });
     return (open && (await unlessAborted(open, signal)))?.control ?? null;
@@ -143,7 +143,9 @@ export function createTunnels(clock: Clock, spawn?: Spawn): Tunnels {
         () => {}, // reported below
       );
       const stream = await unlessAborted(opening, signal);
-      return options?.verifyEnd ? withVerifiedEnd(stream, () => tunnel.greet(closing.signal, PROBE_LIMIT_MS)) : stream;
+      return options?.verifyEnd
+        ? withVerifiedEnd(stream, () => tunnel.greet(closing.signal, PROBE_TIMEOUT_MS))
+        : stream;
     },
     connectTo: async (way, to, signal) => portBySsh((await unlessAborted(tunnelOf(way), signal)).control, to, spawn),
     addressOf: async (way, signal) => (await unlessAborted(tunnelOf(way), signal)).address,

@@ -1,30 +1,34 @@
-import type { SshMachines } from '../../../model/hosts/host-places.ts';
+import type { SshMachines } from '../../../model/hosts/ssh-machines.ts';
 import { MANAGERS } from '../../../model/ids.ts';
 import { machineHashOf } from '../../../model/machine-hash.ts';
-import type { Returned, Stranger } from '../../../model/observed.ts';
+import type { ReturnedMachine, UnmanagedResource } from '../../../model/observed.ts';
 import { refused } from '../../../model/problem.ts';
-import type { Lost } from '../../../model/record.ts';
-import { type Back, type GoneOn, judgeReturned } from '../../../model/returned-hosts.ts';
+import type { LostManager } from '../../../model/record.ts';
+import { classifyReturnedManager, type LostManagerStates, type SurvivingSwarm } from '../../../model/returned-hosts.ts';
 import type { Infrastructure, Swarm } from '../../provider.ts';
 import type { SimulatedOptions } from '../infrastructure.ts';
 import { halt } from '../members.ts';
-import { gone, silent } from '../problems.ts';
-import { answers, isReached, machineOf, seesLeader, swarmOf } from '../reach.ts';
+import { gone, unreachableResult } from '../problems.ts';
+import { isEngineUp, isReached, machineOf, seesLeader, swarmOf } from '../reach.ts';
 import { RESTART_MS } from '../times.ts';
 import type { World, WorldMachine } from '../world.ts';
 
 /** Observes the managers that were declared lost, as the real hosts provider does. */
-export function backIn(world: World, lost: readonly Lost[], goneOn: GoneOn): Back {
+export function observeLostManagers(
+  world: World,
+  lost: readonly LostManager[],
+  goneOn: SurvivingSwarm,
+): LostManagerStates {
   const seen = lost.map((one) => ({ one, machine: machineOf(world, one.machine) }));
-  const returned: Returned[] = [];
-  const strangers: Stranger[] = [];
-  const away = new Map<Lost['machine'], string>();
+  const returned: ReturnedMachine[] = [];
+  const strangers: UnmanagedResource[] = [];
+  const away = new Map<LostManager['machine'], string>();
   for (const { one, machine } of seen) {
     const id = one.machine;
     if (machine?.host?.isOff && machine.host.closed === undefined) returned.push({ id, as: 'stopped' });
     else if (!machine || !isReached(machine)) away.set(id, machine?.host?.closed?.said ?? 'no answer');
     else {
-      const as = judgeHost(world, machine, one, goneOn);
+      const as = classifyLostHost(world, machine, one, goneOn);
       if (as === 'stranger') strangers.push({ what: `host ${id}`, why: 'it is in another swarm' });
       else returned.push({ id, as });
     }
@@ -32,7 +36,7 @@ export function backIn(world: World, lost: readonly Lost[], goneOn: GoneOn): Bac
   return { returned, strangers, away };
 }
 
-function judgeHost(world: World, machine: WorldMachine, lost: Lost, goneOn: GoneOn) {
+function classifyLostHost(world: World, machine: WorldMachine, lost: LostManager, goneOn: SurvivingSwarm) {
   const { membership, joining, trouble } = machine;
   const swarm = swarmOf(world, machine);
   const hasLeader = swarm !== undefined && trouble === undefined && seesLeader(world, swarm, machine);
@@ -44,7 +48,7 @@ function judgeHost(world: World, machine: WorldMachine, lost: Lost, goneOn: Gone
     Cluster: hasLeader ? { ID: swarm.id } : null,
     RemoteManagers: swarm?.peers.map(({ node }) => ({ NodeID: node })) ?? [],
   };
-  return judgeReturned(said, lost, goneOn);
+  return classifyReturnedManager(said, lost, goneOn);
 }
 
 /** Stops the engine of a lost manager. It stays stopped across reboots. */
@@ -54,7 +58,7 @@ export const createStop =
     if (!lost.some(({ machine }) => machine === id)) return refused('skep cannot do that to a simulated host yet');
     return worlds.change(cluster, 'stop-machine', signal, ({ world }) => {
       const machine = world ? machineOf(world, id) : undefined;
-      if (!machine?.host || !isReached(machine)) return silent(id, 'no answer');
+      if (!machine?.host || !isReached(machine)) return unreachableResult(id, 'no answer');
       halt(machine, 'skep stopped its Docker');
       machine.host.isOff = true;
       return { ok: true, value: undefined };
@@ -75,7 +79,7 @@ export const withLostLeaving = (swarm: Swarm, { owner, worlds }: SimulatedOption
       const machine = world ? machineOf(world, id) : undefined;
       if (!machine?.host) return gone(`host ${id}`);
       const { host } = machine;
-      if (host.closed || (!host.isOff && !answers(machine))) return silent(id, 'no answer');
+      if (host.closed || (!host.isOff && !isEngineUp(machine))) return unreachableResult(id, 'no answer');
       if (host.isOff) Object.assign(machine, { state: 'booting', bootsAt: now + RESTART_MS, detail: null });
       delete host.isOff;
       delete machine.trouble;

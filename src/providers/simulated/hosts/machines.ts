@@ -1,16 +1,16 @@
 import type { Clock } from '../../../base/clock.ts';
 import { ok, type Result } from '../../../base/result.ts';
-import type { SshMachines } from '../../../model/hosts/host-places.ts';
+import type { SshMachines } from '../../../model/hosts/ssh-machines.ts';
 import type { MachineId } from '../../../model/ids.ts';
 import { type Answer, type Problem, refused } from '../../../model/problem.ts';
 import type { MachineRequest } from '../../../model/step.ts';
 import type { ClusterRef, Infrastructure } from '../../provider.ts';
 import type { SimulatedOptions } from '../infrastructure.ts';
 import { halt } from '../members.ts';
-import type { WorldTrouble } from '../network/trouble.ts';
-import { gone, silent } from '../problems.ts';
+import type { WorldNetworkFault } from '../network/fault.ts';
+import { gone, unreachableResult } from '../problems.ts';
 import { isReached, machineOf } from '../reach.ts';
-import { REBOOT_MS, REMAKE_MS } from '../times.ts';
+import { ENGINE_UPGRADE_MS, REBOOT_MS } from '../times.ts';
 import type { World, WorldMachine } from '../world.ts';
 import type { Cause } from '../world-store.ts';
 
@@ -21,7 +21,7 @@ type Machines = Pick<
 >;
 
 /** Poll interval while waiting for an upgrade. */
-const LOOK_MS = 1_000;
+const UPGRADE_POLL_MS = 1_000;
 
 /** Claims hosts, releases them with their data intact, and upgrades their engines in place. */
 export function createHostMachines(
@@ -32,7 +32,7 @@ export function createHostMachines(
   const onHost = (ref: ClusterRef, id: MachineId, cause: Cause, signal: AbortSignal, act: Act): Answer =>
     worlds.change(ref.cluster, cause, signal, ({ world, now }) => {
       const machine = world ? machineOf(world, id) : undefined;
-      return world && machine && isReached(machine) ? act(machine, world, now) : silent(id, 'no answer');
+      return world && machine && isReached(machine) ? act(machine, world, now) : unreachableResult(id, 'no answer');
     });
 
   function take(ref: ClusterRef, request: MachineRequest, signal: AbortSignal): Answer {
@@ -84,14 +84,14 @@ export function createHostMachines(
       if (now()?.host?.upgrade === undefined) {
         const begun = await onHost(ref, id, 'remake-machine', signal, (machine, _world, at) => {
           if (machine.host?.hindrance) return refused(`${id}: ${machine.host.hindrance}`);
-          Object.assign(machine, { state: 'booting', bootsAt: at + REMAKE_MS });
+          Object.assign(machine, { state: 'booting', bootsAt: at + ENGINE_UPGRADE_MS });
           if (machine.host) machine.host.upgrade = want;
           return ok(undefined);
         });
         if (!begun.ok) return begun;
       }
-      while (now()?.host?.upgrade !== undefined) await clock.sleep(LOOK_MS, signal);
-      return now()?.engineVersion === want ? ok(undefined) : silent(id, 'ssh ended in the middle');
+      while (now()?.host?.upgrade !== undefined) await clock.sleep(UPGRADE_POLL_MS, signal);
+      return now()?.engineVersion === want ? ok(undefined) : unreachableResult(id, 'ssh ended in the middle');
     },
     restartMachine: (ref, id, at, signal) =>
       onHost(ref, id, 'restart-machine', signal, (machine, _world, now) => {
@@ -109,7 +109,7 @@ export function createHostMachines(
       }),
     mendWay: (ref, id, entries, signal) =>
       onHost(ref, id, 'mend-way', signal, (_machine, world) => {
-        const isMended = (trouble: WorldTrouble): boolean =>
+        const isMended = (trouble: WorldNetworkFault): boolean =>
           trouble.kind === 'entry' && trouble.on === id && entries.some(({ address }) => address === trouble.task);
         world.troubles = (world.troubles ?? []).filter((trouble) => !isMended(trouble));
         return ok(undefined);

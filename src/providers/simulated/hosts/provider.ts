@@ -2,23 +2,23 @@ import type { Clock } from '../../../base/clock.ts';
 import { createHints } from '../../../base/hints.ts';
 import type { Random } from '../../../base/random.ts';
 import { ok } from '../../../base/result.ts';
-import { createPlaces } from '../../../model/hosts/host-places.ts';
-import { IN_DOCUMENT } from '../../../model/hosts/inventory.ts';
+import { SPEC_INVENTORY_MESSAGES } from '../../../model/hosts/inventory.ts';
+import { createSshMachines } from '../../../model/hosts/ssh-machines.ts';
 import type { ClusterName } from '../../../model/ids.ts';
 import { refused } from '../../../model/problem.ts';
 import { createNetworkWatch } from '../../network-watch.ts';
 import type { Infrastructure, Provider } from '../../provider.ts';
-import { createGuard, type Faults } from '../faults.ts';
+import { createFaultInjector, type Faults } from '../faults.ts';
 import { guardInfrastructure, guardRecords, guardSwarm } from '../guard-ports.ts';
 import { followHints } from '../hints.ts';
-import { askIn, networksIn } from '../network/look.ts';
+import { networksIn, probeSimulatedNetwork } from '../network/probe.ts';
 import { NO_ENGINE } from '../problems.ts';
 import { createSwarm } from '../swarm.ts';
 import { NOTHING_SHARED } from '../view.ts';
 import type { WorldStore } from '../world-store.ts';
-import { lookAtHosts } from './look.ts';
 import { createStop, withLostLeaving } from './lost.ts';
 import { createHostMachines } from './machines.ts';
+import { observeSimulatedHosts } from './observe.ts';
 import { createHostRecords } from './records.ts';
 
 export interface SimulatedHostsOptions {
@@ -34,9 +34,9 @@ export interface SimulatedHostsOptions {
  * classification. Connections, Docker packages and record replicas are not simulated.
  */
 export function createSimulatedHosts({ owner, clock, worlds, random, faults }: SimulatedHostsOptions): Provider {
-  const places = createPlaces(IN_DOCUMENT);
+  const places = createSshMachines(SPEC_INVENTORY_MESSAGES);
   const parts = { owner, worlds, random };
-  const guard = createGuard(faults, clock);
+  const guard = createFaultInjector(faults, clock);
   const news = createHints<ClusterName>();
   const watch = createNetworkWatch({
     clock,
@@ -48,7 +48,7 @@ export function createSimulatedHosts({ owner, clock, worlds, random, faults }: S
     },
     async ask(cluster, machine, question) {
       const world = worlds.read(cluster);
-      const findings = world && askIn(world, machine, question);
+      const findings = world && probeSimulatedNetwork(world, machine, question);
       if (!findings) throw new Error(`${machine} does not answer`);
       return findings;
     },
@@ -60,7 +60,7 @@ export function createSimulatedHosts({ owner, clock, worlds, random, faults }: S
       if (spec.spec.hosts) places.declare(cluster, spec.spec.hosts);
       const world = worlds.read(cluster);
       if (!world) return ok({ machines: [], shared: NOTHING_SHARED, strangers: [] });
-      const view = lookAtHosts(world, { owner, places: places.of(cluster), spec, swarm, lost });
+      const view = observeSimulatedHosts(world, { owner, places: places.of(cluster), spec, swarm, lost });
       places.meet(cluster, view.machines);
       const network = spec.spec.care?.network === 'Off' ? undefined : watch.of(cluster, view.machines);
       return ok(network ? { ...view, network } : view);

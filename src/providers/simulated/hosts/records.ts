@@ -1,5 +1,5 @@
-import { whoseItIs } from '../../../model/another-owner.ts';
-import type { SshMachines } from '../../../model/hosts/host-places.ts';
+import { otherOwnerMessage } from '../../../model/another-owner.ts';
+import type { SshMachines } from '../../../model/hosts/ssh-machines.ts';
 import type { ClusterName } from '../../../model/ids.ts';
 import { refused } from '../../../model/problem.ts';
 import type { ClusterRecord } from '../../../model/record.ts';
@@ -13,7 +13,7 @@ import type { World } from '../world.ts';
 export function createHostRecords(options: SimulatedOptions, places: SshMachines): Records {
   const { worlds, owner } = options;
   const records = createRecords(options, (world, next) => {
-    if (world.record === null && next !== null && isOfOthers(world, next)) {
+    if (world.record === null && next !== null && hasOnlyUnmanagedSwarms(world, next)) {
       return `${world.cluster} is in a swarm that skep does not keep, so skep leaves it alone`;
     }
     if (next === null) delete world.places;
@@ -33,7 +33,7 @@ export function createHostRecords(options: SimulatedOptions, places: SshMachines
       const world = worlds.read(cluster);
       // The swarm has another owner's record. This owner's record could still be on an unreachable host.
       const isOpen = world?.record && world.owner !== owner && !world.machines.every(isReached);
-      if (isOpen) return refused(`${cluster} is in a swarm: ${whoseItIs(world)}`);
+      if (isOpen) return refused(`${cluster} is in a swarm: ${otherOwnerMessage(world)}`);
       const kept = world?.owner === owner && world.places;
       if (kept) places.recall(cluster, kept);
       if (record.ok) pardon(cluster, record.value);
@@ -41,7 +41,8 @@ export function createHostRecords(options: SimulatedOptions, places: SshMachines
     },
     async swap(cluster, seen, next, signal) {
       const world = worlds.read(cluster);
-      if (world?.record && world.owner !== owner) return refused(`${cluster} is in a swarm: ${whoseItIs(world)}`);
+      if (world?.record && world.owner !== owner)
+        return refused(`${cluster} is in a swarm: ${otherOwnerMessage(world)}`);
       if (next?.spec.spec.hosts) places.declare(cluster, next.spec.spec.hosts);
       pardon(cluster, next);
       const written = await records.swap(cluster, seen, next, signal);
@@ -52,5 +53,5 @@ export function createHostRecords(options: SimulatedOptions, places: SshMachines
 }
 
 /** Whether only unmanaged swarms exist. The record names a swarm that skep initializes here before it exists. */
-const isOfOthers = ({ swarms }: World, { swarmId }: ClusterRecord): boolean =>
+const hasOnlyUnmanagedSwarms = ({ swarms }: World, { swarmId }: ClusterRecord): boolean =>
   swarms.length > 0 && swarms.every(({ id }) => id !== swarmId);

@@ -1,4 +1,4 @@
-import type { DataAct } from '../../../model/data/data-work.ts';
+import type { DataAction } from '../../../model/data/data-work.ts';
 import type { DatabaseWay } from '../../../model/data/snapshot.ts';
 import { loginVariables, TASK_ACCESS } from './database-login.ts';
 import type { Job, JobContext } from './job.ts';
@@ -9,13 +9,13 @@ import { findTask } from './task-container.ts';
 
 export const dumpJob = (
   way: DatabaseWay,
-  act: Extract<DataAct, { kind: 'backup' }>,
+  act: Extract<DataAction, { kind: 'backup' }>,
   context: JobContext,
 ): Promise<Job> => taskJob('backup-database.sh', way, { SKEP_TAGS: backupTags(act) }, context);
 
 /** Undoes a restore of skep 0.6. Later restores are undone by a swap. */
 export const legacyUndoJob = (
-  { way, before, mark }: Extract<DataAct, { kind: 'undo'; way: DatabaseWay }>,
+  { way, before, mark }: Extract<DataAction, { kind: 'undo'; way: DatabaseWay }>,
   context: JobContext,
 ): Promise<Job> => taskJob(`undo-${way}.sh`, way, { SKEP_BEFORE: before, SKEP_MARK: mark }, context);
 

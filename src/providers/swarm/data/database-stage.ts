@@ -1,4 +1,4 @@
-import type { DataAct, Stage } from '../../../model/data/data-work.ts';
+import type { DataAction, Stage } from '../../../model/data/data-work.ts';
 import type { DatabaseWay } from '../../../model/data/snapshot.ts';
 import { loginVariables, TASK_ACCESS } from './database-login.ts';
 import { asLines, type Job, type JobContext, type Mount } from './job.ts';
@@ -30,7 +30,7 @@ interface Space {
 
 export async function loadDumpJob(
   way: DatabaseWay,
-  act: Extract<DataAct, { kind: 'stage' | 'prove' }>,
+  act: Extract<DataAction, { kind: 'stage' | 'prove' }>,
   context: JobContext,
 ): Promise<Job> {
   const { engine, service, signal } = context;

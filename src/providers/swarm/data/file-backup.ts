@@ -1,4 +1,4 @@
-import type { DataAct } from '../../../model/data/data-work.ts';
+import type { DataAction } from '../../../model/data/data-work.ts';
 import { frozenBackupJob } from './freeze.ts';
 import { asLines, type Job, type JobContext } from './job.ts';
 import { readDataMounts } from './service-mounts.ts';
@@ -6,7 +6,7 @@ import { backupTags } from './snapshots.ts';
 import { mountsFor, pathOf } from './sources.ts';
 import { findTask } from './task-container.ts';
 
-type Backup = Extract<DataAct, { kind: 'backup' }>;
+type Backup = Extract<DataAction, { kind: 'backup' }>;
 
 const SCRIPT = 'backup-files.sh';
 

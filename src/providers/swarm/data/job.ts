@@ -1,7 +1,7 @@
 import type { Engine } from '../../../docker/engine.ts';
 import type { DataResult } from '../../../model/data/data-work.ts';
 import type { ClusterName } from '../../../model/ids.ts';
-import type { BackupStore } from '../../provider.ts';
+import type { BackupRepository } from '../../provider.ts';
 
 /** A mount in the format of the Docker API. */
 export interface Mount {
@@ -45,7 +45,7 @@ export interface NodeContext {
   readonly cluster: ClusterName;
   /** The ID of the swarm, if it is known. */
   readonly swarm?: string | null | undefined;
-  readonly store: BackupStore;
+  readonly store: BackupRepository;
   readonly signal: AbortSignal;
 }
 

@@ -1,5 +1,5 @@
 import type { Engine } from '../../../docker/engine.ts';
-import type { DataAct } from '../../../model/data/data-work.ts';
+import type { DataAction } from '../../../model/data/data-work.ts';
 import { dumpJob, legacyUndoJob } from './database-jobs.ts';
 import { loadDumpJob } from './database-stage.ts';
 import { fileBackupJob } from './file-backup.ts';
@@ -12,7 +12,7 @@ import { swapJob } from './swap.ts';
 import { removeTwin } from './twin.ts';
 
 /** Prepares what the act needs on the node, and returns the script to run. Rejects with a message for the user. */
-export async function prepareJob(act: DataAct, context: JobContext): Promise<Job> {
+export async function prepareJob(act: DataAction, context: JobContext): Promise<Job> {
   switch (act.kind) {
     case 'backup':
       return act.way === 'files' ? fileBackupJob(act, context) : dumpJob(act.way, act, context);

@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { unless } from '../../../docker/containers.ts';
+import { ignoreStatus } from '../../../docker/containers.ts';
 import { type Engine, segment } from '../../../docker/engine.ts';
 import { isStatus } from '../../../docker/problems.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
@@ -60,7 +60,8 @@ export interface Volume {
 }
 
 export const inspectVolume = async (engine: Engine, name: string, signal: AbortSignal): Promise<Volume | null> =>
-  (await engine.call<Volume>({ method: 'GET', path: `/volumes/${segment(name)}` }, signal).catch(unless(404))) ?? null;
+  (await engine.call<Volume>({ method: 'GET', path: `/volumes/${segment(name)}` }, signal).catch(ignoreStatus(404))) ??
+  null;
 
 /** Returns the existing volume if there is one of that name. */
 export const createVolume = (

@@ -1,5 +1,5 @@
 import { posix } from 'node:path';
-import type { DataAct, FilesRestore } from '../../../model/data/data-work.ts';
+import type { DataAction, FilesRestore } from '../../../model/data/data-work.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import { asLines, type Job, type JobContext } from './job.ts';
 import { createVolume, replacedDirectory, VOLUME_KIND } from './journal.ts';
@@ -7,13 +7,13 @@ import { mountsFor, pathOf } from './sources.ts';
 
 /** The jobs of moves, and of the restores of files that skep 0.6 started. */
 
-type MoveAct = Extract<DataAct, { kind: 'copy' | 'aside' } | { kind: 'restore' | 'undo'; way: 'files' }>;
+type MoveAct = Extract<DataAction, { kind: 'copy' | 'aside' } | { kind: 'restore' | 'undo'; way: 'files' }>;
 
 /** Where finish-move.sh sees Docker's directory of volumes. */
 const VOLUMES = '/volumes';
 
 /** Either half of the copy that a move makes while its service is stopped. */
-export const isFinalCopy = (act: DataAct): boolean =>
+export const isFinalCopy = (act: DataAction): boolean =>
   act.kind === 'copy' ? act.round === 'last' : 'isOfMove' in act && !act.isAhead;
 
 export async function moveJob(act: MoveAct, context: JobContext): Promise<Job> {
@@ -52,7 +52,7 @@ const receiveVariables = ({ backup, bytes, mark, isAhead, isOfMove }: FilesResto
 
 /** Creates the volumes for the replaced data. The script releases those that stay empty. */
 async function finishJob(
-  { sources, mark }: Extract<DataAct, { kind: 'aside' }>,
+  { sources, mark }: Extract<DataAction, { kind: 'aside' }>,
   { engine, service, signal }: JobContext,
 ): Promise<Job> {
   // The other node has a newer version of moved data, so that data does not block the removal of this node.

@@ -1,7 +1,13 @@
 import { randomBytes } from 'node:crypto';
 import { readdirSync, readFileSync } from 'node:fs';
 import type { Duplex } from 'node:stream';
-import { createContainer, putFiles, removeContainer, startContainer, unless } from '../../../docker/containers.ts';
+import {
+  createContainer,
+  ignoreStatus,
+  putFiles,
+  removeContainer,
+  startContainer,
+} from '../../../docker/containers.ts';
 import type { Engine } from '../../../docker/engine.ts';
 import { createFrameSplitter } from '../../../docker/exec-stream.ts';
 import { isStatus } from '../../../docker/problems.ts';
@@ -75,7 +81,7 @@ export async function releaseScript(
 /** Removes a container, if it exists. A running script first gets time to remove its repository lock. */
 export async function stopAndRemove(engine: Engine, name: string, signal: AbortSignal): Promise<void> {
   const stop = { path: `/containers/${name}/stop`, query: { t: STOP_SECONDS }, limitMs: CLEANUP_TIMEOUT_MS };
-  await engine.call({ method: 'POST', ...stop }, signal).catch(unless(404));
+  await engine.call({ method: 'POST', ...stop }, signal).catch(ignoreStatus(404));
   await removeContainer(engine, name, signal);
 }
 

@@ -1,13 +1,13 @@
 import { finished } from 'node:stream/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ok } from '../../../base/result.ts';
-import { unless } from '../../../docker/containers.ts';
+import { ignoreStatus } from '../../../docker/containers.ts';
 import type { Engine } from '../../../docker/engine.ts';
-import { answer, oneLine } from '../../../docker/problems.ts';
+import { oneLine, tryEngineCall } from '../../../docker/problems.ts';
 import type { DataHelper, DataResult, DataWork } from '../../../model/data/data-work.ts';
 import type { ClusterName, MachineId } from '../../../model/ids.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
-import type { BackupStore, DataRef, ServiceData } from '../../provider.ts';
+import type { BackupRepository, DataRef, ServiceData } from '../../provider.ts';
 import { type Job, type JobContext, JobError, type NodeContext } from './job.ts';
 import { prepareJob, removeJobResources } from './jobs.ts';
 import { removeReleasedVolumes } from './journal.ts';
@@ -59,7 +59,7 @@ export function createServiceData({ engineOf, closed }: ServiceDataOptions): Ser
     { cluster, manager, swarm }: DataRef,
     machine: MachineId,
     { service }: DataWork,
-    store: BackupStore,
+    store: BackupRepository,
     signal: AbortSignal,
   ): JobContext => ({
     engine: engineOf(cluster, machine),
@@ -79,7 +79,7 @@ export function createServiceData({ engineOf, closed }: ServiceDataOptions): Ser
 
   return {
     look: ({ cluster }, machine, signal) =>
-      answer(`${DATA_CONTAINER} on ${machine}`, signal, async (): Promise<DataHelper | null> => {
+      tryEngineCall(`${DATA_CONTAINER} on ${machine}`, signal, async (): Promise<DataHelper | null> => {
         const own = started.get(keyOf(cluster, machine));
         if (own?.exited !== undefined)
           await Promise.race([own.exited, sleep(FINAL_COPY_WAIT_MS, null, { ref: false })]);
@@ -100,7 +100,7 @@ export function createServiceData({ engineOf, closed }: ServiceDataOptions): Ser
         return { id, ...checkSqlite(keyOf(cluster, machine), finished) };
       }),
     begin: (ref, machine, work, store, signal) =>
-      answer(`${DATA_CONTAINER} on ${machine}`, signal, async () => {
+      tryEngineCall(`${DATA_CONTAINER} on ${machine}`, signal, async () => {
         const { cluster } = ref;
         const key = keyOf(cluster, machine);
         const previous = started.get(key);
@@ -129,21 +129,21 @@ export function createServiceData({ engineOf, closed }: ServiceDataOptions): Ser
       standbys.start(context, work.id, () => jobOf(work, context));
     },
     list: ({ cluster }, machine, of, store, signal) =>
-      answer(`the backup repository, from ${machine}`, signal, () =>
+      tryEngineCall(`the backup repository, from ${machine}`, signal, () =>
         listSnapshots({ engine: engineOf(cluster, machine), cluster, store, signal }, of),
       ),
     listReplaced: ({ cluster }, machine, { image, binds }, signal) =>
-      answer(`replaced data on ${machine}`, signal, () =>
+      tryEngineCall(`replaced data on ${machine}`, signal, () =>
         listReplaced(offline(cluster, machine, image, signal), binds),
       ),
     removeReplaced: ({ cluster }, machine, { image, binds }, key, signal) =>
-      answer(`replaced data on ${machine}`, signal, () =>
+      tryEngineCall(`replaced data on ${machine}`, signal, () =>
         removeReplaced(offline(cluster, machine, image, signal), binds, key),
       ),
     async end({ cluster, manager }, machine, signal) {
       started.get(keyOf(cluster, machine))?.canceled.abort();
       standbys.dismiss(cluster);
-      const removed = await answer(`${DATA_CONTAINER} on ${machine}`, signal, async () => {
+      const removed = await tryEngineCall(`${DATA_CONTAINER} on ${machine}`, signal, async () => {
         await removeWork(engineOf(cluster, machine), engineOf(cluster, manager), signal);
         await stopAndRemove(engineOf(cluster, machine), STANDBY_CONTAINER, signal);
       });
@@ -156,7 +156,7 @@ export function createServiceData({ engineOf, closed }: ServiceDataOptions): Ser
 
 async function inspect(engine: Engine, signal: AbortSignal): Promise<Inspected | null> {
   const path = `/containers/${DATA_CONTAINER}/json`;
-  return (await engine.call<Inspected>({ method: 'GET', path }, signal).catch(unless(404))) ?? null;
+  return (await engine.call<Inspected>({ method: 'GET', path }, signal).catch(ignoreStatus(404))) ?? null;
 }
 
 async function untilExit({ engine, signal }: JobContext): Promise<void> {

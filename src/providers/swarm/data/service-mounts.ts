@@ -1,6 +1,6 @@
-import { unless } from '../../../docker/containers.ts';
+import { ignoreStatus } from '../../../docker/containers.ts';
 import { segment } from '../../../docker/engine.ts';
-import { isLocalFolder } from '../../../model/swarm/local-thing.ts';
+import { isLocalFolder } from '../../../model/swarm/local-data-item.ts';
 import type { JobContext } from './job.ts';
 
 /** A named volume or a bind mount in a service's spec. */
@@ -32,7 +32,7 @@ export async function readDataMounts({
 }: JobContext): Promise<readonly ServiceMount[] | null> {
   const found = await manager
     .call<Inspected>({ method: 'GET', path: `/services/${segment(service)}` }, signal)
-    .catch(unless(404));
+    .catch(ignoreStatus(404));
   if (!found) return null;
   return (found.Spec.TaskTemplate.ContainerSpec?.Mounts ?? []).filter(({ Type, Source, ReadOnly }) =>
     Type === 'volume' ? Boolean(Source) : Type === 'bind' && !ReadOnly && isLocalFolder(Source),

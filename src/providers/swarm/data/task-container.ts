@@ -1,5 +1,5 @@
 import type { Engine } from '../../../docker/engine.ts';
-import { isLocalFolder } from '../../../model/swarm/local-thing.ts';
+import { isLocalFolder } from '../../../model/swarm/local-data-item.ts';
 import type { Mount, MountPoint } from './job.ts';
 
 /** The container of a service's task on one node, as far as its data is concerned. */

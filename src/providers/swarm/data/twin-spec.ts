@@ -1,6 +1,6 @@
 import type { DatabaseWay } from '../../../model/data/snapshot.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
-import { isLocalFolder } from '../../../model/swarm/local-thing.ts';
+import { isLocalFolder } from '../../../model/swarm/local-data-item.ts';
 import type { Mount } from './job.ts';
 
 /** The volume that the twin shares with the data container, and its path in both. */

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { removeContainer, unless } from '../../../docker/containers.ts';
+import { ignoreStatus, removeContainer } from '../../../docker/containers.ts';
 import { type Engine, segment } from '../../../docker/engine.ts';
 import { isStatus } from '../../../docker/problems.ts';
 import type { DatabaseWay } from '../../../model/data/snapshot.ts';
@@ -22,7 +22,7 @@ const WRITE_LIMIT_MS = 30_000;
 export async function readTemplate({ manager, service, signal }: JobContext): Promise<TaskTemplate> {
   const found = await manager
     .call<{ Spec: { TaskTemplate: TaskTemplate } }>({ method: 'GET', path: `/services/${segment(service)}` }, signal)
-    .catch(unless(404));
+    .catch(ignoreStatus(404));
   if (!found) throw new Error(`the service ${service} does not exist`);
   return found.Spec.TaskTemplate;
 }
@@ -78,7 +78,7 @@ async function awaitContainer(manager: Engine, service: string, image: string, s
 /** Removes this node's twin, also one that another controller left. Afterwards nothing writes to its mounts. */
 export async function removeTwin(engine: Engine, manager: Engine, signal: AbortSignal): Promise<void> {
   const volume = `/volumes/${EXCHANGE.Source}`;
-  if (!(await engine.call({ method: 'GET', path: volume }, signal).catch(unless(404)))) return;
+  if (!(await engine.call({ method: 'GET', path: volume }, signal).catch(ignoreStatus(404)))) return;
   const name = twinName(await nodeIdOf(engine, signal));
   await remove(manager, `/services/${name}`, signal);
   const query = { all: true, filters: { label: [`${SERVICE}=${name}`] } };
@@ -118,7 +118,7 @@ async function removeAbandonedTwins(manager: Engine, nodeId: string, signal: Abo
 }
 
 const remove = (engine: Engine, path: string, signal: AbortSignal): Promise<unknown> =>
-  engine.call({ method: 'DELETE', path, limitMs: WRITE_LIMIT_MS }, signal).catch(unless(404));
+  engine.call({ method: 'DELETE', path, limitMs: WRITE_LIMIT_MS }, signal).catch(ignoreStatus(404));
 
 /** Swarm removes a task in the background. Until then, Docker refuses to remove what the task uses. */
 async function whileInUse(signal: AbortSignal, removal: () => Promise<unknown>): Promise<void> {

@@ -9,7 +9,7 @@ const TYPE = { A: 1, OPT: 41 } as const;
 const IN = 1;
 const PADDING = 12;
 /** The EDNS UDP payload size. Without it, responses are truncated at 512 bytes. */
-const MOST_BYTES = 4096;
+const MAX_RESPONSE_BYTES = 4096;
 
 /** Builds an A query for `tasks.<service>` for each service, with `number` as the query ID. Returns base64. */
 export function dnsQuestions(services: readonly { readonly number: number; readonly name: string }[]): string {
@@ -20,7 +20,7 @@ export function dnsQuestions(services: readonly { readonly number: number; reado
     const padding = QUESTION_BYTES - question.length - 14;
     return Buffer.concat([
       question,
-      words(TYPE.OPT, MOST_BYTES, 0, 0, padding + 4, PADDING, padding),
+      words(TYPE.OPT, MAX_RESPONSE_BYTES, 0, 0, padding + 4, PADDING, padding),
       Buffer.alloc(padding),
     ]);
   });

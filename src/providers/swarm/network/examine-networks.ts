@@ -3,12 +3,12 @@ import { describeError } from '../../../base/events.ts';
 import type { Engine } from '../../../docker/engine.ts';
 import type { MachineId, NodeId } from '../../../model/ids.ts';
 import { withDataAddresses } from '../../../model/network/data-addresses.ts';
-import { judgeNetwork } from '../../../model/network/judge.ts';
-import { doubtful, questionFor } from '../../../model/network/questions.ts';
+import { detectNetworkFaults } from '../../../model/network/detect-faults.ts';
+import { probeRequestFor, suspectServers } from '../../../model/network/probe-requests.ts';
 import {
   type ExaminedNetworks,
   type NetworkFindings,
-  type NetworkQuestion,
+  type NetworkProbeRequest,
   noFindings,
   type SwarmNetworks,
 } from '../../../model/network.ts';
@@ -16,13 +16,13 @@ import type { Machine } from '../../../model/observed.ts';
 import { readNetworks } from '../networks-view.ts';
 
 /** Delay before suspected faults are probed again. Measured: DNS records can lag behind tasks by seconds. */
-const AGAIN_MS = 3_000;
+const RECHECK_DELAY_MS = 3_000;
 
 export interface NetworksOptions {
   /** Reads the networks from a manager. */
   read(): Promise<SwarmNetworks>;
   /** Returns null if the server is unreachable. */
-  ask(server: NodeId, question: NetworkQuestion): Promise<NetworkFindings | null>;
+  ask(server: NodeId, question: NetworkProbeRequest): Promise<NetworkFindings | null>;
   /** The current time on the swarm's servers, in ms since the epoch. */
   now(): number;
 }
@@ -37,9 +37,9 @@ export async function examineNetworks(
     networks: SwarmNetworks,
     findings: ReadonlyMap<NodeId, NetworkFindings>,
   ): Promise<ReadonlyMap<NodeId, NetworkFindings>> {
-    const known = { findings, doubts: doubtful(findings), now: now() };
+    const known = { findings, doubts: suspectServers(findings), now: now() };
     const ready = networks.servers.filter(({ isReady }) => isReady);
-    const said = await Promise.all(ready.map(({ id }) => ask(id, questionFor(id, networks, known))));
+    const said = await Promise.all(ready.map(({ id }) => ask(id, probeRequestFor(id, networks, known))));
     return new Map(ready.flatMap(({ id }, i) => (said[i] ? [[id, said[i]] as const] : [])));
   }
 
@@ -47,13 +47,15 @@ export async function examineNetworks(
   // The first round discovers the addresses at which the servers probe each other.
   const first = await askAll(networks, new Map());
   const second = await askAll(networks, first);
-  const suspected = new Set(judgeNetwork(second, networks).map(({ key }) => key));
+  const suspected = new Set(detectNetworkFaults(second, networks).map(({ key }) => key));
   if (suspected.size === 0) return { networks, findings: second, faults: [] };
-  await clock.sleep(AGAIN_MS, signal);
+  await clock.sleep(RECHECK_DELAY_MS, signal);
   const again = await read();
   const third = await askAll(again, second);
   // A failed path can be attributed to a server only now that all servers have probed it.
-  const faults = judgeNetwork(third, again).filter(({ key, kind }) => suspected.has(key) || !/Name|Way/.test(kind));
+  const faults = detectNetworkFaults(third, again).filter(
+    ({ key, kind }) => suspected.has(key) || !/Name|Way/.test(kind),
+  );
   return { networks: withDataAddresses(again, third), findings: third, faults };
 }
 
@@ -61,7 +63,7 @@ export async function examineNetworks(
 export async function examineMachines(
   machines: readonly Machine[],
   engineOf: (machine: MachineId) => Engine,
-  ask: (machine: MachineId, question: NetworkQuestion) => Promise<NetworkFindings>,
+  ask: (machine: MachineId, question: NetworkProbeRequest) => Promise<NetworkFindings>,
   clock: Clock,
   signal: AbortSignal,
 ): Promise<ExaminedNetworks | null> {

@@ -1,5 +1,5 @@
 import { NETWORK_CHECKS } from '../../../model/hosts/skipped-check.ts';
-import type { NetworkQuestion } from '../../../model/network.ts';
+import type { NetworkProbeRequest } from '../../../model/network.ts';
 import { dnsQuestions, QUESTION_BYTES } from './dns-questions.ts';
 import { TCP_PROBE } from './tcp-probe.ts';
 
@@ -43,7 +43,7 @@ awk -F '"DataPathAddr":"' 'NF > 1 { sub(/".*/, "", $2); print "data", $2 }' "$sw
  * Probes network paths. A busy server drops occasional packets, so a ping is retried once before a path counts as
  * closed.
  */
-const WAYS = String.raw`
+const PATH_PROBE = String.raw`
 # NAMESPACE ADDRESS BYTES. The heads of a ping take 28 bytes more.
 pings() { for time in 1 2; do ! inside "$1" ping -c 1 -W 1 -s $(($3 - 28)) "$2" >/dev/null 2>&1 || return 0; done; return 1; }
 # NUMBER NAMESPACE ADDRESS. Nothing listens on port 9, so a refusal is a response.
@@ -77,7 +77,7 @@ way() {
  * Truncated responses are ignored: those with the TC flag, and `nslookup` results with 26 or more addresses, which may
  * fill its 512 bytes.
  */
-const NAMES = `
+const DNS_PROBE = `
 # NAMESPACE QUESTIONS NUMBER:NAME…
 names() {
   box=$1 questions=$2
@@ -98,7 +98,7 @@ names() {
 }
 `;
 
-const ENTRIES = `
+const FDB_PROBE = `
 # NETWORK. Reads NUMBER ADDRESS VIA for each address, and names those whose entry is missing or leads elsewhere.
 entries() {
   has bridge || { echo unknown entries missing-tool bridge; return; }
@@ -121,13 +121,13 @@ entries() {
 `;
 
 /** Maximum queries sent to Docker's DNS server at once. Its socket buffer holds more. */
-const NAMES_AT_ONCE = 50;
+const DNS_BATCH_SIZE = 50;
 
 /**
  * Builds the read-only probe script for one server. `parseFindings` parses its output. Only root can enter Docker's
  * namespaces.
  */
-export function networkScript({ networks, ways, names, entries }: NetworkQuestion): string {
+export function networkScript({ networks, ways, names, entries }: NetworkProbeRequest): string {
   const ingress = networks.find(({ isIngress }) => isIngress)?.id;
   const boxOf = (network: string): string => (network === ingress ? 'ingress_sbox' : `lb_${network.slice(0, 9)}`);
   const on = <T extends { readonly network: string }>(network: string, all: readonly T[]) =>
@@ -136,7 +136,7 @@ export function networkScript({ networks, ways, names, entries }: NetworkQuestio
     ...networks.map(({ id }) => ['own', id, boxOf(id)]),
     ...ways.map(({ network, address }, i) => ['way', i, boxOf(network), address, '&']),
     ...networks.flatMap(({ id }) =>
-      chunks(on(id, names), NAMES_AT_ONCE).map((some) => {
+      chunks(on(id, names), DNS_BATCH_SIZE).map((some) => {
         return ['names', boxOf(id), dnsQuestions(some), ...some.map(({ number, name }) => `${number}:${name}`)];
       }),
     ),
@@ -152,9 +152,9 @@ export function networkScript({ networks, ways, names, entries }: NetworkQuestio
     START,
     DATA_ADDRESS,
     TCP_PROBE,
-    WAYS,
-    NAMES,
-    ENTRIES,
+    PATH_PROBE,
+    DNS_PROBE,
+    FDB_PROBE,
     ...lines.filter(isHarmless).map((line) => line.join(' ')),
     'wait',
     'times',

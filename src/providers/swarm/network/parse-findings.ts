@@ -1,9 +1,9 @@
 import { isIP } from 'node:net';
 import { oncePerCheck, parseSkipped, skipAll } from '../../../model/hosts/skipped-check.ts';
-import type { EntryFound, NetworkFindings, NetworkQuestion, WayFound } from '../../../model/network.ts';
+import type { FaultyEntry, NetworkFindings, NetworkProbeRequest, PathProbeResult } from '../../../model/network.ts';
 
 /** Parses the output of `networkScript`. A probe without a result is reported as unknown, not as a fault. */
-export function parseFindings(text: string, { ways, names, entries }: NetworkQuestion): NetworkFindings {
+export function parseFindings(text: string, { ways, names, entries }: NetworkProbeRequest): NetworkFindings {
   const lines = text.split('\n').map((line) => line.trim().split(' '));
   const told = (word: string): readonly (readonly string[])[] =>
     lines.flatMap(([first, ...rest]) => (first === word ? [rest] : []));
@@ -29,17 +29,17 @@ export function parseFindings(text: string, { ways, names, entries }: NetworkQue
   return {
     ...(data && { dataAddress: data[0] ?? null }),
     addresses: Object.fromEntries(told('address').map(([network, address]) => [network, address])),
-    ways: about('way', ways, ({ to, network }, [is, carries]): WayFound => {
-      return { to, network, is: is as WayFound['is'], ...(carries && { carries: Number(carries) }) };
+    ways: about('way', ways, ({ to, network }, [is, carries]): PathProbeResult => {
+      return { to, network, is: is as PathProbeResult['is'], ...(carries && { carries: Number(carries) }) };
     }),
     names: about('name', names, (name, [count]) => {
       const found = Number(count);
       return found < name.tasks ? { ...name, found } : null;
     }),
-    entries: about('entry', entries, (entry, [is, namespace, leadsTo]): EntryFound => {
+    entries: about('entry', entries, (entry, [is, namespace, leadsTo]): FaultyEntry => {
       return {
         ...entry,
-        is: is as EntryFound['is'],
+        is: is as FaultyEntry['is'],
         ...(namespace && { namespace }),
         ...(leadsTo && { leadsTo }),
       };

@@ -3,14 +3,19 @@ import { seededRandom } from '../../../../src/base/random.ts';
 import { type ControllerOptions, runController } from '../../../../src/controller/loop/controller.ts';
 import { foldListing } from '../../../../src/controller/loop/source-view.ts';
 import type { Outcome } from '../../../../src/controller/loop/workers.ts';
-import type { PassContext } from '../../../../src/controller/pass.ts';
+import type { ReconcileContext } from '../../../../src/controller/reconcile-context.ts';
 import type { PendingIntent } from '../../../../src/controller/store/inbox.ts';
 import type { StatusStore } from '../../../../src/controller/store/status-files.ts';
 import { parseFile } from '../../../../src/model/cluster-spec/parse.ts';
 import { expand } from '../../../../src/model/desired.ts';
 import type { ClusterName } from '../../../../src/model/ids.ts';
 import type { ClusterRecord } from '../../../../src/model/record.ts';
-import type { ControllerFile, IndexFile, SourceFile, ToldFile } from '../../../../src/model/status/fleet-status.ts';
+import type {
+  ControllerFile,
+  IndexFile,
+  SentAlertsFile,
+  SourceFile,
+} from '../../../../src/model/status/fleet-status.ts';
 import type { StatusFile } from '../../../../src/model/status/status.ts';
 import { createFakeClock, type FakeClock } from '../../../support/fake-clock.ts';
 import { collectEvents } from './collect-events.ts';
@@ -58,9 +63,9 @@ export function createLoopWorld(clock: FakeClock = createFakeClock(), lease: Mem
   const files = new Map<string, string>();
   const records = new Map<string, ClusterRecord>();
   const intents: PendingIntent[] = [];
-  const written: { index?: IndexFile; source?: SourceFile; controller?: ControllerFile; told?: ToldFile } = {};
+  const written: { index?: IndexFile; source?: SourceFile; controller?: ControllerFile; told?: SentAlertsFile } = {};
   const statuses = new Map<string, StatusFile>();
-  const passes: { key: string; at: number; context: PassContext }[] = [];
+  const passes: { key: string; at: number; context: ReconcileContext }[] = [];
   const sink = collectEvents();
   const world = { clock, lease, files, records, intents, written, statuses, passes, sink, isVanished: false };
   let hint = (): void => {};
@@ -84,7 +89,7 @@ export function createLoopWorld(clock: FakeClock = createFakeClock(), lease: Mem
   };
 
   function start(
-    reconcile: (key: ClusterName, cx: PassContext) => Promise<Outcome>,
+    reconcile: (key: ClusterName, cx: ReconcileContext) => Promise<Outcome>,
     more: Partial<ControllerOptions> = {},
   ) {
     const stop = new AbortController();

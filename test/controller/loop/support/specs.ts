@@ -5,7 +5,7 @@ import { dirname, join } from 'node:path';
 import { onTestFinished } from 'vitest';
 import { systemClock } from '../../../../src/base/clock.ts';
 import { type FileAccess, realFiles } from '../../../../src/controller/loop/file-access.ts';
-import { gitAge } from '../../../../src/controller/loop/git-age.ts';
+import { gitAncestry } from '../../../../src/controller/loop/git-ancestry.ts';
 import { createSource, type Parser } from '../../../../src/controller/loop/source.ts';
 import { parseFile } from '../../../../src/model/cluster-spec/parse.ts';
 import { removeFolder } from '../../../support/remove-folder.ts';
@@ -44,7 +44,7 @@ export async function swapLink(link: string, target: string): Promise<void> {
 }
 
 export function sourceOf(directory: string, { files = realFiles, parser = inlineParser, clock = systemClock } = {}) {
-  return createSource({ directory, files, parser, ageOf: gitAge, clock });
+  return createSource({ directory, files, parser, ageOf: gitAncestry, clock });
 }
 
 /** The real files, with something happening before some of its calls. */

@@ -4,7 +4,12 @@ import { situationOf } from '../../../../src/controller/plan/situation.ts';
 import { planStacks } from '../../../../src/controller/plan/stacks/stacks.ts';
 import type { Snapshot } from '../../../../src/model/data/snapshot.ts';
 import type { MachineId } from '../../../../src/model/ids.ts';
-import { AWAITING_RESTORE, homeIn, isAwaitingRestore, keptAt } from '../../../../src/model/policy/home.ts';
+import {
+  AWAITING_RESTORE,
+  isAwaitingRestore,
+  pinnedNodeFromConstraints,
+  pinToNode,
+} from '../../../../src/model/policy/pinned-node.ts';
 import type { DesiredService } from '../../../../src/model/stack.ts';
 import type { ServiceView } from '../../../../src/model/swarm/swarm-view.ts';
 import { aDesired, anInfrastructure, aService, START } from '../../../support/planner/builders.ts';
@@ -13,7 +18,7 @@ import { aBackupWorld, aSnapshot, BACKUPS, DAY, DB, HOME, MINUTE, OTHER } from '
 
 const LOST = aSnapshot('lost', START - DAY, { marks: ['swarm=lost', `node=${OTHER}`] });
 const waiting = (service: ServiceView): ServiceView => {
-  const { constraints, labels } = keptAt(AWAITING_RESTORE);
+  const { constraints, labels } = pinToNode(AWAITING_RESTORE);
   return {
     ...service,
     constraints: [...service.constraints, ...constraints],
@@ -128,7 +133,7 @@ describe('a service that awaits a restore', () => {
     world.settle();
     world.restore();
     world.settle();
-    expect([world.service(), world.service('shop_worker')].map(homeIn)).toEqual([OTHER, OTHER]);
+    expect([world.service(), world.service('shop_worker')].map(pinnedNodeFromConstraints)).toEqual([OTHER, OTHER]);
     expect(world.state()?.state).toBe('Waiting');
     world.repeat(1, {}, 3 * MINUTE);
     expect(world.state()).toMatchObject({ state: 'Good', warnings: [] });
@@ -147,7 +152,7 @@ describe('a service that awaits a restore', () => {
     const world = aRebuiltWorld([DB, WORKER]);
     world.request('restore', { empty: true });
     world.settle();
-    expect([world.service(), world.service('shop_worker')].map(homeIn)).toEqual([null, null]);
+    expect([world.service(), world.service('shop_worker')].map(pinnedNodeFromConstraints)).toEqual([null, null]);
     expect(world.result()).toMatchObject({ kind: 'StartEmpty', hasSucceeded: true });
     world.repeat(12, { backup: { bytes: 2_000 } });
     expect(world.state()).toMatchObject({ state: 'Good', warnings: [] });

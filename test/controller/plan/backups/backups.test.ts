@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { keptAt } from '../../../../src/model/policy/home.ts';
+import { pinToNode } from '../../../../src/model/policy/pinned-node.ts';
 import type { ServiceView } from '../../../../src/model/swarm/swarm-view.ts';
 import { aService } from '../../../support/planner/builders.ts';
 import { aBackedUpWorld, aBackupWorld, DAY, DB, FILES, HOME, MINUTE, STOPS } from './support/backup-world.ts';
@@ -183,7 +183,7 @@ describe('backups of files', () => {
 
   it.each([
     ['', STOPS],
-    [', also when someone removed its pin', { ...STOPS, labels: { ...STOPS.labels, ...keptAt(HOME).labels } }],
+    [', also when someone removed its pin', { ...STOPS, labels: { ...STOPS.labels, ...pinToNode(HOME).labels } }],
   ])('stop the service after a first copy, and start it again on its node%s', (_, service) => {
     const world = aBackupWorld([service]);
     world.settle();

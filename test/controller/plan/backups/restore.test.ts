@@ -1,5 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import { AWAITING_RESTORE, homeIn, isAwaitingRestore, keptAt } from '../../../../src/model/policy/home.ts';
+import {
+  AWAITING_RESTORE,
+  isAwaitingRestore,
+  pinnedNodeFromConstraints,
+  pinToNode,
+} from '../../../../src/model/policy/pinned-node.ts';
 import { aService } from '../../../support/planner/builders.ts';
 import { aBackedUpWorld, aSnapshot, DAY, DB, FILES, HOME, MINUTE, OTHER } from './support/backup-world.ts';
 
@@ -61,10 +66,10 @@ describe('a restore', () => {
   });
 
   it('leaves alone a service whose volume of the same name is on another node', () => {
-    const world = aBackedUpWorld([FILES, aService('shop_worker', { localData: ['pictures'], ...keptAt(OTHER) })]);
+    const world = aBackedUpWorld([FILES, aService('shop_worker', { localData: ['pictures'], ...pinToNode(OTHER) })]);
     world.restore();
     world.settle();
-    expect(world.service('shop_worker')).toMatchObject({ replicas: 1, constraints: keptAt(OTHER).constraints });
+    expect(world.service('shop_worker')).toMatchObject({ replicas: 1, constraints: pinToNode(OTHER).constraints });
     expect(world.placed).toHaveLength(2);
   });
 
@@ -113,7 +118,7 @@ describe('a restore', () => {
       world.settle();
       expect(world.kinds(), `pass ${fatal}`).toEqual(['stage', 'swap']);
       expect(world.record().backups?.results).toMatchObject([{ hasSucceeded: true }]);
-      expect([homeIn(world.service()), world.service().replicas]).toEqual([HOME, 1]);
+      expect([pinnedNodeFromConstraints(world.service()), world.service().replicas]).toEqual([HOME, 1]);
     }
   });
 });
@@ -168,7 +173,7 @@ describe('a restore that fails', () => {
     expect(world.state()?.state).toBe('AwaitingRestore');
     world.restore();
     world.settle();
-    expect([homeIn(world.service()), world.service().replicas]).toEqual([HOME, 1]);
+    expect([pinnedNodeFromConstraints(world.service()), world.service().replicas]).toEqual([HOME, 1]);
   });
 
   it('gives up cleanly when a container keeps using the volume', () => {

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { homeIn, keptAt } from '../../../../src/model/policy/home.ts';
+import { pinnedNodeFromConstraints, pinToNode } from '../../../../src/model/policy/pinned-node.ts';
 import { START } from '../../../support/planner/builders.ts';
 import { aBackupWorld, aSnapshot, BACKUPS, DAY, DB, FILES, HOME, MINUTE, STOPS } from './support/backup-world.ts';
 
@@ -45,7 +45,7 @@ describe('a record of skep 0.6', () => {
 
   it('starts a service that 0.6 had stopped for a backup', () => {
     const act = { kind: 'backup', way: 'files', sources: ['pictures'] };
-    const world = upgraded({ ...STOPS, replicas: 0, constraints: keptAt(HOME).constraints }, {}, { act, still });
+    const world = upgraded({ ...STOPS, replicas: 0, constraints: pinToNode(HOME).constraints }, {}, { act, still });
     world.settle();
     expect(world.placed).toEqual([{ replicas: 1 }]);
   });
@@ -56,7 +56,7 @@ describe('a record of skep 0.6', () => {
     world.request('restore', { at: START, from: good.at });
     world.settle();
     expect(world.begun).toEqual([{ ...act, on: HOME }]);
-    expect([homeIn(world.service()), world.service().replicas]).toEqual([HOME, 1]);
+    expect([pinnedNodeFromConstraints(world.service()), world.service().replicas]).toEqual([HOME, 1]);
     expect(world.record().backups?.results).toMatchObject([{ kind: 'Restore', hasSucceeded: true }]);
   });
 

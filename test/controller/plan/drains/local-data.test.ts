@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { localDataHold } from '../../../../src/controller/plan/drains/local-data.ts';
 import type { Machine } from '../../../../src/model/observed.ts';
-import type { LocalThing } from '../../../../src/model/swarm/local-thing.ts';
+import type { LocalDataItem } from '../../../../src/model/swarm/local-data-item.ts';
 import type { Member, ServiceView } from '../../../../src/model/swarm/swarm-view.ts';
 import { aMachine, aMember, aService, aSwarm, aTask } from '../../../support/planner/builders.ts';
 import { ADMITTED } from '../../../support/planner/worlds.ts';
@@ -10,13 +10,13 @@ interface At {
   readonly service?: Partial<ServiceView>;
   /** Where its task is. */
   readonly on?: string;
-  readonly things?: readonly LocalThing[] | null;
+  readonly things?: readonly LocalDataItem[] | null;
   readonly member?: Partial<Member> | null;
   readonly intent?: 'remove' | 'replace';
   readonly pool?: string;
 }
 
-const volume = (name: string): LocalThing => ({ kind: 'volume', name });
+const volume = (name: string): LocalDataItem => ({ kind: 'volume', name });
 
 /** Why node `a` is kept; service `db` names the volumes `pg` and `wal`. */
 function hold({ service = {}, on = 'b', things, member = {}, intent = 'remove', pool = 'web' }: At) {

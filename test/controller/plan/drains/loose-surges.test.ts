@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { planLooseSurges } from '../../../../src/controller/plan/drains/surge.ts';
+import { planSurgeCleanup } from '../../../../src/controller/plan/drains/surge.ts';
 import type { NodeId } from '../../../../src/model/ids.ts';
 import { withSurge } from '../../../../src/model/policy/surge.ts';
 import type { Step } from '../../../../src/model/step.ts';
@@ -12,7 +12,7 @@ describe('the constraint that keeps a service off a node', () => {
   const removed = (member: Partial<Member>) => {
     const service = aService('b', withSurge({ constraints: [], labels: {} }, A, true));
     const members = [aMember(A, { availability: 'pause', ...member })];
-    return planLooseSurges([], aSwarm({ members, services: [service] })).steps.map((step) => step.kind);
+    return planSurgeCleanup([], aSwarm({ members, services: [service] })).steps.map((step) => step.kind);
   };
   const leaving = (intent: string) => ({ labels: { 'skep.intent': `${intent}:1` } });
   it.each<[string, Partial<Member>, number]>([
@@ -34,7 +34,7 @@ describe('a node that is to take tasks again', () => {
   };
   const leaving = aMember(A, { availability: 'pause', labels: { 'skep.intent': 'remove:1' } });
   const plan = (service: Partial<ServiceView>, ...tasks: readonly Partial<TaskView>[]) =>
-    planLooseSurges(
+    planSurgeCleanup(
       [back],
       aSwarm({
         members: [leaving, aMember('b')],

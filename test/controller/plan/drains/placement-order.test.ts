@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { type Displaced, roomsOf, whereTo } from '../../../../src/controller/plan/drains/placement.ts';
+import { capacitiesOf, type Displaced, placeDisplacedTasks } from '../../../../src/controller/plan/drains/placement.ts';
 import { unplaceable } from '../../../../src/controller/plan/drains/unplaceable.ts';
 import type { Member, Resources, ServiceView } from '../../../../src/model/swarm/swarm-view.ts';
 import { aMember, aService, aSwarm, aTask } from '../../../support/planner/builders.ts';
@@ -14,7 +14,7 @@ const moving = (name: string, memory: number, cpus = 0, over: Partial<ServiceVie
   service: aService(name, { reservations: having(memory, cpus), ...over }),
 });
 const placed = (displaced: readonly Displaced[], ...members: readonly Member[]) =>
-  Object.fromEntries(whereTo(displaced, roomsOf(members, aSwarm({ members }))));
+  Object.fromEntries(placeDisplacedTasks(displaced, capacitiesOf(members, aSwarm({ members }))));
 
 describe('a task that moves', () => {
   it.each<[string, readonly Member[], string]>([

@@ -1,13 +1,13 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
-  canHold,
+  canPlace,
+  capacitiesOf,
+  capacityAfterPlacing,
   type Displaced,
+  type NodeCapacity,
   nodesFor,
-  type Room,
-  roomsOf,
-  taken,
-  whereTo,
+  placeDisplacedTasks,
 } from '../../../../src/controller/plan/drains/placement.ts';
 import { unplaceable } from '../../../../src/controller/plan/drains/unplaceable.ts';
 import type { Member, ServiceView, SwarmView } from '../../../../src/model/swarm/swarm-view.ts';
@@ -145,14 +145,14 @@ describe('whereTo against every order and place', () => {
   it('never names a node that cannot hold the task, and finds all places when none is scarce', () => {
     fc.assert(
       fc.property(cases(), ({ displaced, rooms, isScarce }) => {
-        const places = whereTo(displaced, rooms);
-        let left: readonly Room[] = rooms;
+        const places = placeDisplacedTasks(displaced, rooms);
+        let left: readonly NodeCapacity[] = rooms;
         for (const { task, service } of displaced) {
           const node = places.get(task.id);
           if (!node) continue;
-          const room = left.find(({ member }) => member.id === node) as Room;
-          expect(canHold(room, service)).toBe(true);
-          left = left.map((other) => (other === room ? taken(other, service) : other));
+          const room = left.find(({ member }) => member.id === node) as NodeCapacity;
+          expect(canPlace(room, service)).toBe(true);
+          left = left.map((other) => (other === room ? capacityAfterPlacing(other, service) : other));
         }
         const isPlaced = displaced.every(({ task }) => places.get(task.id) !== null);
         const canBe = bruteForce(displaced, rooms);
@@ -166,15 +166,15 @@ describe('whereTo against every order and place', () => {
 });
 
 /** Tries every node for every task. */
-function bruteForce(displaced: readonly Displaced[], rooms: readonly Room[]): boolean {
+function bruteForce(displaced: readonly Displaced[], rooms: readonly NodeCapacity[]): boolean {
   const [first, ...rest] = displaced;
   if (!first) return true;
   return rooms.some(
     (room) =>
-      canHold(room, first.service) &&
+      canPlace(room, first.service) &&
       bruteForce(
         rest,
-        rooms.map((other) => (other === room ? taken(other, first.service) : other)),
+        rooms.map((other) => (other === room ? capacityAfterPlacing(other, first.service) : other)),
       ),
   );
 }
@@ -182,7 +182,7 @@ function bruteForce(displaced: readonly Displaced[], rooms: readonly Room[]): bo
 /** `isScarce`: services reserve different amounts, so that the order in which they are placed can matter. */
 function cases(): fc.Arbitrary<{
   readonly displaced: readonly Displaced[];
-  readonly rooms: readonly Room[];
+  readonly rooms: readonly NodeCapacity[];
   readonly isScarce: boolean;
 }> {
   const service = fc.record({
@@ -216,7 +216,7 @@ function cases(): fc.Arbitrary<{
           service: view,
         }));
       });
-      return { displaced, rooms: roomsOf(members, aSwarm({ members })), isScarce };
+      return { displaced, rooms: capacitiesOf(members, aSwarm({ members })), isScarce };
     });
 }
 

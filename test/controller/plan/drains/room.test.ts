@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { canHold, roomsOf, taken } from '../../../../src/controller/plan/drains/placement.ts';
+import { canPlace, capacitiesOf, capacityAfterPlacing } from '../../../../src/controller/plan/drains/placement.ts';
 import type { Resources, ServiceView } from '../../../../src/model/swarm/swarm-view.ts';
 import { aMember, aService, aSwarm, aTask } from '../../../support/planner/builders.ts';
 
@@ -17,9 +17,9 @@ function howMany(
   const tasks = Array.from({ length: there }, (_, i) => aTask('web', 'a', { id: `t${i}` }));
   const members = [aMember('a', { resources })];
   let count = 0;
-  for (let [room] = roomsOf(members, aSwarm({ members, services: [service], tasks })); count < 5; count += 1) {
-    if (!room || !canHold(room, service)) break;
-    room = taken(room, service);
+  for (let [room] = capacitiesOf(members, aSwarm({ members, services: [service], tasks })); count < 5; count += 1) {
+    if (!room || !canPlace(room, service)) break;
+    room = capacityAfterPlacing(room, service);
   }
   return count;
 }

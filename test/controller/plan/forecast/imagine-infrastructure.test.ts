@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { imagine } from '../../../../src/controller/plan/forecast/imagine.ts';
+import { predictState } from '../../../../src/controller/plan/forecast/predict.ts';
 import type { Step } from '../../../../src/model/step.ts';
 import { aDesired, anInfrastructure, anObserved } from '../../../support/planner/builders.ts';
 
@@ -11,7 +11,7 @@ function mended(confirmed?: readonly string[]) {
   const differing = { state: 'partial', differences: ['a differs', 'b differs', 'c differs'], held } as const;
   const value = anInfrastructure([], { shared: { ...shared, ...differing } });
   const step: Step = { kind: 'ensure-carriers', forwardTo: ['10.88.0.1'], ...(confirmed && { confirmed }), why: '' };
-  const { infrastructure } = imagine(anObserved({ infrastructure: { ok: true, value } }), [step], aDesired());
+  const { infrastructure } = predictState(anObserved({ infrastructure: { ok: true, value } }), [step], aDesired());
   return infrastructure.ok ? infrastructure.value.shared : null;
 }
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { imagine } from '../../../../src/controller/plan/forecast/imagine.ts';
+import { predictState } from '../../../../src/controller/plan/forecast/predict.ts';
 import type { NodeId } from '../../../../src/model/ids.ts';
 import type { Step } from '../../../../src/model/step.ts';
 import type { Availability, ServiceView, TaskView } from '../../../../src/model/swarm/swarm-view.ts';
@@ -25,7 +25,7 @@ const busy: Situation = {
 };
 
 function swarmAfter(step: Step, at = busy): { services: readonly ServiceView[]; tasks: readonly TaskView[] } {
-  const { swarm } = imagine(seen(at), [step], aDesired());
+  const { swarm } = predictState(seen(at), [step], aDesired());
   return swarm.ok && swarm.value ? swarm.value : { services: [], tasks: [] };
 }
 /** Of `shop.W1`, where it was first, e.g. `shop 1→3`. */

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { withNotes } from '../../../../src/controller/plan/forecast/forecast.ts';
+import { annotateSteps } from '../../../../src/controller/plan/forecast/forecast.ts';
 import type { NodeId } from '../../../../src/model/ids.ts';
 import type { Observed } from '../../../../src/model/observed.ts';
-import type { StepNote } from '../../../../src/model/plan.ts';
+import type { StepImpact } from '../../../../src/model/plan.ts';
 import type { Step } from '../../../../src/model/step.ts';
 import { anObserved, aService, aTask } from '../../../support/planner/builders.ts';
 import { silent } from '../../../support/planner/guard-rows.ts';
@@ -15,8 +15,8 @@ const [W1, W2] = ['n-demo-web-0001', 'n-demo-web-0002'] as [NodeId, NodeId];
 const node = { node: W1, version: 10, hostname: 'demo-web-0001', why: 'test' };
 const drain: Step = { ...node, kind: 'set-node', availability: 'drain', labels: {} };
 
-function noteOf(step: Step, before: Observed, after = before): StepNote | undefined {
-  return withNotes({ steps: [step], before, after, waitMs: 7, durations: {} })[0]?.note;
+function noteOf(step: Step, before: Observed, after = before): StepImpact | undefined {
+  return annotateSteps({ steps: [step], before, after, waitMs: 7, durations: {} })[0]?.note;
 }
 
 describe('a drain', () => {

@@ -4,7 +4,7 @@ import type { MachineId, NodeId } from '../../../../src/model/ids.ts';
 import type { ForecastStep } from '../../../../src/model/plan.ts';
 import type { Durations } from '../../../../src/model/policy/durations.ts';
 import type { Step } from '../../../../src/model/step.ts';
-import { DOCKERS_SECURITY } from '../../../../src/model/swarm/swarm-security.ts';
+import { DEFAULT_SWARM_SECURITY } from '../../../../src/model/swarm/swarm-security.ts';
 import { anObserved, aRecord, aService, aSpec, aTask, type SpecWish } from '../../../support/planner/builders.ts';
 import { aSituation, seen } from '../../../support/planner/worlds.ts';
 
@@ -54,7 +54,7 @@ describe('a step', () => {
     [1_000, demote],
     [1_000, remove],
     [1_000, { kind: 'ensure-carriers', forwardTo: [], why: 'test' }],
-    [1_000, { kind: 'force-new-cluster', machine, security: DOCKERS_SECURITY, why: 'test' }],
+    [1_000, { kind: 'force-new-cluster', machine, security: DEFAULT_SWARM_SECURITY, why: 'test' }],
     [1_000, { kind: 'destroy-carriers', why: 'test' }],
     [0, forget],
   ])('takes %i ms as measured: $kind', (ms, step) => {

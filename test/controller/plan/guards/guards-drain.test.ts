@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { planDrain } from '../../../../src/controller/plan/drains/drain.ts';
 import { planCluster } from '../../../../src/controller/plan/plan-cluster.ts';
 import type { NodeId } from '../../../../src/model/ids.ts';
-import { timeInWords } from '../../../../src/model/iso-time.ts';
+import { formatUtcTime } from '../../../../src/model/iso-time.ts';
 import { rolloutPolicy } from '../../../../src/model/policy/rollout-policy.ts';
 import { withSurge } from '../../../../src/model/policy/surge.ts';
 import type { Step } from '../../../../src/model/step.ts';
@@ -160,7 +160,7 @@ it('a wait that lasts says until when, and what ends it', () => {
   };
   expect(waitsAfter(29_000)).toBe(`${W1} drains: tasks of hello still run there`);
   expect(waitsAfter(30_000)).toBe(
-    `${W1} drains: tasks of hello still run there, until ${timeInWords(START + 870_000)} at most; what ends it: skep docker demo -- service update --label-add skep.drain=skip hello`,
+    `${W1} drains: tasks of hello still run there, until ${formatUtcTime(START + 870_000)} at most; what ends it: skep docker demo -- service update --label-add skep.drain=skip hello`,
   );
 });
 
@@ -264,7 +264,7 @@ describe('a drain', () => {
     const late = withHello(withMember(one, W1, draining('web', 16 * 60_000)));
     const heldAt = (now: number) => planCluster(late.declared, seen(late, { now }), FACTS).holds[0]?.why;
     const { now } = seen(late);
-    const since = timeInWords(now - 16 * 60_000);
+    const since = formatUtcTime(now - 16 * 60_000);
     expect(heldAt(now)).toBe(`its drain lasts longer than 15m, since ${since}: tasks of hello still run there`);
     // Else each look would write the status file anew.
     expect(heldAt(now + 5_000)).toBe(heldAt(now));

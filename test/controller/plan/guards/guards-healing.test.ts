@@ -1,5 +1,5 @@
 import { describe, it } from 'vitest';
-import type { HealthNote } from '../../../../src/model/health-note.ts';
+import type { HealthMarker } from '../../../../src/model/health-note.ts';
 import type { MachineId, NodeId } from '../../../../src/model/ids.ts';
 import { aMember, aService, aTask, START } from '../../../support/planner/builders.ts';
 import { checkRow, engineOf, type Row, silent, withMore, withRecord } from '../../../support/planner/guard-rows.ts';
@@ -47,14 +47,14 @@ const oldAndNew = aSituation({ managers: 1, web: 1, old: 1 }, { workers: { web: 
 const surged = aSituation({ managers: 1, web: 3 }, { workers: { web: { count: 2, health: { maxUnhealthy: 0 } } } });
 const steady = aSituation({ managers: 1, web: 1 }, { workers: { web: 1 } });
 const two = aSituation({ managers: 1, web: 2 }, { workers: { web: 2 } });
-const note = (kind: HealthNote['kind'], id: string, agoMs: number): HealthNote => ({
+const note = (kind: HealthMarker['kind'], id: string, agoMs: number): HealthMarker => ({
   kind,
   machine: id as MachineId,
   pool: 'web',
   at: START - agoMs,
 });
 /** W1 was started three times within a minute and ended each time. It was made a minute after W2. */
-const stillborn = (at: Situation, before: readonly HealthNote[]): Situation =>
+const stillborn = (at: Situation, before: readonly HealthMarker[]): Situation =>
   withRecord(
     {
       ...withMachine(withMachine(at, W1, STOPPED), W2, { createdAt: START - 3_600_000 }),

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { planCluster } from '../../../../src/controller/plan/plan-cluster.ts';
-import type { HealthNote } from '../../../../src/model/health-note.ts';
+import type { HealthMarker } from '../../../../src/model/health-note.ts';
 import type { MachineId } from '../../../../src/model/ids.ts';
-import { timeInWords } from '../../../../src/model/iso-time.ts';
+import { formatUtcTime } from '../../../../src/model/iso-time.ts';
 import type { Plan } from '../../../../src/model/plan.ts';
 import { aService, aTask, START } from '../../../support/planner/builders.ts';
 import { engineOf, silent, withRecord } from '../../../support/planner/guard-rows.ts';
@@ -30,10 +30,10 @@ const withPool = (pool: object): Situation =>
     { managers: 3, workers: { web: { count: 4, health: { maxUnhealthy: 1 }, ...pool } } },
   );
 const four = withPool({});
-const note = (kind: HealthNote['kind'], id: string, agoMs: number): HealthNote => ({
+const note = (kind: HealthMarker['kind'], id: string, agoMs: number): HealthMarker => ({
   ...{ kind, machine: id as MachineId, pool: id.split('-')[1] ?? '', at: START - agoMs },
 });
-const noted = (at: Situation, ...notes: HealthNote[]): Situation => withRecord(at, { health: notes });
+const noted = (at: Situation, ...notes: HealthMarker[]): Situation => withRecord(at, { health: notes });
 const planned = (at: Situation, look = {}): Plan => planCluster(at.declared, seen(at, look), FACTS);
 const removed = ({ batch }: Plan) => batch.flatMap((step) => (step.kind === 'remove-machine' ? [step.machine] : []));
 const healthOf = ({ batch }: Plan) => batch.flatMap((step) => (step.kind === 'write-record' ? step.next.health : []));
@@ -54,7 +54,7 @@ describe('a node that is down', () => {
     [5 * MINUTE - 700, 700],
     [5 * MINUTE - 10, 50],
   ])('for %i ms is looked at again after %i ms, and it says until when it has time', (agoMs, recheckMs) => {
-    const until = timeInWords(START - agoMs + 5 * MINUTE);
+    const until = formatUtcTime(START - agoMs + 5 * MINUTE);
     const wait = waitOf(planned(noted(sick, note('bad', W1, agoMs))), W1);
     expect(wait).toMatchObject({ what: expect.stringContaining(`recovers by ${until}`), recheckMs });
   });
@@ -120,7 +120,7 @@ describe('machines that are stopped', () => {
   it('wait ten minutes from the first of three starts on, while nobody can tell how much they are needed', () => {
     const starts = [9, 8, 7].map((n) => note('start', W1, n * MINUTE));
     const wait = waitOf(planned(noted(withMachine(four, W1, STOPPED), ...starts), silent), W1);
-    expect(wait?.what).toContain(`again at ${timeInWords(START + MINUTE)}`);
+    expect(wait?.what).toContain(`again at ${formatUtcTime(START + MINUTE)}`);
   });
 });
 

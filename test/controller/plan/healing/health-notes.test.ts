@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { failedStartups, nextNotes } from '../../../../src/controller/plan/healing/health-notes.ts';
+import { failedStartups, nextHealthNotes } from '../../../../src/controller/plan/healing/health-notes.ts';
 import { symptomOf } from '../../../../src/controller/plan/healing/symptoms.ts';
 import type { Node } from '../../../../src/controller/plan/nodes.ts';
-import type { HealthNote } from '../../../../src/model/health-note.ts';
+import type { HealthMarker } from '../../../../src/model/health-note.ts';
 import type { MachineId } from '../../../../src/model/ids.ts';
 import type { Intent } from '../../../../src/model/record.ts';
 import { START } from '../../../support/planner/builders.ts';
@@ -13,27 +13,27 @@ import { aSituation, JOINING, type Situation, withMachine, withMember } from '..
 const MINUTE = 60_000;
 const [W1, W2] = ['demo-web-0001', 'demo-web-0002'];
 const base = aSituation({ managers: 1, web: 2 }, { workers: { web: 2 } });
-const note = (kind: HealthNote['kind'], id: string, agoMs: number, pool = 'web'): HealthNote => ({
+const note = (kind: HealthMarker['kind'], id: string, agoMs: number, pool = 'web'): HealthMarker => ({
   ...{ kind, machine: id as MachineId, pool, at: START - agoMs },
 });
 
 describe('the notes about health', () => {
   const nodes = nodesIn(base);
   const next = (
-    notes: readonly HealthNote[],
+    notes: readonly HealthMarker[],
     found: Partial<Record<'bad' | 'started' | 'givenUp' | 'eased', string>>,
     over = {},
   ) => {
     const named = (id?: string): readonly Node[] => nodes.filter((n) => n.machine.id === id);
     const { bad, started, givenUp, eased } = found;
     const at = plannersView(base);
-    return nextNotes(notes, {
+    return nextHealthNotes(notes, {
       ...{ nodes, bad: named(bad), started: named(started), givenUp: named(givenUp), eased: named(eased), at },
       ...over,
     });
   };
 
-  it.each<[string, readonly HealthNote[], Parameters<typeof next>[1], readonly HealthNote[]]>([
+  it.each<[string, readonly HealthMarker[], Parameters<typeof next>[1], readonly HealthMarker[]]>([
     ['begin when one looks bad', [], { bad: W1 }, [note('bad', W1, 0)]],
     ['say since when', [note('bad', W1, MINUTE)], { bad: W1 }, [note('bad', W1, MINUTE)]],
     [
@@ -112,7 +112,7 @@ describe('startups that failed before one', () => {
   const retry = (agoMs: number, kind: Intent['kind'] = 'retry'): Intent => ({
     ...{ id: 'r', kind, by: 'ann', at: START - agoMs, reason: null, until: null },
   });
-  const failed = (health: readonly HealthNote[], intents: readonly Intent[] = [], createdAgoMs = 60 * MINUTE) => {
+  const failed = (health: readonly HealthMarker[], intents: readonly Intent[] = [], createdAgoMs = 60 * MINUTE) => {
     const old = { ...base, machines: base.machines.map((m) => ({ ...m, createdAt: START - createdAgoMs })) };
     const all = nodesIn(withMember(old, W1, JOINING)).map((node) => ({ node, looksBad: false }));
     const node = all.find((c) => c.node.machine.id === W1)?.node as Node;
@@ -133,7 +133,7 @@ describe('startups that failed before one', () => {
 });
 
 describe('what is wrong with a machine', () => {
-  const symptom = (at: Situation, id = W1, health: readonly HealthNote[] = []) => {
+  const symptom = (at: Situation, id = W1, health: readonly HealthMarker[] = []) => {
     const view = plannersView(at, { record: { ...at.record, health } });
     const node = view.nodes.find((n) => n.machine.id === id) as Node;
     return symptomOf(node, view)?.what ?? null;

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { badSince } from '../../../../src/controller/plan/healing/health-notes.ts';
+import { unhealthySince } from '../../../../src/controller/plan/healing/health-notes.ts';
 import { startsOf, symptomOf } from '../../../../src/controller/plan/healing/symptoms.ts';
-import type { HealthNote } from '../../../../src/model/health-note.ts';
+import type { HealthMarker } from '../../../../src/model/health-note.ts';
 import type { MachineId } from '../../../../src/model/ids.ts';
 import { aDesired, aMachine, aRecord, START } from '../../../support/planner/builders.ts';
 import { plannersView } from '../../../support/planner/rollout-worlds.ts';
@@ -11,7 +11,7 @@ import { aSituation } from '../../../support/planner/worlds.ts';
 
 const MINUTE = 60_000;
 const [pool] = aDesired({ spec: { health: { startupTimeout: '5m' } } }).pools;
-const note = (kind: HealthNote['kind'], agoMs: number, id = 'm1'): HealthNote => ({
+const note = (kind: HealthMarker['kind'], agoMs: number, id = 'm1'): HealthMarker => ({
   ...{ kind, machine: id as MachineId, pool: 'managers', at: START - agoMs },
 });
 
@@ -35,6 +35,6 @@ it('starts of a machine count for ten minutes', () => {
 
 it('a machine has looked bad since that was noted of it, or since now', () => {
   const notes = [note('bad', 9, 'm2'), note('start', 8), note('bad', 7)];
-  const since = (id: string) => START - badSince(aMachine(id), notes, START);
+  const since = (id: string) => START - unhealthySince(aMachine(id), notes, START);
   expect([since('m1'), since('m2'), since('m3')]).toEqual([7, 9, 0]);
 });

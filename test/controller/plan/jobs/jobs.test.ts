@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { ok } from '../../../../src/base/result.ts';
-import { differencesOf } from '../../../../src/controller/plan/lifecycle/spec-in-force.ts';
+import { differencesOf } from '../../../../src/controller/plan/lifecycle/effective-spec.ts';
 import { situationOf } from '../../../../src/controller/plan/situation.ts';
 import { desiredFrom } from '../../../../src/controller/stacks/stack-file.ts';
 import type { ClusterRecord } from '../../../../src/model/record.ts';

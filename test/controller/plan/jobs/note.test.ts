@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { noteAfter } from '../../../../src/controller/plan/jobs/note.ts';
+import { nextJobNote } from '../../../../src/controller/plan/jobs/note.ts';
 import { isoTime } from '../../../../src/model/iso-time.ts';
 import { scheduleOf, timesOf } from '../../../../src/model/jobs/schedule.ts';
 import type { RunFacts } from '../../../../src/model/swarm/swarm-view.ts';
@@ -30,27 +30,27 @@ const BEGUN = { schedule: '', until: DUE, run: { due: DUE, at: DUE, hasBegun: tr
 
 describe('a run that is noted', () => {
   it('is not begun again when Docker took the service back to what it was before', () => {
-    expect(noteAfter(BEGUN, seen({ open: 1 }, 5, null))).toEqual(BEGUN);
+    expect(nextJobNote(BEGUN, seen({ open: 1 }, 5, null))).toEqual(BEGUN);
   });
 
   it('has failed when the swarm has no trace of it', () => {
-    expect(noteAfter(BEGUN, seen(null))).toEqual(BEGUN);
-    expect(noteAfter(BEGUN, seen(null, 90)).last?.why).toBe('the swarm has no trace of its tasks');
+    expect(nextJobNote(BEGUN, seen(null))).toEqual(BEGUN);
+    expect(nextJobNote(BEGUN, seen(null, 90)).last?.why).toBe('the swarm has no trace of its tasks');
   });
 
   it('goes on when Docker starts it again, since its node can pull the image now', () => {
     const failed = { schedule: '', until: DUE, last: { due: DUE, endedAt: DUE + 1_000, why: 'No such image' } };
-    expect(noteAfter(failed, seen({ ended: 1, why: 'No such image' }))).toEqual(failed);
-    const again = noteAfter(failed, seen({ open: 1 }));
+    expect(nextJobNote(failed, seen({ ended: 1, why: 'No such image' }))).toEqual(failed);
+    const again = nextJobNote(failed, seen({ open: 1 }));
     expect(again.run).toMatchObject({ due: DUE, hasBegun: true });
-    const { last } = noteAfter(again, seen({ ended: 1, endedAt: DUE + 4_000 }));
+    const { last } = nextJobNote(again, seen({ ended: 1, endedAt: DUE + 4_000 }));
     expect(last).toEqual({ due: DUE, endedAt: DUE + 4_000 });
   });
 
   it('is left out when the swarm does not begin it for an hour', () => {
     const note = { schedule: '', until: DUE, run: { due: DUE, at: DUE } };
-    expect(noteAfter(note, seen(null, 60, null))).toEqual(note);
-    expect(noteAfter(note, seen(null, 3_700, null))).toMatchObject({ missed: { count: 1, why: 'refused' } });
+    expect(nextJobNote(note, seen(null, 60, null))).toEqual(note);
+    expect(nextJobNote(note, seen(null, 3_700, null))).toMatchObject({ missed: { count: 1, why: 'refused' } });
   });
 });
 
@@ -60,12 +60,12 @@ describe('a job that something else is about to start', () => {
 
   it('is left to that until its tasks are there, and is begun when none come', () => {
     const starting = (seconds: number) => ({ ...seen(null, seconds, null), schedule: cronjob });
-    expect(noteAfter(note, starting(5))).toEqual(note);
-    expect(noteAfter(note, { ...seen({ open: 1 }, 6, null), schedule: cronjob })).toMatchObject({ byOthers: true });
-    expect(noteAfter(note, starting(31)).run).toMatchObject({ due: DUE });
+    expect(nextJobNote(note, starting(5))).toEqual(note);
+    expect(nextJobNote(note, { ...seen({ open: 1 }, 6, null), schedule: cronjob })).toMatchObject({ byOthers: true });
+    expect(nextJobNote(note, starting(31)).run).toMatchObject({ due: DUE });
     // A run of skep's own that goes on is not begun anew either.
     const before = { ...note, run: { due: DUE - 60_000, at: DUE - 50_000, hasBegun: true as const } };
-    expect(noteAfter(before, { ...seen({ open: 1 }, 6, null), schedule: cronjob }).run).toEqual(before.run);
+    expect(nextJobNote(before, { ...seen({ open: 1 }, 6, null), schedule: cronjob }).run).toEqual(before.run);
   });
 });
 
@@ -77,7 +77,7 @@ describe('a run that skep did not begin', () => {
     ['a person, or the deployment of a global service', schedule],
     ['a swarm-cronjob that is gone or that skep does not see', { ...schedule, isCronjobs: true }],
   ])('is not ended by the next one: %s', (_, of) => {
-    expect(noteAfter(note, { ...long, schedule: of })).toEqual({
+    expect(nextJobNote(note, { ...long, schedule: of })).toEqual({
       schedule: '',
       until: DUE,
       missed: { count: 1, due: DUE, why: 'busy' },
@@ -85,11 +85,11 @@ describe('a run that skep did not begin', () => {
   });
 
   it('is ended by the next one where its file allows that', () => {
-    expect(noteAfter(note, { ...long, schedule: { ...schedule, replaces: true } }).run).toMatchObject({ due: DUE });
+    expect(nextJobNote(note, { ...long, schedule: { ...schedule, replaces: true } }).run).toMatchObject({ due: DUE });
   });
 
   it('is not ended when a person asks for one that was left out', () => {
     const owed = { schedule: '', until: DUE, missed: { count: 1, due: DUE, why: 'away' } };
-    expect(noteAfter(owed, { ...long, askedAt: DUE + 1_000 })).toEqual(owed);
+    expect(nextJobNote(owed, { ...long, askedAt: DUE + 1_000 })).toEqual(owed);
   });
 });

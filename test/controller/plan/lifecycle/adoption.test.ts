@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
 import {
   adoptedRecord,
-  inHand,
   labellingSteps,
+  membersInTransition,
   unlabellingSteps,
   withLabels,
 } from '../../../../src/controller/plan/lifecycle/adoption.ts';
@@ -68,12 +68,12 @@ it('what was labelled for skep is taken off again, and people keep theirs', () =
 
 it('nodes in the middle of a drain of ours are told', () => {
   const seen = withMember(hostsSeen(spec, ALL), 'w1', { labels: { 'skep.intent': 'remove:1' } });
-  expect(inHand(swarmOf(seen))).toEqual(['w1']);
+  expect(membersInTransition(swarmOf(seen))).toEqual(['w1']);
 });
 
 it('a node that went down while skep drained it keeps nobody from taking the swarm back, and takes tasks again', () => {
   const labels = { 'skep.intent': 'replace:1' };
   const swarm = swarmOf(withMember(hostsSeen(spec, ALL), 'w1', { labels, state: 'down', availability: 'drain' }));
-  expect(inHand(swarm)).toEqual([]);
+  expect(membersInTransition(swarm)).toEqual([]);
   expect(unlabellingSteps(swarm)).toMatchObject([{ hostname: 'w1', availability: 'active', labels: {} }]);
 });

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { judgeDeletion } from '../../../../src/controller/plan/lifecycle/may-be-deleted.ts';
+import { evaluateDeletion } from '../../../../src/controller/plan/lifecycle/may-be-deleted.ts';
 import type { Absence } from '../../../../src/model/declared.ts';
 import type { Intent } from '../../../../src/model/record.ts';
 import { aRecord, aSpec, START } from '../../../support/planner/builders.ts';
@@ -24,7 +24,7 @@ const missedFor = (ms: number): Absence => ({
 function deletesIn(absence: Absence, told: number | null, intents: readonly Intent[] = [], listed = 0): number {
   const announced = { graceMs: GRACE, deletesAt: told === null ? null : START + told };
   const record = aRecord({ spec: aSpec({ spec: { deletionPolicy: 'Delete' } }), intents });
-  const verdict = judgeDeletion(record, absence, { ...FACTS, announced, listedAt: START + listed }, START);
+  const verdict = evaluateDeletion(record, absence, { ...FACTS, announced, listedAt: START + listed }, START);
   if (verdict.kind === 'allowed') return 0;
   return verdict.kind === 'wait' && verdict.wait.deletesAt !== undefined ? verdict.wait.deletesAt - START : Number.NaN;
 }

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { planDeletion } from '../../../../src/controller/plan/lifecycle/deletion.ts';
 import { activePauses } from '../../../../src/controller/plan/lifecycle/deletion-due.ts';
-import { judgeDeletion } from '../../../../src/controller/plan/lifecycle/may-be-deleted.ts';
+import { evaluateDeletion } from '../../../../src/controller/plan/lifecycle/may-be-deleted.ts';
 import type { Absence } from '../../../../src/model/declared.ts';
 import type { ClusterRecord, Intent } from '../../../../src/model/record.ts';
 import { aMachine, anInfrastructure, aRecord, aSpec, START } from '../../../support/planner/builders.ts';
@@ -16,7 +16,7 @@ const said = (kind: Intent['kind'], by: string, over: Partial<Intent> = {}): Int
 const recordOf = (spec: object, ...intents: Intent[]): ClusterRecord =>
   aRecord({ spec: aSpec({ spec: { ...spec } }), intents });
 const judged = (record: ClusterRecord, absence: Partial<Absence> = {}, facts = {}) =>
-  judgeDeletion(record, { ...GONE, ...absence }, { ...FACTS, ...facts }, START);
+  evaluateDeletion(record, { ...GONE, ...absence }, { ...FACTS, ...facts }, START);
 const wait = (recheckMs: number) => ({ kind: 'wait', wait: { recheckMs } });
 const held = (why: RegExp) => ({ kind: 'held', hold: { reason: 'DeletionHeld', why: expect.stringMatching(why) } });
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { differencesOf, immutableDifferences } from '../../../../src/controller/plan/lifecycle/spec-in-force.ts';
+import { differencesOf, immutableDifferences } from '../../../../src/controller/plan/lifecycle/effective-spec.ts';
 import { expand } from '../../../../src/model/desired.ts';
 import type { SwarmId } from '../../../../src/model/ids.ts';
 import type { Difference } from '../../../../src/model/plan.ts';

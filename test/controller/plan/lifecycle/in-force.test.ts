@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { pauseHold, specInForce } from '../../../../src/controller/plan/lifecycle/spec-in-force.ts';
+import { effectiveSpec, pauseHold } from '../../../../src/controller/plan/lifecycle/effective-spec.ts';
 import { planCluster } from '../../../../src/controller/plan/plan-cluster.ts';
 import type { Declared } from '../../../../src/model/declared.ts';
 import {
@@ -25,7 +25,7 @@ const complaint = { path: 'demo.yaml', line: 3, column: 5, message: 'no such fie
 
 /** How many workers the spec in force declares, and why it is not the document. */
 function inForce(declared: Declared) {
-  const { desired, holds } = specInForce(declared, record);
+  const { desired, holds } = effectiveSpec(declared, record);
   return [desired.pools[1]?.count, ...holds.map(({ reason, why }) => `${reason}: ${why}`)];
 }
 
@@ -57,7 +57,7 @@ describe('a Docker that harms a swarm', () => {
     spec: { provider, engine: { version } },
   });
   const kept = (from: SpecWish, to: SpecWish) =>
-    specInForce(document(to), aRecord({ spec: aSpec(from) })).holds.map(({ why }) => why);
+    effectiveSpec(document(to), aRecord({ spec: aSpec(from) })).holds.map(({ why }) => why);
 
   it('does not come into force, and the last good spec stays', () => {
     expect(kept(engine('28.5.2'), engine('29.2.1'))).toEqual([expect.stringMatching(/^spec.engine.version: .*29.7.0/)]);
@@ -81,7 +81,7 @@ describe('a Docker that harms a swarm', () => {
 
 describe('a pause', () => {
   const held = (declared: Declared) =>
-    pauseHold(declared, specInForce(declared, record).desired, record, { facts: FACTS, now: START })?.why;
+    pauseHold(declared, effectiveSpec(declared, record).desired, record, { facts: FACTS, now: START })?.why;
   it('that a document declares counts, though the rest of it is not in force', () => {
     const why = 'spec.paused is true in demo.yaml';
     expect(held(document({ spec: { paused: true } }))).toBe(why);

@@ -1,6 +1,11 @@
 import { describe, expect, it } from 'vitest';
 import { planPromotions } from '../../../../src/controller/plan/members/managers.ts';
-import { planAdmission, planImages, planInit, planLeaves } from '../../../../src/controller/plan/members/members.ts';
+import {
+  planAdmission,
+  planImagePreloads,
+  planInit,
+  planLeaves,
+} from '../../../../src/controller/plan/members/members.ts';
 import type { MachineId } from '../../../../src/model/ids.ts';
 import type { EngineView } from '../../../../src/model/observed.ts';
 import type { ClusterRecord } from '../../../../src/model/record.ts';
@@ -19,7 +24,7 @@ const founder = M1 as MachineId;
 
 it('images that an engine lacks are loaded, each by itself', () => {
   const lacking = engineOf(base, W1, { missingImages: ['a:1', 'b:2'] });
-  expect(planImages(nodesIn(lacking))).toMatchObject([
+  expect(planImagePreloads(nodesIn(lacking))).toMatchObject([
     { kind: 'load-image', machine: W1, image: 'a:1' },
     { kind: 'load-image', machine: W1, image: 'b:2' },
   ]);

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { announcedIn, planAnnounced } from '../../../../src/controller/plan/members/leavers.ts';
+import { planTerminatingNodes, terminatingNodesIn } from '../../../../src/controller/plan/members/leavers.ts';
 import { planCluster } from '../../../../src/controller/plan/plan-cluster.ts';
 import type { Leaving } from '../../../../src/model/swarm/leaving.ts';
 import { START } from '../../../support/planner/builders.ts';
@@ -19,7 +19,7 @@ describe('of nodes that their provider takes away', () => {
   /** Whose drains begin at once, and whose wait for others. */
   const planned = (at: Situation) => {
     const view = plannersView(at);
-    const leavers = planAnnounced(announcedIn(view), view);
+    const leavers = planTerminatingNodes(terminatingNodesIn(view), view);
     const idsOf = (waits: boolean): readonly string[] =>
       leavers.filter((l) => (l.announced?.after !== null) === waits).map((l) => l.node.machine.id);
     return { atOnce: idsOf(false), later: idsOf(true) };
@@ -78,7 +78,7 @@ describe('of nodes that their provider takes away', () => {
 describe('that a node is taken away', () => {
   const at = leave(workers(2), W1);
   const heard = (swarm: Situation['swarm'] | null, swarmId: Situation['record']['swarmId'], mayTake = true) =>
-    announcedIn({ ...plannersView(at, { record: { ...at.record, swarmId } }), swarm, mayShrink: mayTake }).map(
+    terminatingNodesIn({ ...plannersView(at, { record: { ...at.record, swarmId } }), swarm, mayShrink: mayTake }).map(
       ({ machine }) => machine.id,
     );
 

@@ -4,7 +4,7 @@ import { planCluster } from '../../../../src/controller/plan/plan-cluster.ts';
 import { noticesOf } from '../../../../src/controller/status/notices.ts';
 import type { Declared } from '../../../../src/model/declared.ts';
 import { expand } from '../../../../src/model/desired.ts';
-import type { DiskUse, LeftImage } from '../../../../src/model/hosts/disk-use.ts';
+import type { DiskUse, UnusedImage } from '../../../../src/model/hosts/disk-use.ts';
 import type { Observed } from '../../../../src/model/observed.ts';
 import type { ObservedStack } from '../../../../src/model/stack.ts';
 import type { ServiceView, SwarmView, TaskView } from '../../../../src/model/swarm/swarm-view.ts';
@@ -21,11 +21,11 @@ const GB = 1_000_000_000;
 const digestOf = (image: string): string => `sha256:${Buffer.from(image).toString('hex').padEnd(64, '0')}`;
 
 /** An image of 5 GB. */
-const left = (id: string, days = 30): LeftImage => ({
+const left = (id: string, days = 30): UnusedImage => ({
   ...{ id: `image-${id}`, digests: [digestOf(id)], size: 5 * GB, unusedMs: days * DAY },
 });
 /** A disk of 100 GB. */
-const disk = (used: number, images: readonly LeftImage[], volumes: DiskUse['volumes'] = []): DiskUse => ({
+const disk = (used: number, images: readonly UnusedImage[], volumes: DiskUse['volumes'] = []): DiskUse => ({
   ...{ total: 100 * GB, free: (100 - used) * GB, images, volumes },
 });
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { planGone } from '../../../../src/controller/plan/members/gone-members.ts';
+import { planGoneMembers } from '../../../../src/controller/plan/members/gone-members.ts';
 import { situationOf } from '../../../../src/controller/plan/situation.ts';
 import type { LeftDisk, Machine } from '../../../../src/model/observed.ts';
 import type { Member, ServiceView } from '../../../../src/model/swarm/swarm-view.ts';
@@ -50,7 +50,7 @@ function planned(
     leftDisks ? { leftDisks } : {},
   );
   const seen = { swarm: { ok: true, value: at.swarm }, now: START } as const;
-  return planGone(situationOf(aDesired(wish), at.record, infrastructure, seen, FACTS, isDocumented)).steps.map(
+  return planGoneMembers(situationOf(aDesired(wish), at.record, infrastructure, seen, FACTS, isDocumented)).steps.map(
     (step) => [step.kind, W2, 'force' in step && step.force, ...('drained' in step ? ['drained'] : [])],
   );
 }
@@ -95,7 +95,7 @@ function plannedOff(
     at.machines.map((one) => (off.includes(one.id) ? { ...one, ...isOff } : one)),
   );
   const seen = { swarm: { ok: true, value: at.swarm }, now: START } as const;
-  return planGone(situationOf(aDesired(wish), at.record, infrastructure, seen, FACTS, true)).steps;
+  return planGoneMembers(situationOf(aDesired(wish), at.record, infrastructure, seen, FACTS, true)).steps;
 }
 
 describe('a worker that its cloud calls off, and that does not answer', () => {

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { tasksOn } from '../../../../src/controller/plan/drains/placement.ts';
-import { byWorth } from '../../../../src/controller/plan/members/leavers.ts';
+import { sortByRemovalOrder } from '../../../../src/controller/plan/members/leavers.ts';
 import type { Member } from '../../../../src/model/swarm/swarm-view.ts';
 import { aSwarm, aTask, START } from '../../../support/planner/builders.ts';
 import { ADMITTED, aNode, JOINING } from '../../../support/planner/worlds.ts';
@@ -20,7 +20,7 @@ describe('who is taken away first', () => {
   const names = (nodes: readonly object[]) => nodes.map((n) => (n as { name: string }).name);
 
   it('is who serves least', () => {
-    expect(names(byWorth([...order].reverse(), new Set()))).toEqual(names(order));
+    expect(names(sortByRemovalOrder([...order].reverse(), new Set()))).toEqual(names(order));
   });
 
   it.each<[string, Partial<Member>, Parameters<typeof aNode>[2]]>([
@@ -35,14 +35,14 @@ describe('who is taken away first', () => {
     const other = what === 'stopped' ? { ...aNode('web', 2), member: null } : aNode('web', 2, like);
     // Of two that are worth the same the younger goes first.
     const pair = [other, { ...one, machine }];
-    expect(byWorth(pair, new Set())[0]?.machine.id).toBe(one.machine.id);
+    expect(sortByRemovalOrder(pair, new Set())[0]?.machine.id).toBe(one.machine.id);
     const older = { ...one, machine: { ...machine, createdAt: START - 1 } };
-    expect(byWorth([older, other], new Set())[0]?.machine.id).toBe(other.machine.id);
+    expect(sortByRemovalOrder([older, other], new Set())[0]?.machine.id).toBe(other.machine.id);
   });
 
   it('is an outdated one before all others', () => {
     const serving = order[5] as (typeof order)[number];
-    expect(names(byWorth(order, new Set([serving])))[0]).toBe('one that serves');
+    expect(names(sortByRemovalOrder(order, new Set([serving])))[0]).toBe('one that serves');
   });
 });
 

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { imagine } from '../../../../src/controller/plan/forecast/imagine.ts';
+import { predictState } from '../../../../src/controller/plan/forecast/predict.ts';
 import { planCluster } from '../../../../src/controller/plan/plan-cluster.ts';
 import type { Step } from '../../../../src/model/step.ts';
 import type { Member } from '../../../../src/model/swarm/swarm-view.ts';
@@ -74,7 +74,7 @@ describe('a node that somebody changed by hand', () => {
         const mine = writes(batch).filter((s) => s.hostname === W1);
         expect(mine.length).toBeLessThanOrEqual(1);
         if (mine.length === 0 || at.declared.kind !== 'document') return;
-        const after = imagine(seen(at), batch, at.declared.desired);
+        const after = predictState(seen(at), batch, at.declared.desired);
         expect(writes(planCluster(at.declared, after, FACTS).batch)).toEqual([]);
       }),
     );

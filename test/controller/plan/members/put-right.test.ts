@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { correctionsAfter, putRight } from '../../../../src/controller/plan/members/upkeep.ts';
+import { correctionsAfter, correctWithBackoff } from '../../../../src/controller/plan/members/upkeep.ts';
 import type { ClusterRecord } from '../../../../src/model/record.ts';
 import { aDesired, aRecord, START } from '../../../support/planner/builders.ts';
 import { plannersView } from '../../../support/planner/rollout-worlds.ts';
@@ -13,18 +13,18 @@ const difference = { subject: 'node x', changes: ['tier is db', 'rack is 7'], st
 const applied = { specHash: desired.specHash, labels: {} };
 const on = (over: Partial<ClusterRecord>) => plannersView(aSituation({}, {}), { desired, record: aRecord(over) });
 const again = (count: number, agoMs: number) =>
-  putRight(difference, on({ applied, corrections: { 'node x': { count, at: START - agoMs } } }));
+  correctWithBackoff(difference, on({ applied, corrections: { 'node x': { count, at: START - agoMs } } }));
 
 describe('what differs', () => {
   it('is put right at once, and told', () => {
-    expect(putRight(difference, on({ applied }))).toEqual({
+    expect(correctWithBackoff(difference, on({ applied }))).toEqual({
       ...{ steps: [step], holds: [], waits: [], corrected: ['node x'] },
       drift: [{ what: 'node x', difference: 'tier is db, rack is 7', answer: 'put right', count: 0 }],
     });
   });
 
   it('is no drift before all was as declared', () => {
-    expect(putRight(difference, on({ applied: { specHash: 'another', labels: {} } }))).toMatchObject({
+    expect(correctWithBackoff(difference, on({ applied: { specHash: 'another', labels: {} } }))).toMatchObject({
       steps: [step],
       drift: [],
     });

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { Leaver } from '../../../../src/controller/plan/members/leavers.ts';
-import { planShrinking, planUndoneDrains } from '../../../../src/controller/plan/members/removal.ts';
+import { planDrainCancellations, planShrinking } from '../../../../src/controller/plan/members/removal.ts';
 import type { Desired } from '../../../../src/model/desired.ts';
 import type { Member } from '../../../../src/model/swarm/swarm-view.ts';
 import { aDesired, aMember, aService, aTask, START } from '../../../support/planner/builders.ts';
@@ -226,7 +226,7 @@ it('of two replaced managers both go when only one place is free: the last serve
 
 describe('a drain that nobody wants any more', () => {
   const undone = (member: Partial<Member>, wish = desired) =>
-    planUndoneDrains(nodes(withMember(base, W1, member), wish));
+    planDrainCancellations(nodes(withMember(base, W1, member), wish));
 
   it('is undone: the node is as its pool has it, without our marks', () => {
     const labels = { ...draining('web').labels, mine: 'yes' };

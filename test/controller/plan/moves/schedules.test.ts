@@ -3,9 +3,9 @@ import { seededRandom } from '../../../../src/base/random.ts';
 import { ok } from '../../../../src/base/result.ts';
 import { planMoves } from '../../../../src/controller/plan/moves/moves.ts';
 import type { LiveSituation } from '../../../../src/controller/plan/situation.ts';
-import type { BackupsNote } from '../../../../src/model/data/backups.ts';
+import type { BackupsRecord } from '../../../../src/model/data/backups.ts';
 import type { DataResult, DataWork } from '../../../../src/model/data/data-work.ts';
-import { homeIn, type Placement, withHome } from '../../../../src/model/policy/home.ts';
+import { type Placement, pinnedNodeFromConstraints, withPinnedNode } from '../../../../src/model/policy/pinned-node.ts';
 import type { Intent } from '../../../../src/model/record.ts';
 import type { Step } from '../../../../src/model/step.ts';
 import type { ServiceView } from '../../../../src/model/swarm/swarm-view.ts';
@@ -65,7 +65,7 @@ function aWorld(seed: number, names: readonly string[]) {
     });
   const isUp = (at: string): boolean => upOn(at).length > 0;
   const intents = [{ id: 'm', kind: 'move', by: 'me', at: START, service: 'shop_db', to: W2, limitMs: 300_000 }];
-  const record: { revision: number; backups: BackupsNote } = { revision: 1, backups: { services: {} } };
+  const record: { revision: number; backups: BackupsRecord } = { revision: 1, backups: { services: {} } };
   /** The work IDs in the order in which they first appeared on the record. */
   const recordedIds: string[] = [];
   let late: { readonly at: number; readonly step: Step }[] = [];
@@ -75,12 +75,17 @@ function aWorld(seed: number, names: readonly string[]) {
   function change(index: number, { home, replicas }: Placement): void {
     const before = services[index] as ServiceView;
     const count = replicas ?? before.replicas ?? 0;
-    const service = { ...before, ...(home && withHome(before, home)), replicas: count, version: before.version + 1 };
+    const service = {
+      ...before,
+      ...(home && withPinnedNode(before, home)),
+      replicas: count,
+      version: before.version + 1,
+    };
     services[index] = service;
     for (const at of [W1, W2]) {
       const key = `${service.name} ${at}`;
       const run = runs[key];
-      const isWanted = count > 0 && homeIn(service) === at;
+      const isWanted = count > 0 && pinnedNodeFromConstraints(service) === at;
       // The swarm does not wait for the old task, and a node hears late that it lost one.
       if (isWanted && (!run || run.until < Infinity))
         runs[key] = {
@@ -188,7 +193,7 @@ function aWorld(seed: number, names: readonly string[]) {
     rows: () => rows,
     move: () => record.backups.move,
     services: () => services,
-    volume: () => (disks[homeIn(services[0] as ServiceView) ?? ''] as Disk).rows,
+    volume: () => (disks[pinnedNodeFromConstraints(services[0] as ServiceView) ?? ''] as Disk).rows,
     tick() {
       now += 500;
       endWork();
@@ -233,7 +238,7 @@ describe('a move of a service with its data', () => {
       for (let i = 0; i < 2_400 && !(i > 400 && world.move()?.phase === 'over'); i += 1) world.tick();
       const volume = new Set(world.volume());
       const missing = Array.from({ length: world.rows() }, (_, i) => i + 1).filter((row) => !volume.has(row));
-      const [home, ...homes] = world.services().map(homeIn);
+      const [home, ...homes] = world.services().map(pinnedNodeFromConstraints);
       expect({
         seed,
         broken: world.broken,

@@ -1,18 +1,18 @@
 import { describe, expect, it } from 'vitest';
-import { type Growth, planGrowth } from '../../../../src/controller/plan/pools/machines.ts';
+import { type GrowthRequest, planGrowth } from '../../../../src/controller/plan/pools/machines.ts';
 import type { MachineId } from '../../../../src/model/ids.ts';
 import { aDesired, aMachine } from '../../../support/planner/builders.ts';
 
 const desired = aDesired({ managers: 3, workers: { web: { count: 4, zones: ['a', 'b'] } } });
-const none: Growth = {
+const none: GrowthRequest = {
   ...{ desired, pools: desired.pools, machines: [], going: [], salt: 1, surge: new Map(), founder: null },
   taken: new Set(),
 };
-const grown = (over: Partial<Growth>) =>
+const grown = (over: Partial<GrowthRequest>) =>
   planGrowth({ ...none, ...over }).flatMap((step) => (step.kind === 'grow-pool' ? [step] : []));
 const web = (id: string, zone: string) => aMachine(id, { pool: 'web', zone });
 const managers = ['m1', 'm2', 'm3'].map((id) => aMachine(id));
-const zones = (over: Partial<Growth>) =>
+const zones = (over: Partial<GrowthRequest>) =>
   grown({ ...over, machines: [...managers, ...(over.machines ?? [])] }).flatMap((s) => s.machines.map((m) => m.zone));
 const first = 'demo-managers-first' as MachineId;
 
@@ -50,7 +50,7 @@ describe('machines that pools lack', () => {
   });
 
   it('have the founder among them as long as its name is free', () => {
-    const names = (over: Partial<Growth>) => grown(over).map(({ machines }) => machines.map((m) => m.id));
+    const names = (over: Partial<GrowthRequest>) => grown(over).map(({ machines }) => machines.map((m) => m.id));
     const [named = [], others = []] = names({ founder: first });
     expect([named[0], named.length, others.length]).toEqual([first, 3, 4]);
     expect(others).not.toContain(first);

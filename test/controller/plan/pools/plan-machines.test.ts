@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { nodesOf } from '../../../../src/controller/plan/nodes.ts';
 import { type MachineCounts, planMachines } from '../../../../src/controller/plan/pools/machines.ts';
-import { isCarried, type Situation as PlannersView } from '../../../../src/controller/plan/situation.ts';
+import { isInfrastructureSettled, type Situation as PlannersView } from '../../../../src/controller/plan/situation.ts';
 import type { Desired } from '../../../../src/model/desired.ts';
 import type { MachineId } from '../../../../src/model/ids.ts';
 import type { Machine, SharedInfrastructure } from '../../../../src/model/observed.ts';
@@ -147,9 +147,11 @@ it('a provider that makes machines by itself makes and removes none before what 
   const provider = { ...aDesired(SPEC), namedBy: 'provider' } as const;
   const partial = { ...anInfrastructure([]).shared, state: 'partial' } as const;
   const at = anInfrastructure([], { shared: partial });
-  expect([isCarried(provider, at), isCarried(aDesired(SPEC), at), isCarried(provider, anInfrastructure([]))]).toEqual([
-    ...[false, true, true],
-  ]);
+  expect([
+    isInfrastructureSettled(provider, at),
+    isInfrastructureSettled(aDesired(SPEC), at),
+    isInfrastructureSettled(provider, anInfrastructure([])),
+  ]).toEqual([...[false, true, true]]);
   const kinds = (desired: Desired) => planned(without(base, W1), partial, { desired }).steps.map((s) => s.kind);
   expect(kinds(provider)).toEqual(['ensure-carriers']);
   expect(kinds(aDesired(SPEC))).toEqual(['ensure-carriers', 'grow-pool']);

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { planCluster } from '../../../../src/controller/plan/plan-cluster.ts';
 import { founderName } from '../../../../src/controller/plan/pools/machines.ts';
-import { mayComeBack } from '../../../../src/controller/plan/recovery/old-managers.ts';
-import { isAbout } from '../../../../src/controller/plan/recovery/recovery.ts';
+import { splitBrainRisks } from '../../../../src/controller/plan/recovery/old-managers.ts';
+import { isRecoveryForSwarm } from '../../../../src/controller/plan/recovery/recovery.ts';
 import type { MachineId, SwarmId } from '../../../../src/model/ids.ts';
 import type { Machine } from '../../../../src/model/observed.ts';
 import type { Intent } from '../../../../src/model/record.ts';
@@ -56,7 +56,9 @@ describe('what was agreed about a swarm', () => {
     ['is about no other', SURVIVOR, OTHER, false],
     ['is about the one that a backup brings back, too', { ...RESTORE, restored: OTHER }, OTHER, true],
     ['is about no third one then', { ...RESTORE, restored: OTHER }, 'swarm3' as SwarmId, false],
-  ])('%s', (_, recovery, swarmId, expected) => expect(isAbout(recovery, { ...three.record, swarmId })).toBe(expected));
+  ])('%s', (_, recovery, swarmId, expected) =>
+    expect(isRecoveryForSwarm(recovery, { ...three.record, swarmId })).toBe(expected),
+  );
 
   it('counts until it is done where no end was named, and for nothing when it does not say what', () => {
     expect(agreed(only(three, M1, W1), SURVIVOR, { until: null }).batch).toMatchObject([{ kind: 'force-new-cluster' }]);
@@ -92,7 +94,7 @@ it('a node that the recovered swarm does not list is kept while skep does not kn
 });
 
 it('of each old manager it is said why it may come back', () => {
-  const at = (change: Partial<Machine>) => mayComeBack(nodesIn(only(withMachine(three, M1, change), M1)), []);
+  const at = (change: Partial<Machine>) => splitBrainRisks(nodesIn(only(withMachine(three, M1, change), M1)), []);
   expect(at({})).toEqual([]);
   expect(at({ engine: null })).toEqual([`${M1} runs and its engine does not answer`]);
   expect(at({ engine: null, state: 'stopped' })).toEqual([`${M1} is stopped, and its disk holds the swarm`]);

@@ -3,10 +3,10 @@ import { makeForecast } from '../../../../src/controller/plan/forecast/forecast.
 import { adoptedRecord, labellingSteps, withLabels } from '../../../../src/controller/plan/lifecycle/adoption.ts';
 import { planCluster } from '../../../../src/controller/plan/plan-cluster.ts';
 import { expand } from '../../../../src/model/desired.ts';
-import { lostIn } from '../../../../src/model/hosts/lost.ts';
-import type { Silence } from '../../../../src/model/hosts/silence.ts';
+import { lostManagersIn } from '../../../../src/model/hosts/lost.ts';
+import type { UnreachableCause } from '../../../../src/model/hosts/unreachable-cause.ts';
 import type { MachineId, SwarmId } from '../../../../src/model/ids.ts';
-import type { InfrastructureView, Machine, Observed, Returned } from '../../../../src/model/observed.ts';
+import type { InfrastructureView, Machine, Observed, ReturnedMachine } from '../../../../src/model/observed.ts';
 import type { ClusterRecord } from '../../../../src/model/record.ts';
 import type { Recovery } from '../../../../src/model/recovery.ts';
 import { describeStep } from '../../../../src/model/step.ts';
@@ -28,7 +28,7 @@ const LOST = [M2, M3].map((machine) => ({ machine, swarm: SWARM }));
 interface World {
   readonly record?: Partial<ClusterRecord>;
   /** Missing: the hosts that are lost are there, and silent. */
-  readonly returned?: readonly Returned[];
+  readonly returned?: readonly ReturnedMachine[];
   readonly look?: Partial<Observed>;
 }
 
@@ -59,7 +59,7 @@ const intent = (recovery: Recovery) =>
   }) as const;
 
 describe('a manager that was given up for lost and comes back', () => {
-  const back = (as: Returned['as'], look?: Partial<Observed>) =>
+  const back = (as: ReturnedMachine['as'], look?: Partial<Observed>) =>
     planned({ record: { lost: LOST }, returned: [{ id: M2, as }], ...(look && { look }) });
 
   it('leaves the swarm that it knew at once, and keeps skep from nothing else, should it be unable to leave', () => {
@@ -97,7 +97,11 @@ describe('a swarm that was given up whole, while none has begun in its place', (
   const word1 = intent({ how: 'start-over', swarmId: SWARM, removes: [M1, M2, M3] });
   const NONE = { swarm: { ok: true, value: null } } as const;
   /** All managers were silent when the operator agreed. */
-  function planNow(returned: readonly Returned[], over: Partial<ClusterRecord> = {}, look: Partial<Observed> = NONE) {
+  function planNow(
+    returned: readonly ReturnedMachine[],
+    over: Partial<ClusterRecord> = {},
+    look: Partial<Observed> = NONE,
+  ) {
     const given = { ...word1, swarmId: null, givenUp: [SWARM], founder: M1, firstReadyAt: null, ...over };
     const seen = world({ record: given, returned, look });
     const { value } = seen.infrastructure as { readonly value: InfrastructureView };
@@ -113,7 +117,7 @@ describe('a swarm that was given up whole, while none has begun in its place', (
       const [step] = batch;
       const next = step?.kind === 'write-record' ? step.next : null;
       expect(next).not.toHaveProperty('givenUp');
-      expect(next && lostIn(next)).toEqual([]);
+      expect(next && lostManagersIn(next)).toEqual([]);
     },
   );
 
@@ -176,7 +180,7 @@ describe('a swarm that goes on without servers that are silent', () => {
     );
   });
 
-  it.each<[Silence, RegExp, string]>([
+  it.each<[UnreachableCause, RegExp, string]>([
     [
       { kind: 'login-refused' },
       /^skep cannot log in to m3 \(no\); the engine of m2/,
@@ -252,7 +256,7 @@ describe('a swarm that goes on without servers that are silent', () => {
       const at = world({ record, look });
       return {
         batch: planCluster(declared, at, FACTS).batch,
-        lost: lostIn((at.record as { value: ClusterRecord }).value),
+        lost: lostManagersIn((at.record as { value: ClusterRecord }).value),
       };
     };
     const off = next(second, { state: 'stopped', engine: null });

@@ -7,7 +7,7 @@ import { planCluster } from '../../../../src/controller/plan/plan-cluster.ts';
 import { SKEP } from '../../../../src/model/commands.ts';
 import type { Declared } from '../../../../src/model/declared.ts';
 import { expand } from '../../../../src/model/desired.ts';
-import type { Sign } from '../../../../src/model/hosts/signs.ts';
+import type { HostCondition } from '../../../../src/model/hosts/host-conditions.ts';
 import type { MachineId } from '../../../../src/model/ids.ts';
 import type { Machine, Observed } from '../../../../src/model/observed.ts';
 import type { ClusterRecord, Intent } from '../../../../src/model/record.ts';
@@ -28,7 +28,7 @@ const FACTS = {
 const ALL = ['m1', 'm2', 'm3', 'w1', 'w2'];
 const HOUR = 3_600_000;
 const CARE = '  care: {reboot: WhenNeeded}';
-const needed: Sign = { sign: 'RebootNeeded', what: 'linux-image-6.1.0-31', since: START - HOUR };
+const needed: HostCondition = { sign: 'RebootNeeded', what: 'linux-image-6.1.0-31', since: START - HOUR };
 
 interface World {
   readonly care?: string;
@@ -284,7 +284,7 @@ describe('no other server restarts', () => {
 
 describe('a server that would not come back does not restart, and the others do', () => {
   it('when something there prevents it', () => {
-    const signs: readonly Sign[] = [needed, { sign: 'RebootBarred', what: 'docker does not start at boot' }];
+    const signs: readonly HostCondition[] = [needed, { sign: 'RebootBarred', what: 'docker does not start at boot' }];
     const { steps, holds } = forecastOf({ asking: ['w1', 'w2'], machine: only('w1', { signs }) });
     expect(steps.flat()).toContain('restart w2');
     expect(steps.flat()).not.toContain('restart w1');
@@ -292,7 +292,10 @@ describe('a server that would not come back does not restart, and the others do'
   });
 
   it('when it would wait for a passphrase, unless an operator asks for it', () => {
-    const signs: readonly Sign[] = [needed, { sign: 'RebootBarred', what: 'at boot it asks', atConsole: true }];
+    const signs: readonly HostCondition[] = [
+      needed,
+      { sign: 'RebootBarred', what: 'at boot it asks', atConsole: true },
+    ];
     const locked = { asking: ['w1'], machine: only<Machine>('w1', { signs }) };
     expect(forecastOf(locked)).toMatchObject({ steps: [], holds: [{ release: expect.stringContaining('console') }] });
     expect(restartsIn({ ...locked, intents: [asked(['w1'])] })).toEqual(['restart w1']);

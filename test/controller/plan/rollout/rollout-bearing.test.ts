@@ -1,7 +1,11 @@
 import { describe, expect, it } from 'vitest';
-import { bearingOf, weakServices } from '../../../../src/controller/plan/rollout/pace.ts';
+import {
+  isCanaryNewest,
+  isReplacementInProgress,
+  sparesIn,
+} from '../../../../src/controller/plan/rollout/in-progress.ts';
+import { rolloutHealthOf, underReplicatedServices } from '../../../../src/controller/plan/rollout/pace.ts';
 import { nextPoolOf } from '../../../../src/controller/plan/rollout/rollout.ts';
-import { isCanaryNewest, isInHand, sparesIn } from '../../../../src/controller/plan/rollout/under-way.ts';
 import type { ServiceView, TaskView } from '../../../../src/model/swarm/swarm-view.ts';
 import { aMember, anInfrastructure, aService, aSwarm, aTask, START } from '../../../support/planner/builders.ts';
 import { withMore, withRecord } from '../../../support/planner/guard-rows.ts';
@@ -30,7 +34,9 @@ describe('a service that is weak', () => {
   const weak = (service: Partial<ServiceView>, ...tasks: readonly Partial<TaskView>[]) => {
     const members = [aMember('a'), aMember('drained', { availability: 'drain' }), aMember('down', DOWN)];
     const all = tasks.map((over, i) => aTask('web', 'a', { id: `t${i}`, ...over }));
-    return weakServices(aSwarm({ members, services: [aService('web', service)], tasks: all })).map(({ what }) => what);
+    return underReplicatedServices(aSwarm({ members, services: [aService('web', service)], tasks: all })).map(
+      ({ what }) => what,
+    );
   };
   it.each<[string, () => readonly string[], readonly string[]]>([
     ['runs fewer tasks than declared', () => weak({ replicas: 3 }, {}, {}), ['service web runs 2 of 3 tasks']],
@@ -56,7 +62,7 @@ describe('a service that is weak', () => {
 
 describe('how a rollout fares', () => {
   const bearing = (at: Situation) =>
-    bearingOf(poolsIn(at), { ...at, infrastructure: anInfrastructure(at.machines), now: START });
+    rolloutHealthOf(poolsIn(at), { ...at, infrastructure: anInfrastructure(at.machines), now: START });
   const withWeak = (at: Situation) => ({ ...at, swarm: { ...at.swarm, services: [aService('hello')] } });
   const rollout = (...weak: string[]) => ({ startedAt: START, state: 'well', since: START, weak }) as const;
 
@@ -228,9 +234,11 @@ describe('a spare', () => {
   ])('%s', (_, at, expected) => expect(spares(at())).toEqual(expected));
 
   it('puts nothing in hand: one that was admitted, or that leaves, does', () => {
-    expect(isInHand(poolIn(joined, 'web'))).toBe(false);
-    expect(isInHand(poolIn(withMember(joined, W4, { labels: { 'skep.pool': 'web' } }), 'web'))).toBe(true);
-    expect(isInHand(poolIn(withMember(outdatedIn(well, W1), W1, draining('web')), 'web'))).toBe(true);
+    expect(isReplacementInProgress(poolIn(joined, 'web'))).toBe(false);
+    expect(isReplacementInProgress(poolIn(withMember(joined, W4, { labels: { 'skep.pool': 'web' } }), 'web'))).toBe(
+      true,
+    );
+    expect(isReplacementInProgress(poolIn(withMember(outdatedIn(well, W1), W1, draining('web')), 'web'))).toBe(true);
   });
 });
 

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import {
+  type GateInput,
   gateOf,
-  type NextUp,
   nextRollout,
   outsideWindow,
   type RolloutHealth,
@@ -20,7 +20,7 @@ const MINUTES_5 = 300_000;
 const since = (state: Rollout['state'], agoMs: number): Rollout => ({
   ...{ startedAt: START, state, since: START - agoMs, weak: [] },
 });
-interface Case extends Partial<NextUp> {
+interface Case extends Partial<GateInput> {
   readonly desired?: Desired;
   readonly record?: ClusterRecord;
   readonly rollout?: Rollout | null;

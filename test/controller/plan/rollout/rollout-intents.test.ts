@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { nextRecord } from '../../../../src/controller/plan/record.ts';
-import { isAborted, isNow } from '../../../../src/controller/plan/rollout/pace.ts';
+import { isAborted, isRolloutForced } from '../../../../src/controller/plan/rollout/pace.ts';
 import { expand } from '../../../../src/model/desired.ts';
 import type { Intent } from '../../../../src/model/record.ts';
 import { aDesired, aRecord, aSpec, SOURCE, START } from '../../../support/planner/builders.ts';
@@ -34,7 +34,7 @@ describe('the last intent about a rollout counts', () => {
   ])('%j: aborted %s, now %s', (kinds, aborted, now) => {
     const record = said(...kinds);
     expect(isAborted(record)).toBe(aborted ? record.intents.findLast((i) => i.kind === 'abort') : null);
-    expect(isNow(record)).toBe(now);
+    expect(isRolloutForced(record)).toBe(now);
   });
 });
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { planWorkers, type WorkersMay } from '../../../../src/controller/plan/rollout/workers-turn.ts';
+import { planWorkers, type WorkerRolloutLimits } from '../../../../src/controller/plan/rollout/workers-turn.ts';
 import { engineOf } from '../../../support/planner/guard-rows.ts';
 import { nodesIn, outdatedIn, poolIn } from '../../../support/planner/rollout-worlds.ts';
 import {
@@ -25,8 +25,8 @@ const without = (at: Situation, id: string, change: Parameters<typeof engineOf>[
     ...change,
   });
 
-const STILL: WorkersMay = { shrink: false, begin: 0, prepare: 0, clear: false, keepSpares: true };
-const turn = (at: Situation, may: Partial<WorkersMay>) => {
+const STILL: WorkerRolloutLimits = { shrink: false, begin: 0, prepare: 0, clear: false, keepSpares: true };
+const turn = (at: Situation, may: Partial<WorkerRolloutLimits>) => {
   const checked = nodesIn(at).map((node) => ({ node, looksBad: node.member?.state === 'down' }));
   const { leavers, surge, kept, holds } = planWorkers(poolIn(at, 'web'), { ...STILL, ...may }, checked);
   return { leavers: leavers.map((l): string => l.node.machine.id), surge, kept, holds: holds.map((h) => h.why) };
@@ -35,7 +35,7 @@ const lacking = (maxUnavailable: number) =>
   allOld(aSituation({ managers: 1, web: 3 }, declared({ maxSurge: 0, maxUnavailable })));
 
 describe('outdated workers', () => {
-  it.each<[string, () => Situation, Partial<WorkersMay>, Partial<ReturnType<typeof turn>>]>([
+  it.each<[string, () => Situation, Partial<WorkerRolloutLimits>, Partial<ReturnType<typeof turn>>]>([
     ['stay until they may be begun with', () => lacking(1), {}, { leavers: [], surge: 0 }],
     ['go, as many as may lack', () => lacking(2), { begin: 9 }, { leavers: [W1, W2], surge: 0 }],
     ['go, as many as may be begun with', () => lacking(2), { begin: 1 }, { leavers: [W1] }],
@@ -101,7 +101,7 @@ describe('outdated workers', () => {
 
 describe('workers that are too many', () => {
   const four = aSituation({ managers: 1, web: 4 }, declared());
-  it.each<[string, () => Situation, Partial<WorkersMay>, Partial<ReturnType<typeof turn>>]>([
+  it.each<[string, () => Situation, Partial<WorkerRolloutLimits>, Partial<ReturnType<typeof turn>>]>([
     ['go when they may', () => four, { shrink: true }, { leavers: [W1], kept: 0 }],
     ['are kept until they may', () => four, {}, { leavers: [], kept: 1 }],
     ['go at any time when they serve nobody', () => withMember(four, W2, DOWN), {}, { leavers: [W2], kept: 0 }],
@@ -150,7 +150,7 @@ describe('workers that are too many', () => {
 
 describe('a worker that somebody drained by hand', () => {
   const aside = (at: Situation) => withMember(at, W2, { availability: 'drain' });
-  const held = (at: Situation, may: Partial<WorkersMay> = {}) => turn(aside(at), may).holds;
+  const held = (at: Situation, may: Partial<WorkerRolloutLimits> = {}) => turn(aside(at), may).holds;
   const four = outdatedIn(aSituation({ managers: 1, web: 4 }, declared()), W1);
   const why = `availability of ${W2} is drain by hand, and no other node can be spared until it is active`;
 

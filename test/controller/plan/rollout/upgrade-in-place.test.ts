@@ -5,7 +5,7 @@ import { planCluster } from '../../../../src/controller/plan/plan-cluster.ts';
 import type { Declared } from '../../../../src/model/declared.ts';
 import { expand } from '../../../../src/model/desired.ts';
 import type { MachineId } from '../../../../src/model/ids.ts';
-import { timeInWords } from '../../../../src/model/iso-time.ts';
+import { formatUtcTime } from '../../../../src/model/iso-time.ts';
 import type { Machine, Observed } from '../../../../src/model/observed.ts';
 import type { Intent } from '../../../../src/model/record.ts';
 import { describeStep } from '../../../../src/model/step.ts';
@@ -178,7 +178,7 @@ describe('engines of hosts are brought up to date where they stand', () => {
     const { holds } = forecastOf({ member: inHand, machine: (m) => (m.id === 'm2' ? { stale } : {}) });
     expect(holds).toMatchObject([
       {
-        release: `correct that on m2: skep tries again at ${timeInWords(START + 240_000)}, or at once after: skep retry demo`,
+        release: `correct that on m2: skep tries again at ${formatUtcTime(START + 240_000)}, or at once after: skep retry demo`,
       },
     ]);
   });

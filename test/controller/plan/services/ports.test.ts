@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { nextVisit } from '../../../../src/controller/next-visit.ts';
+import { scheduleNextReconcile } from '../../../../src/controller/next-reconcile.ts';
 import { makeForecast } from '../../../../src/controller/plan/forecast/forecast.ts';
 import { planCluster } from '../../../../src/controller/plan/plan-cluster.ts';
 import type { Observed, PortsView } from '../../../../src/model/observed.ts';
@@ -67,9 +67,9 @@ describe('ports that follow services', () => {
   it('keep no cluster from being Ready, and are looked at again soon', () => {
     const plan = planned({ services: [] });
     expect(plan.asDeclared).toBe(true);
-    expect(nextVisit(plan, look({}), [], null, 1)).toMatchObject({ nextMs: 250, rest: null });
+    expect(scheduleNextReconcile(plan, look({}), [], null, 1)).toMatchObject({ nextMs: 250, rest: null });
     const waiting = planned({ ports: { underWay: 'the balancer changes' } });
-    expect(nextVisit(waiting, look({}), [], null, 0)).toMatchObject({ nextMs: 3_000, rest: null });
+    expect(scheduleNextReconcile(waiting, look({}), [], null, 0)).toMatchObject({ nextMs: 3_000, rest: null });
   });
 
   it('take one step on a forecast', () => {

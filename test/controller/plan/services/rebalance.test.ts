@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { isUneven, planRebalance, rebalanceAfter } from '../../../../src/controller/plan/services/rebalance.ts';
+import { initialRebalance, isUneven, planRebalance } from '../../../../src/controller/plan/services/rebalance.ts';
 import type { ServiceView, SwarmView, TaskView } from '../../../../src/model/swarm/swarm-view.ts';
 import { aMember, aService, aSwarm, aTask } from '../../../support/planner/builders.ts';
 
@@ -119,11 +119,11 @@ describe('planRebalance', () => {
   });
 });
 
-describe('rebalanceAfter', () => {
+describe('initialRebalance', () => {
   it('names replicated services, with what they were forced to so far', () => {
     const swarm = aSwarm({ services: [aService('web', { forceUpdate: 3 }), aService('log', { mode: 'global' })] });
-    expect(rebalanceAfter(swarm)).toEqual({ services: [{ id: 'service-web', forceUpdate: 3 }], begunAt: null });
-    expect(rebalanceAfter(aSwarm())).toBeNull();
+    expect(initialRebalance(swarm)).toEqual({ services: [{ id: 'service-web', forceUpdate: 3 }], begunAt: null });
+    expect(initialRebalance(aSwarm())).toBeNull();
   });
 });
 

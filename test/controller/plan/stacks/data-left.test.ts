@@ -5,13 +5,13 @@ import { situationOf } from '../../../../src/controller/plan/situation.ts';
 import { planStacks } from '../../../../src/controller/plan/stacks/stacks.ts';
 import type { ClusterRecord } from '../../../../src/model/record.ts';
 import type { DeclaredData, StackRecord } from '../../../../src/model/stack.ts';
-import type { LocalThing } from '../../../../src/model/swarm/local-thing.ts';
+import type { LocalDataItem } from '../../../../src/model/swarm/local-data-item.ts';
 import type { ServiceView } from '../../../../src/model/swarm/swarm-view.ts';
 import { aDesired, anInfrastructure, aService, aTask, START } from '../../../support/planner/builders.ts';
 import { aSituation, FACTS, seen as seenIn, withMachine, withMember } from '../../../support/planner/worlds.ts';
 
 const [W1, W2] = ['demo-web-0001', 'demo-web-0002'];
-const VOLUME: LocalThing = { kind: 'volume', name: 'shop_db' };
+const VOLUME: LocalDataItem = { kind: 'volume', name: 'shop_db' };
 const on = (node: string): DeclaredData => ({ sources: ['shop_db'], constraints: [`node.hostname == ${node}`] });
 const NOTE: StackRecord = { hash: 'h1', at: START - 60_000, commit: null, services: { shop_db: 's1' }, isClean: true };
 
@@ -27,7 +27,7 @@ interface Case {
   readonly note?: Partial<StackRecord>;
   readonly pool?: object;
   /** What the engines call the volume. */
-  readonly kind?: LocalThing['kind'];
+  readonly kind?: LocalDataItem['kind'];
   readonly labels?: Readonly<Record<string, string>>;
 }
 

@@ -4,7 +4,7 @@ import { leftBehindHold } from '../../../../src/controller/plan/drains/left-behi
 import { situationOf } from '../../../../src/controller/plan/situation.ts';
 import { planStacks } from '../../../../src/controller/plan/stacks/stacks.ts';
 import { volumeLocations } from '../../../../src/controller/plan/stacks/volume-locations.ts';
-import { NOWHERE, withHome } from '../../../../src/model/policy/home.ts';
+import { NOWHERE, withPinnedNode } from '../../../../src/model/policy/pinned-node.ts';
 import type { DeclaredData, ObservedStack } from '../../../../src/model/stack.ts';
 import type { Member, ServiceView, StackFacts } from '../../../../src/model/swarm/swarm-view.ts';
 import { aDesired, anInfrastructure, aService, aTask, START } from '../../../support/planner/builders.ts';
@@ -111,12 +111,12 @@ describe('the deployment of a service with a local volume', () => {
   });
 
   it.each([W1, NOWHERE])('keeps the home %s that a restore or a move gave the service', (home) => {
-    const placed = withHome({ constraints: [], labels: {} }, home);
+    const placed = withPinnedNode({ constraints: [], labels: {} }, home);
     expect(plan({ service: placed, runsOn: [] }).kept).toEqual(placed);
   });
 
   it('releases the home when the label skep.data: home is removed from the file', () => {
-    const service = withHome({ constraints: [], labels: { 'skep.data': 'home' } }, W1);
+    const service = withPinnedNode({ constraints: [], labels: { 'skep.data': 'home' } }, W1);
     expect(plan({ service }).kept).toEqual(pinTo(W1));
   });
 });
@@ -144,7 +144,10 @@ describe('the pin of a deployment', () => {
   });
 
   it('gives way to the home of a move', () => {
-    expect(withHome(pinTo(W1), W2)).toEqual({ constraints: [`node.hostname==${W2}`], labels: { 'skep.home': W2 } });
+    expect(withPinnedNode(pinTo(W1), W2)).toEqual({
+      constraints: [`node.hostname==${W2}`],
+      labels: { 'skep.home': W2 },
+    });
   });
 
   it('does not let a drain through, since the pin may go at any time', () => {
@@ -212,7 +215,7 @@ describe('the remembered location of a volume', () => {
     ],
     [
       'changes when a move gives the service another home',
-      { disks: [W1, W2], remembered: [W2], service: withHome({ constraints: [], labels: {} }, W1) },
+      { disks: [W1, W2], remembered: [W2], service: withPinnedNode({ constraints: [], labels: {} }, W1) },
       [W1],
     ],
     [

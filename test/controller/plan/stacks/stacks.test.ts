@@ -4,7 +4,7 @@ import { situationOf } from '../../../../src/controller/plan/situation.ts';
 import { planStacks } from '../../../../src/controller/plan/stacks/stacks.ts';
 import { takeoverDigest } from '../../../../src/model/policy/takeover.ts';
 import type { ClusterRecord } from '../../../../src/model/record.ts';
-import { NO_VALUES, type ObservedStack, type StackRecord } from '../../../../src/model/stack.ts';
+import { MISSING_ENV_PREFIX, type ObservedStack, type StackRecord } from '../../../../src/model/stack.ts';
 import type { Step } from '../../../../src/model/step.ts';
 import type { ServiceView, StackFacts, TaskView } from '../../../../src/model/swarm/swarm-view.ts';
 import { aDesired, anInfrastructure, aService, aTask, START } from '../../../support/planner/builders.ts';
@@ -438,7 +438,7 @@ describe('a compose stack', () => {
   });
 
   it('is held while its values are missing, and never deployed without them', () => {
-    const problem = `${NO_VALUES}there is no file /clusters/stacks/shop/secrets.env`;
+    const problem = `${MISSING_ENV_PREFIX}there is no file /clusters/stacks/shop/secrets.env`;
     const held = plan({ look: { desired: { ok: false, problem } } });
     expect(held).toMatchObject({ state: 'Held', steps: [] });
     expect(held.because).toBe(

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { createFollowedImages } from '../../../../src/controller/stacks/registry/followed-images.ts';
-import type { TagAnswer } from '../../../../src/controller/stacks/registry/registry-api.ts';
+import type { TagLookupResult } from '../../../../src/controller/stacks/registry/registry-api.ts';
 import { createFakeClock } from '../../../support/fake-clock.ts';
 
 const MINUTE = 60_000;
@@ -9,7 +9,7 @@ const context = { noted: {}, isInsecure: () => false, signal: new AbortControlle
 /** A registry in which `tags` lead where the test says. */
 function bench() {
   const clock = createFakeClock();
-  const tags: Record<string, TagAnswer> = {};
+  const tags: Record<string, TagLookupResult> = {};
   const asked: string[] = [];
   let logins = 0;
   const followed = createFollowedImages(
@@ -33,7 +33,7 @@ function bench() {
   }
   return { clock, tags, asked, followed, later, logIn };
 }
-const leadsTo = (digest: string): TagAnswer => ({ ok: true, digest });
+const leadsTo = (digest: string): TagLookupResult => ({ ok: true, digest });
 
 describe('an image that is followed', () => {
   it('is looked up at once, and then every five minutes, and a change is told once', async () => {

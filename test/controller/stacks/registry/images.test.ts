@@ -2,8 +2,8 @@ import { expect, it } from 'vitest';
 import {
   imageOf,
   imageProblem,
+  missingDigestWarnings,
   runningDigests,
-  withoutDigest,
 } from '../../../../src/controller/stacks/registry/images.ts';
 
 const DIGEST = `@sha256:${'0'.repeat(64)}`;
@@ -31,8 +31,8 @@ it('a service gets the image that its file names anew', () => {
 });
 
 it('images without a digest are told with their services', () => {
-  expect(withoutDigest([living('web:1', {})])).toEqual([expect.stringContaining('shop_web')]);
-  expect(withoutDigest([living(`web:1${DIGEST}`, {})])).toEqual([]);
+  expect(missingDigestWarnings([living('web:1', {})])).toEqual([expect.stringContaining('shop_web')]);
+  expect(missingDigestWarnings([living(`web:1${DIGEST}`, {})])).toEqual([]);
 });
 
 it('the name of a registry may have capitals, and that of an image none', () => {

@@ -4,7 +4,7 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import type { AddressInfo } from 'node:net';
 import { afterEach, describe, expect, it } from 'vitest';
 import { imageOf } from '../../../../src/controller/stacks/registry/images.ts';
-import { askTag } from '../../../../src/controller/stacks/registry/registry-api.ts';
+import { resolveTag } from '../../../../src/controller/stacks/registry/registry-api.ts';
 
 const DIGEST = `sha256:${'a'.repeat(64)}`;
 const NEVER = new AbortController().signal;
@@ -26,7 +26,7 @@ async function asked(answers: Answers, over: object = {}) {
   await new Promise<void>((resolve) => server?.listen(0, '127.0.0.1', resolve));
   ({ port } = server.address() as AddressInfo);
   const image = `127.0.0.1:${port}/shop/web:main`;
-  const answer = await askTag({ image, login, isInsecure: true, now: 0, ...over }, NEVER);
+  const answer = await resolveTag({ image, login, isInsecure: true, now: 0, ...over }, NEVER);
   return { answer, seen };
 }
 const found: Answers = (_, response) => response.setHeader('docker-content-digest', DIGEST);

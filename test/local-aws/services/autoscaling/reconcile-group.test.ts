@@ -1,19 +1,19 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
+  countsTowardCapacity,
   type Group,
-  isCounted,
   LAUNCHING,
   type Member,
-  type Rolling,
+  type RollingUpdateConfig,
   TERMINATING,
 } from '../../../../src/local-aws/services/autoscaling/group.ts';
 import {
   withFailed,
-  withGone,
   withHeartbeat,
-  withSeen,
+  withObservation,
   withStarted,
+  withTerminated,
 } from '../../../../src/local-aws/services/autoscaling/lifecycle.ts';
 import { isOutdated, reconcileGroup } from '../../../../src/local-aws/services/autoscaling/reconcile-group.ts';
 import { createGroup } from '../../../../src/local-aws/services/autoscaling/settings.ts';
@@ -28,17 +28,17 @@ function live(group: Group, now = 0, film?: (members: readonly Member[], group: 
   for (let step = 0; step < 200; step++) {
     const before = next;
     next = reconcileGroup(next, now);
-    film?.(next.members.filter(isCounted), next);
+    film?.(next.members.filter(countsTowardCapacity), next);
     for (const { id, state } of next.members) {
       if (state === 'Pending') next = withStarted(next, id, '10.0.0.1', now);
-      if (state === 'Terminating' || state === 'Terminating:Proceed') next = withGone(next, id, now);
+      if (state === 'Terminating' || state === 'Terminating:Proceed') next = withTerminated(next, id, now);
     }
     if (JSON.stringify(before) === JSON.stringify(next)) return next;
   }
   throw new Error('it does not end');
 }
 
-const there = ({ members }: Group): readonly Member[] => members.filter(isCounted);
+const there = ({ members }: Group): readonly Member[] => members.filter(countsTowardCapacity);
 const zones = (group: Group): string =>
   there(group)
     .map(({ subnet }) => subnet.zone)
@@ -96,7 +96,7 @@ describe('a group', () => {
     const hook = { name: 'h', transition: TERMINATING, timeoutMs: 30_000, result: 'CONTINUE' } as const;
     const held = live({ ...live({ ...base, desired: 1, hooks: [hook] }), desired: 0 }, 1_000);
     expect(held.members[0]?.state).toBe('Terminating:Wait');
-    const stopped = withSeen(held, { running: new Set(), lookedAt: 2_000, revives: true });
+    const stopped = withObservation(held, { running: new Set(), lookedAt: 2_000, revives: true });
     expect(live(stopped, 2_000).members[0]?.state).toBe('Terminated');
   });
 
@@ -104,7 +104,7 @@ describe('a group', () => {
     const hook = { name: 'h', transition: LAUNCHING, timeoutMs: 30_000, result: 'CONTINUE' } as const;
     const made = live(live({ ...base, desired: 1, hooks: [hook] }), 30_000);
     expect(made.members[0]?.state).toBe('InService');
-    const stopped = withSeen(made, { running: new Set(), lookedAt: 40_000, revives: true });
+    const stopped = withObservation(made, { running: new Set(), lookedAt: 40_000, revives: true });
     expect([stopped, live(stopped, 40_000)].map(({ members }) => members[0]?.state)).toEqual(['Pending', 'InService']);
   });
 
@@ -134,7 +134,7 @@ describe('a group', () => {
 });
 
 describe('a rolling update', () => {
-  const rolling: Rolling = { batch: 1, leastInService: 0, awaitsSignals: false, pauseMs: 0, suspends: [] };
+  const rolling: RollingUpdateConfig = { batch: 1, leastInService: 0, awaitsSignals: false, pauseMs: 0, suspends: [] };
 
   /** The number of members after each decision, with those that are outdated. */
   function roll(group: Group) {

@@ -1,6 +1,6 @@
 import { Duplex } from 'node:stream';
 import { expect, it, vi } from 'vitest';
-import { converse } from '../../../../src/local-aws/services/ec2/guest-protocol.ts';
+import { startGuestSession } from '../../../../src/local-aws/services/ec2/guest-protocol.ts';
 
 /** The stream to a program that says these lines. */
 function to(lines: readonly string[]) {
@@ -30,7 +30,7 @@ it('carries calls and signals once, although all that was open is said again to 
     return new Response(text, { status: 201, headers: { 'x-me': request.headers.get('authorization') ?? '' } });
   });
   const hears = { answer, onAddress: vi.fn(), onSignal: vi.fn() };
-  const { say, end } = converse(stream, { here: 'yes' }, hears);
+  const { say, end } = startGuestSession(stream, { here: 'yes' }, hears);
   say({ metadata: { here: null } });
   await expect.poll(() => heard).toHaveLength(4);
   stream.push(null);
@@ -53,7 +53,7 @@ it('answers also when the API throws', async () => {
   const answer = (): never => {
     throw new Error('a mistake');
   };
-  void converse(stream, {}, { answer, onAddress: () => {}, onSignal: () => {} }).end;
+  void startGuestSession(stream, {}, { answer, onAddress: () => {}, onSignal: () => {} }).end;
   await expect.poll(() => JSON.parse(heard[1] ?? '{}')).toMatchObject({ answer: { id: 1, status: 500 } });
   stream.push(null);
 });

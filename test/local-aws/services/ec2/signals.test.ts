@@ -1,13 +1,13 @@
 import { expect, it } from 'vitest';
 import type { Clock } from '../../../../src/base/clock.ts';
 import { fail, ok } from '../../../../src/base/result.ts';
-import { addressOf, createSignals } from '../../../../src/local-aws/services/ec2/signals.ts';
+import { createSignals, signalAddressOf } from '../../../../src/local-aws/services/ec2/signals.ts';
 import { waitConditionHandlers } from '../../../../src/local-aws/services/ec2/wait-conditions.ts';
 import type { StackResource } from '../../../../src/local-aws/template/stack.ts';
-import { SIGNALS } from '../../../../src/local-aws/template/types.ts';
+import { SIGNAL_URL_PREFIX } from '../../../../src/local-aws/template/types.ts';
 
 const here = { account: '1', region: 'eu-west-1' };
-const to = addressOf(here, 'shop/Workers');
+const to = signalAddressOf(here, 'shop/Workers');
 const good = (id: string): string => JSON.stringify({ Status: 'SUCCESS', UniqueId: id, Data: 'd' });
 const bad = (id: string): string =>
   JSON.stringify({ Status: 'FAILURE', UniqueId: id, Reason: 'exit code 6\nline 3\n' });
@@ -27,7 +27,7 @@ it('enough good signals end a wait, whoever is asked for them', async () => {
   const signals = listen((now) => void (now === 500 && signals.hear('i-2', to, good('i-2'))));
   signals.hear('i-1', to, good('i-1'));
   signals.hear('i-1', to, good('i-1'));
-  signals.hear('i-1', addressOf({ ...here, account: '2' }, 'shop/Workers'), good('i-9'));
+  signals.hear('i-1', signalAddressOf({ ...here, account: '2' }, 'shop/Workers'), good('i-9'));
   const data = JSON.stringify({ 'i-1': 'd', 'i-2': 'd' });
   expect(await signals.wait({ to: [to], count: 2, limitMs: 1_000 }, signal)).toEqual(
     ok({ attributes: { Data: data } }),
@@ -43,10 +43,10 @@ it('a wait condition takes signals by its name where it has a creation policy, a
     waitConditionHandlers(signals)['AWS::CloudFormation::WaitCondition']?.create(one, signal, context);
   const named = condition({}, { CreationPolicy: { ResourceSignal: { Count: '1', Timeout: 'PT1M' } } });
   expect(await make(named)).toMatchObject({ ok: false, problem: expect.stringMatching(/^0 of 1 signals .* 60 s/) });
-  signals.hear('i-1', addressOf(here, 'arn:shop/Ready'), good('i-1'));
+  signals.hear('i-1', signalAddressOf(here, 'arn:shop/Ready'), good('i-1'));
   expect(await make(named)).toMatchObject({ ok: true });
-  const handled = condition({ Handle: `${SIGNALS}h1`, Timeout: '5' }, {});
-  signals.hear('i-1', addressOf(here, 'h1'), good('i-1'));
+  const handled = condition({ Handle: `${SIGNAL_URL_PREFIX}h1`, Timeout: '5' }, {});
+  signals.hear('i-1', signalAddressOf(here, 'h1'), good('i-1'));
   expect(await make(handled)).toMatchObject({ ok: true });
 });
 
@@ -65,7 +65,7 @@ it('too few of them are a failure that says whose log to read', async () => {
 
 it('an instance whose user data failed sends none any more, but what it sent before counts', async () => {
   const signals = listen();
-  const own = addressOf(here, 'i-1');
+  const own = signalAddressOf(here, 'i-1');
   const waiting = { to: [to], from: () => ['i-1'], count: 1, limitMs: 1_000 };
   expect(signals.hear('i-1', own, bad('i-1'))).toBe('exit code 6: line 3');
   expect(signals.hear('i-1', own, bad('i-1'))).toBeNull();

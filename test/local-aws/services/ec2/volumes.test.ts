@@ -3,7 +3,7 @@ import { systemClock } from '../../../../src/base/clock.ts';
 import { type Engine, type EngineCall, EngineError } from '../../../../src/docker/engine.ts';
 import { createAttachments } from '../../../../src/local-aws/services/ec2/attachments.ts';
 import { createAttachVolume, volumeHandlers } from '../../../../src/local-aws/services/ec2/volumes.ts';
-import type { Act } from '../../../../src/local-aws/template/handler.ts';
+import type { HandlerOperation } from '../../../../src/local-aws/template/handler.ts';
 import type { StackResource } from '../../../../src/local-aws/template/stack.ts';
 
 const context = { stack: 'shop', stackId: 'arn:shop', region: 'eu-west-1', account: '123456789012' };
@@ -34,7 +34,7 @@ function makersOver(lines: readonly string[]) {
     attachments,
     () => (ref) => (ref === 'vol-1' ? volume : undefined),
   );
-  const ask = (act: Act, type: string, properties: object = {}) => {
+  const ask = (act: HandlerOperation, type: string, properties: object = {}) => {
     const resource = {
       type,
       returnValues: { ref: 'it', attributes: {} },

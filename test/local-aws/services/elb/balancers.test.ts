@@ -2,7 +2,11 @@ import { describe, expect, it } from 'vitest';
 import { ok } from '../../../../src/base/result.ts';
 import { type Engine, type EngineCall, EngineError } from '../../../../src/docker/engine.ts';
 import { type BalancerContext, configOf } from '../../../../src/local-aws/services/elb/balancer-config.ts';
-import { createForwarders, type Forwarders, portsFor } from '../../../../src/local-aws/services/elb/forwarders.ts';
+import {
+  candidateHostPorts,
+  createForwarders,
+  type Forwarders,
+} from '../../../../src/local-aws/services/elb/forwarders.ts';
 import { balancerHandlers } from '../../../../src/local-aws/services/elb/handlers.ts';
 import { loadBalancing } from '../../../../src/local-aws/services/elb/service.ts';
 import type { JsonMap } from '../../../../src/local-aws/template/json.ts';
@@ -238,7 +242,7 @@ describe('load balancers', () => {
     );
     expect(starts).toEqual(['80 10.0.0.253', '8080 10.0.0.253', '18080 10.0.0.253', '18080 10.0.0.252']);
     // Other stacks may have these. Then each listener tries ports of its own.
-    const [own, others] = ['a', 'b'].map((publisher) => portsFor(80, publisher).slice(5));
+    const [own, others] = ['a', 'b'].map((publisher) => candidateHostPorts(80, publisher).slice(5));
     expect(own?.every((port) => port >= 49_152 && port < 65_536)).toBe(true);
     expect(own).not.toEqual(others);
   });

@@ -8,7 +8,7 @@ import type { ClusterName } from '../../../../src/model/ids.ts';
 import { changeName } from '../../../../src/providers/aws/cloudformation/desired-stack.ts';
 import type { Stack } from '../../../../src/providers/aws/cloudformation/stacks.ts';
 import { createAwsInfrastructure } from '../../../../src/providers/aws/infrastructure.ts';
-import { takeDigestKey } from '../../../../src/providers/aws/table/digest-key.ts';
+import { getOrCreateDigestKey } from '../../../../src/providers/aws/table/digest-key.ts';
 import type { ClusterRef } from '../../../../src/providers/provider.ts';
 import { createOwnStack } from '../../../support/aws/own-stack.ts';
 import { dockerTemplate, POOLS } from '../../../support/aws/own-templates.ts';
@@ -45,7 +45,7 @@ beforeEach(() => {
     ...aws.options,
     specs,
     variable: (name) => variables[name],
-    digestKey: ({ cluster, term }, stop) => takeDigestKey(table, cluster, { key: KEY, term }, stop),
+    digestKey: ({ cluster, term }, stop) => getOrCreateDigestKey(table, cluster, { key: KEY, term }, stop),
   });
 });
 

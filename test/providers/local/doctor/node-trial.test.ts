@@ -1,15 +1,15 @@
 import { expect, it } from 'vitest';
-import { NoAnswerInTime } from '../../../../src/base/limit.ts';
+import { RequestTimeoutError } from '../../../../src/base/limit.ts';
 import { seededRandom } from '../../../../src/base/random.ts';
-import { demoWanted } from '../../../../src/cli/doctor/examine.ts';
-import { judgeNode } from '../../../../src/cli/doctor/judge-node.ts';
+import { checkTestNode } from '../../../../src/cli/doctor/check-node.ts';
+import { demoLocalCluster } from '../../../../src/cli/doctor/examine.ts';
 import { type Engine, type EngineCall, EngineError } from '../../../../src/docker/engine.ts';
 import { tryNode } from '../../../../src/providers/local/doctor/node-trial.ts';
 import { createFakeClock } from '../../../support/fake-clock.ts';
 
 it.each([
-  ['/images/', new NoAnswerInTime(5_000), 'warning'],
-  ['/containers/create', new NoAnswerInTime(60_000), 'warning'],
+  ['/images/', new RequestTimeoutError(5_000), 'warning'],
+  ['/containers/create', new RequestTimeoutError(60_000), 'warning'],
   ['/containers/create', new EngineError(500, 'operation not permitted'), 'trouble'],
 ])('a node trial in which %s fails with "%s" is a %s', async (failing, error, level) => {
   const call = async ({ path }: EngineCall) => {
@@ -22,7 +22,7 @@ it.each([
     random: seededRandom(1),
     onProgress() {},
   };
-  const wanted = await demoWanted();
+  const wanted = await demoLocalCluster();
   const trial = await tryNode(needs, wanted.local, false, new AbortController().signal);
-  expect(judgeNode(trial, wanted)).toMatchObject({ level, saw: expect.stringContaining(error.message) });
+  expect(checkTestNode(trial, wanted)).toMatchObject({ level, saw: expect.stringContaining(error.message) });
 });

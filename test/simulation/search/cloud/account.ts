@@ -1,15 +1,15 @@
 import type { Clock } from '../../../../src/base/clock.ts';
 import type { ClusterName, MachineId } from '../../../../src/model/ids.ts';
-import { LATE_MS } from '../../../../src/providers/cloud/machine-claim.ts';
+import { MAX_LISTING_LAG_MS } from '../../../../src/providers/cloud/machine-claim.ts';
 import type { ListedMachine, ProgramAnswer, Request, Tags } from '../../../../src/providers/cloud/program/protocol.ts';
-import { factsOf } from '../../../../src/providers/cloud/tags.ts';
+import { parseTags } from '../../../../src/providers/cloud/tags.ts';
 import { newMachine } from '../../../../src/providers/simulated/infrastructure.ts';
 import { halt } from '../../../../src/providers/simulated/members.ts';
 import { machineOf } from '../../../../src/providers/simulated/reach.ts';
 import { createWorld, type World, type WorldMachine } from '../../../../src/providers/simulated/world.ts';
 import type { Cause, WorldStore } from '../../../../src/providers/simulated/world-store.ts';
+import type { ScenarioEvent } from '../../../../src/simulation/scenario.ts';
 import { count, type Simulation } from '../../../../src/simulation/simulation.ts';
-import type { StoryEvent } from '../../../../src/simulation/story.ts';
 
 /** How long a machine boots. Our choice. */
 const BOOT_MS = 5_000;
@@ -18,7 +18,7 @@ const ACCOUNT = 'ours';
 const ZONE = 'north';
 const { signal } = new AbortController();
 
-type CloudAct = Extract<StoryEvent, { kind: 'cloud' }>;
+type CloudAct = Extract<ScenarioEvent, { kind: 'cloud' }>;
 type How = CloudAct['how'];
 
 /** Something in the account that costs money. */
@@ -130,7 +130,7 @@ export function createAccount({ clock, worlds: nature, met: counts }: Around): A
 
   const boot = (thing: Thing, worlds: WorldStore, cause: Cause): Promise<void> =>
     worlds.change(clusterIn(thing), cause, signal, (draft) => {
-      const { owner, cluster, pool, zone, hash } = factsOf(thing);
+      const { owner, cluster, pool, zone, hash } = parseTags(thing);
       draft.world ??= createWorld(cluster as ClusterName, owner, thing.id, draft.now);
       draft.world.carriers ??= { forwardTo: [], damage: null };
       const request = { id: thing.name as MachineId, pool, zone, hash };
@@ -152,7 +152,8 @@ export function createAccount({ clock, worlds: nature, met: counts }: Around): A
       case 'made-late':
         void clock.sleep(fault.ms).then(async () => {
           // Whatever comes later for a cluster that is gone, only `skep doctor` and people see.
-          if (fault.ms < LATE_MS || nature.read(clusterIn(machine))?.record) await make(machine, nature, null);
+          if (fault.ms < MAX_LISTING_LAG_MS || nature.read(clusterIn(machine))?.record)
+            await make(machine, nature, null);
         });
         return NO_ANSWER;
       case 'full':
@@ -255,4 +256,4 @@ const NO_ANSWER: ProgramAnswer = { error: { kind: 'unclear', message: 'it ended 
 const STATES: Readonly<Record<WorldMachine['state'], ListedMachine['state']>> = {
   ...{ made: 'starting', booting: 'starting', running: 'running', stopped: 'stopped' },
 };
-const clusterIn = (thing: Pick<Thing, 'tags'>): ClusterName => factsOf(thing).cluster as ClusterName;
+const clusterIn = (thing: Pick<Thing, 'tags'>): ClusterName => parseTags(thing).cluster as ClusterName;

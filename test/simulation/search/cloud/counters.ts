@@ -1,7 +1,7 @@
-import { OFF } from '../../../../src/controller/plan/members/gone-members.ts';
-import type { Ran } from '../../../../src/simulation/run-schedule.ts';
-import { CLOUD_FAULTS } from '../../../../src/simulation/story.ts';
-import { looksOf } from '../../../../src/simulation/trace.ts';
+import { POWERED_OFF_REASON } from '../../../../src/controller/plan/members/gone-members.ts';
+import type { ScenarioResult } from '../../../../src/simulation/run-schedule.ts';
+import { CLOUD_FAULTS } from '../../../../src/simulation/scenario.ts';
+import { reconcileEntriesOf } from '../../../../src/simulation/trace.ts';
 import { type About, countersOf } from '../about.ts';
 
 const ABOUT: About = {
@@ -9,13 +9,15 @@ const ABOUT: About = {
   ...Object.fromEntries(
     CLOUD_FAULTS.map((how) => [
       `the cloud has the fault ${how}`,
-      { least: 50, isIn: ({ met }: Ran) => (met.get(`${how} × cloud`) ?? 0) > 0 },
+      { least: 50, isIn: ({ met }: ScenarioResult) => (met.get(`${how} × cloud`) ?? 0) > 0 },
     ]),
   ),
   'a worker that is off is taken out before the swarm notices': {
     least: 20,
     isIn: ({ trace }) =>
-      looksOf(trace).some(({ plan }) => plan.batch.some((step) => step.kind === 'remove-member' && step.why === OFF)),
+      reconcileEntriesOf(trace).some(({ plan }) =>
+        plan.batch.some((step) => step.kind === 'remove-member' && step.why === POWERED_OFF_REASON),
+      ),
   },
 };
 

@@ -1,7 +1,12 @@
 import { seededRandom } from '../../../../src/base/random.ts';
 import { type Dice, diceOf } from '../../../../src/simulation/dice.ts';
-import { CONTROLLER, type Draw, FAULTS, NATURE } from '../../../../src/simulation/draw-deeds.ts';
-import { CLOUD_FAULTS, type EventKind, type Story, type TimedEvent } from '../../../../src/simulation/story.ts';
+import {
+  CONTROLLER_FAILURES,
+  type EventGenerator,
+  FAULTS,
+  MACHINE_FAILURES,
+} from '../../../../src/simulation/random-events.ts';
+import { CLOUD_FAULTS, type EventKind, type Scenario, type TimedEvent } from '../../../../src/simulation/scenario.ts';
 import { STANDS_MS } from '../draw-arc.ts';
 import { changeSpec, drawSpec, type Written } from '../draw-spec.ts';
 import { drawServices } from '../draw-story.ts';
@@ -14,7 +19,7 @@ const RECHECKS_MS = [0, 2_000, 5_000, 10_000];
 /** Keeps these draws apart from what the same seed draws elsewhere. */
 const STREAM = 0xc10d;
 
-export function drawCloudStory(seed: number): Story {
+export function drawCloudStory(seed: number): Scenario {
   const dice = diceOf(seededRandom(seed ^ STREAM));
   const { chance, pick, between } = dice;
   const quietAt = between(90_000, pick([2 * MINUTE, 4 * MINUTE, 6 * MINUTE]));
@@ -31,7 +36,11 @@ export function drawCloudStory(seed: number): Story {
   }
   if (chance(0.15)) happen(between(STANDS_MS, quietAt), { kind: 'delete-file', undoMs: null });
   if (chance(0.15)) happen(between(STANDS_MS, quietAt), { kind: 'confirm' });
-  const others = [...(chance(0.6) ? NATURE : []), ...(chance(0.5) ? CONTROLLER : []), ...(chance(0.3) ? FAULTS : [])];
+  const others = [
+    ...(chance(0.6) ? MACHINE_FAILURES : []),
+    ...(chance(0.5) ? CONTROLLER_FAILURES : []),
+    ...(chance(0.3) ? FAULTS : []),
+  ];
   for (let n = pick([1, 2, 3, 5]); n > 0; n -= 1) happen(between(0, quietAt), drawCloudFault(dice));
   // Most faults need a machine that is made or deleted: at the beginning, after a change, or in place of a lost one.
   for (const at of [0, ...events.flatMap(({ at, what }) => (what.kind === 'edit' ? [at - 500] : []))])
@@ -42,7 +51,7 @@ export function drawCloudStory(seed: number): Story {
     happen(at + 500, { kind: 'destroy', roll: dice.roll(), role: 'any' });
   }
   for (let n = others.length > 0 ? pick([0, 1, 2, 3]) : 0; n > 0; n -= 1)
-    happen(between(chance(0.3) ? 0 : STANDS_MS, quietAt), pick<Draw>(others)(dice));
+    happen(between(chance(0.3) ? 0 : STANDS_MS, quietAt), pick<EventGenerator>(others)(dice));
   return {
     ...{ seed, files: { 'alpha.yaml': first }, isRented: true, quietAt, leastRecheckMs: pick(RECHECKS_MS) },
     events: events.sort((a, b) => a.at - b.at),

@@ -1,7 +1,7 @@
 import { LABEL } from '../../../../src/model/swarm/labels.ts';
 import { ownerTag } from '../../../../src/providers/cloud/tags.ts';
 import { DEFAULTS } from '../../../../src/simulation/controller.ts';
-import { type Broken, changesOf, type Trace } from '../../../../src/simulation/trace.ts';
+import { changesOf, type Trace, type Violation } from '../../../../src/simulation/trace.ts';
 import type { Account } from './account.ts';
 
 /** A resync, a list that still counts, and the request. */
@@ -11,13 +11,13 @@ const UNSEEN_MS = DEFAULTS.resyncMs * 1.1 + 10_000;
  * What has to be true of an account when nothing moves any more: it has as many machines as declared, none that skep does
  * not know, and all machines of others.
  */
-export function judgeAccount(account: Account, trace: Trace): readonly Broken[] {
+export function judgeAccount(account: Account, trace: Trace): readonly Violation[] {
   const { end, owner } = trace;
   if (!end) return zonesLost(trace);
-  const say = (why: string): Broken => ({ invariant: 'L2', at: end.at, why });
+  const say = (why: string): Violation => ({ invariant: 'L2', at: end.at, why });
   const isOurs = ({ tags }: (typeof account.things)[number]): boolean => tags['skep-owner'] === ownerTag(owner);
   const ours = account.things.filter((thing) => isOurs(thing) && thing.goneAt === null);
-  const clusters = [...new Set([...end.statuses.keys()])].flatMap((cluster): readonly Broken[] => {
+  const clusters = [...new Set([...end.statuses.keys()])].flatMap((cluster): readonly Violation[] => {
     const { phase } = end.statuses.get(cluster)?.status ?? {};
     const there = ours.filter(({ tags }) => tags['skep-cluster'] === cluster);
     // Nothing tells skep at once of a machine that came after everybody had given it up.
@@ -33,7 +33,7 @@ export function judgeAccount(account: Account, trace: Trace): readonly Broken[] 
 }
 
 /** No machine here ever moves. A node that loses the label of its zone loses the tasks that are bound to that zone. */
-const zonesLost = (trace: Trace): readonly Broken[] =>
+const zonesLost = (trace: Trace): readonly Violation[] =>
   changesOf(trace, 'set-node').flatMap(({ at, before, after }) => {
     const members = after?.swarms.flatMap((swarm) => swarm.members) ?? [];
     return (before?.swarms.flatMap((swarm) => swarm.members) ?? []).flatMap(({ id, hostname, labels }) => {

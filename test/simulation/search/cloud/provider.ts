@@ -9,12 +9,12 @@ import { createCloudInfrastructure } from '../../../../src/providers/cloud/cloud
 import type { TrackedMachine } from '../../../../src/providers/cloud/track-machines.ts';
 import type { Infrastructure, Provider, SwarmRef } from '../../../../src/providers/provider.ts';
 import type { TextStore } from '../../../../src/providers/remote/host-store.ts';
-import { createGuard } from '../../../../src/providers/simulated/faults.ts';
+import { createFaultInjector } from '../../../../src/providers/simulated/faults.ts';
 import { guardInfrastructure, guardRecords, guardSwarm } from '../../../../src/providers/simulated/guard-ports.ts';
 import { followHints } from '../../../../src/providers/simulated/hints.ts';
 import { createInfrastructure } from '../../../../src/providers/simulated/infrastructure.ts';
 import { NO_ENGINE } from '../../../../src/providers/simulated/problems.ts';
-import { answers, machineOf } from '../../../../src/providers/simulated/reach.ts';
+import { isEngineUp, machineOf } from '../../../../src/providers/simulated/reach.ts';
 import { createRecords } from '../../../../src/providers/simulated/records.ts';
 import { createSwarm } from '../../../../src/providers/simulated/swarm.ts';
 import { NOTHING_SHARED, viewMachine } from '../../../../src/providers/simulated/view.ts';
@@ -42,7 +42,7 @@ export function textsInMemory(): TextStore {
 export function cloudProviderOver(account: Account, orders: TextStore): MakeProvider {
   return ({ owner, worlds, random, faults }, process): Provider => {
     const { clock } = process;
-    const guard = createGuard(faults, clock);
+    const guard = createFaultInjector(faults, clock);
     const parts = { owner, worlds, random };
     const cloud = createCloud({
       ...{ owner, clock },
@@ -73,7 +73,7 @@ export function cloudProviderOver(account: Account, orders: TextStore): MakeProv
       ping: async (cluster, id) => {
         const world = worlds.read(cluster);
         const machine = world && machineOf(world, id);
-        return machine !== null && machine !== undefined && answers(machine);
+        return machine !== null && machine !== undefined && isEngineUp(machine);
       },
       startEngine: others.startMachine,
       ensureEngine: async () => ok(undefined),
@@ -86,7 +86,7 @@ export function cloudProviderOver(account: Account, orders: TextStore): MakeProv
     const stopMachine: Infrastructure['stopMachine'] = async (ref, id, setsAside, signal) => {
       const world = worlds.read(ref.cluster);
       const machine = world && machineOf(world, id);
-      if (machine && !answers(machine) && !isEngineOff(machine))
+      if (machine && !isEngineUp(machine) && !isEngineOff(machine))
         return fail({ kind: 'unreachable', what: id, detail: 'no answer' });
       return others.stopMachine(ref, id, setsAside, signal);
     };

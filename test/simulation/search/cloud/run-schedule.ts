@@ -1,6 +1,6 @@
-import type { Ran } from '../../../../src/simulation/run-schedule.ts';
+import type { ScenarioResult } from '../../../../src/simulation/run-schedule.ts';
 import { runStory } from '../run-schedule.ts';
 import { drawCloudStory } from './draw-story.ts';
 
 /** Runs a schedule of a cluster on machines of a cloud, from its seed. */
-export const runSchedule = (seed: number): Promise<Ran> => runStory(drawCloudStory(seed));
+export const runSchedule = (seed: number): Promise<ScenarioResult> => runStory(drawCloudStory(seed));

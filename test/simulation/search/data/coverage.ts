@@ -1,18 +1,18 @@
 import type { Move } from '../../../../src/model/data/move.ts';
-import { isAwaitingRestore } from '../../../../src/model/policy/home.ts';
+import { isAwaitingRestore } from '../../../../src/model/policy/pinned-node.ts';
 import type { ServiceView } from '../../../../src/model/swarm/swarm-view.ts';
-import type { Ran } from '../../../../src/simulation/run-schedule.ts';
-import { looksOf } from '../../../../src/simulation/trace.ts';
+import type { ScenarioResult } from '../../../../src/simulation/run-schedule.ts';
+import { reconcileEntriesOf } from '../../../../src/simulation/trace.ts';
 import type { About } from '../about.ts';
 
-const isEver = ({ trace }: Ran, check: (move: Move) => boolean): boolean =>
-  looksOf(trace).some(({ observed: { record } }) => {
+const isEver = ({ trace }: ScenarioResult, check: (move: Move) => boolean): boolean =>
+  reconcileEntriesOf(trace).some(({ observed: { record } }) => {
     const move = record.ok && record.value?.backups?.move;
     return move ? check(move) : false;
   });
 
-const works = ({ trace }: Ran) =>
-  looksOf(trace).flatMap(({ observed: { record } }) => (record.ok && record.value?.backups?.work) || []);
+const works = ({ trace }: ScenarioResult) =>
+  reconcileEntriesOf(trace).flatMap(({ observed: { record } }) => (record.ok && record.value?.backups?.work) || []);
 
 const isWaitingForData = (service: ServiceView): boolean => isAwaitingRestore(service) && service.replicas !== 0;
 
@@ -26,7 +26,9 @@ export const ABOUT: About = {
   'a service waits for a restore': {
     least: 120,
     isIn: ({ trace }) =>
-      looksOf(trace).some(({ observed: { swarm } }) => swarm.ok && swarm.value?.services.some(isWaitingForData)),
+      reconcileEntriesOf(trace).some(
+        ({ observed: { swarm } }) => swarm.ok && swarm.value?.services.some(isWaitingForData),
+      ),
   },
   'a service moves with its data': { least: 700, isIn: (ran) => isEver(ran, ({ phase }) => phase === 'aside') },
   'services that share a volume move together': {

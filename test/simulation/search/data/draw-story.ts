@@ -1,8 +1,8 @@
 import { seededRandom } from '../../../../src/base/random.ts';
 import { type Dice, diceOf } from '../../../../src/simulation/dice.ts';
-import { CONTROLLER, FAULTS, NATURE } from '../../../../src/simulation/draw-deeds.ts';
+import { CONTROLLER_FAILURES, FAULTS, MACHINE_FAILURES } from '../../../../src/simulation/random-events.ts';
+import { type EventKind, FAULT_KINDS, type Scenario, type TimedEvent } from '../../../../src/simulation/scenario.ts';
 import { composeName } from '../../../../src/simulation/stacks/compose.ts';
-import { type EventKind, FAULT_KINDS, type Story, type TimedEvent } from '../../../../src/simulation/story.ts';
 import { STANDS_MS } from '../draw-arc.ts';
 import type { Written } from '../draw-spec.ts';
 import { edit, withSpec } from '../drawn-documents.ts';
@@ -16,7 +16,7 @@ const STREAM = 0xda7a;
 /** While things happen: afterwards all has to come to rest. Schedules begin at 12:00. */
 const EACH_MINUTE = ['0 2 * * *', '3-12 12 * * *', '3-12 12 * * *'] as const;
 
-export function drawDataStory(seed: number): Story {
+export function drawDataStory(seed: number): Scenario {
   const dice = diceOf(seededRandom(seed ^ STREAM));
   const { chance, pick, between } = dice;
   const shares = seed % 4 === 0;
@@ -48,7 +48,13 @@ export function drawDataStory(seed: number): Story {
     happen(at, { kind: 'move-service', roll: dice.roll() });
     if (chance(0.5)) happen(Math.min(at + between(0, MOVE_MS), quietAt), pick(MEANWHILE)(dice));
   }
-  const kinds = [...AIMED, ...AIMED, ...(chance(0.5) ? NATURE : []), ...CONTROLLER, ...(chance(0.3) ? FAULTS : [])];
+  const kinds = [
+    ...AIMED,
+    ...AIMED,
+    ...(chance(0.5) ? MACHINE_FAILURES : []),
+    ...CONTROLLER_FAILURES,
+    ...(chance(0.3) ? FAULTS : []),
+  ];
   for (let n = pick([0, 1, 2, 3, 5]); n > 0; n -= 1) happen(between(STANDS_MS, quietAt), pick(kinds)(dice));
   if (chance(0.3)) {
     happen(REBUILT_MS, { kind: 'old-backups', services, of: 'a lost swarm' });

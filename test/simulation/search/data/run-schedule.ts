@@ -1,6 +1,6 @@
-import type { Ran } from '../../../../src/simulation/run-schedule.ts';
+import type { ScenarioResult } from '../../../../src/simulation/run-schedule.ts';
 import { runStory } from '../run-schedule.ts';
 import { drawDataStory } from './draw-story.ts';
 
 /** Runs a schedule of services with data, from its seed. */
-export const runSchedule = (seed: number): Promise<Ran> => runStory(drawDataStory(seed));
+export const runSchedule = (seed: number): Promise<ScenarioResult> => runStory(drawDataStory(seed));

@@ -1,5 +1,5 @@
-import type { Ran } from '../../../../src/simulation/run-schedule.ts';
-import { type Change, changesOf, looksOf } from '../../../../src/simulation/trace.ts';
+import type { ScenarioResult } from '../../../../src/simulation/run-schedule.ts';
+import { type Change, changesOf, reconcileEntriesOf } from '../../../../src/simulation/trace.ts';
 import type { About } from '../about.ts';
 
 export const ABOUT: About = {
@@ -23,11 +23,12 @@ export const ABOUT: About = {
   'the way to a task is restored': { least: 20, isIn: (ran) => changesOf(ran.trace, 'mend-way').length > 0 },
   'a service restarts, for its name is lost': {
     least: 20,
-    isIn: (ran) => looksOf(ran.trace).some(({ plan }) => plan.batch.some(({ kind }) => kind === 'restart-service')),
+    isIn: (ran) =>
+      reconcileEntriesOf(ran.trace).some(({ plan }) => plan.batch.some(({ kind }) => kind === 'restart-service')),
   },
   'a node does not reach a service, and the status says so': {
     least: 50,
-    isIn: (ran) => looksOf(ran.trace).some(({ plan }) => plan.unreached !== undefined),
+    isIn: (ran) => reconcileEntriesOf(ran.trace).some(({ plan }) => plan.unreached !== undefined),
   },
   'a host is given back': { least: 20, isIn: (ran) => removals(ran).some((c) => !isSilent(c)) },
   'a swarm that people made is given to skep': { least: 50, isIn: (ran) => hasActed(ran, /is given to skep$/) },
@@ -38,7 +39,7 @@ export const ABOUT: About = {
   },
 };
 
-type Traced = Pick<Ran, 'trace'>;
+type Traced = Pick<ScenarioResult, 'trace'>;
 const upgrades = ({ trace }: Traced): readonly Change[] => changesOf(trace, 'remake-machine');
 const removals = ({ trace }: Traced): readonly Change[] => changesOf(trace, 'remove-machine');
 
@@ -68,6 +69,6 @@ function isLostInUpgrade(ran: Traced): boolean {
 }
 
 const says = ({ trace }: Traced, what: RegExp): boolean =>
-  looksOf(trace).some(({ plan }) => plan.holds.some(({ why }) => what.test(why)));
+  reconcileEntriesOf(trace).some(({ plan }) => plan.holds.some(({ why }) => what.test(why)));
 const hasActed = ({ trace }: Traced, what: RegExp): boolean =>
   trace.entries.some((entry) => entry.kind === 'act' && what.test(entry.what));

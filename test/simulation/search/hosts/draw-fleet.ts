@@ -1,7 +1,7 @@
-import { fewestOf } from '../../../../src/model/cluster-spec/pool-count.ts';
+import { minCountOf } from '../../../../src/model/cluster-spec/pool-count.ts';
 import { MANAGERS } from '../../../../src/model/ids.ts';
 import type { Dice } from '../../../../src/simulation/dice.ts';
-import type { NewHost } from '../../../../src/simulation/story.ts';
+import type { NewHost } from '../../../../src/simulation/scenario.ts';
 import { drawSpec, type Written } from '../draw-spec.ts';
 
 type Line = NonNullable<Written['spec']['hosts']>['machines'][number];
@@ -23,7 +23,7 @@ export function drawFleet(dice: Dice, name: string): Fleet {
   const { pick, chance } = dice;
   const { spec, ...document } = drawSpec(dice, name);
   const { simulated: _s, engine: _e, ...rest } = spec;
-  const workers = (spec.workers ?? []).map((pool) => ({ ...pool, count: Math.min(MOST, fewestOf(pool.count)) }));
+  const workers = (spec.workers ?? []).map((pool) => ({ ...pool, count: Math.min(MOST, minCountOf(pool.count)) }));
   const managers = spec.managers?.count ?? 1;
   const machines = [
     ...linesFor(dice, MANAGERS, managers + pick([0, 0, 1, 2])),
@@ -75,7 +75,7 @@ function withLines(doc: Written, machines: readonly Line[]): Written {
   let spares = machines.filter(({ pool }) => pool === undefined).length;
   const workers = (doc.spec.workers ?? []).map((pool) => {
     const own = machines.filter((line) => line.pool === pool.name).length;
-    const count = Math.min(fewestOf(pool.count), own + spares);
+    const count = Math.min(minCountOf(pool.count), own + spares);
     spares -= Math.max(0, count - own);
     return { ...pool, count };
   });

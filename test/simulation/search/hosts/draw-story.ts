@@ -1,9 +1,14 @@
 import { seededRandom } from '../../../../src/base/random.ts';
-import { fewestOf } from '../../../../src/model/cluster-spec/pool-count.ts';
+import { minCountOf } from '../../../../src/model/cluster-spec/pool-count.ts';
 import { MANAGERS } from '../../../../src/model/ids.ts';
 import { type Dice, diceOf } from '../../../../src/simulation/dice.ts';
-import { CONTROLLER, FAULTS } from '../../../../src/simulation/draw-deeds.ts';
-import { type EventKind, NETWORK_FAULT_KINDS, type Story, type TimedEvent } from '../../../../src/simulation/story.ts';
+import { CONTROLLER_FAILURES, FAULTS } from '../../../../src/simulation/random-events.ts';
+import {
+  type EventKind,
+  NETWORK_FAULT_KINDS,
+  type Scenario,
+  type TimedEvent,
+} from '../../../../src/simulation/scenario.ts';
 import { STANDS_MS } from '../draw-arc.ts';
 import type { Written } from '../draw-spec.ts';
 import { drawServices } from '../draw-story.ts';
@@ -38,7 +43,7 @@ const NETWORK_STREAM = 0x4e7;
 /** So long after the last fault of a network everything is told. */
 const TOLD_MS = 5 * MINUTE;
 
-export function drawHostStory(seed: number): Story {
+export function drawHostStory(seed: number): Scenario {
   const dice = diceOf(seededRandom(seed ^ STREAM));
   const { chance, pick, between } = dice;
   const drawn = drawFleet(dice, 'alpha');
@@ -108,7 +113,7 @@ function drawLossInDrain({ between, roll }: Dice, upgradedAt: number): readonly 
 }
 
 /** The document as `skep adopt` would write it: each pool counts the members that it has. */
-function swarmOf({ spec }: Fleet): NonNullable<Story['peoplesSwarm']> {
+function swarmOf({ spec }: Fleet): NonNullable<Scenario['peoplesSwarm']> {
   const some = (pool: string, count: number): readonly string[] =>
     linesOf(spec)
       .filter((line) => line.pool === pool)
@@ -116,7 +121,7 @@ function swarmOf({ spec }: Fleet): NonNullable<Story['peoplesSwarm']> {
       .map(({ name }) => name);
   return {
     managers: some(MANAGERS, spec.spec.managers?.count ?? 1),
-    workers: (spec.spec.workers ?? []).flatMap(({ name, count }) => some(name, fewestOf(count))),
+    workers: (spec.spec.workers ?? []).flatMap(({ name, count }) => some(name, minCountOf(count))),
   };
 }
 
@@ -232,7 +237,7 @@ function drawTrouble(dice: Dice, quietAt: number): readonly Timed[] {
   const kinds = [
     ...HOSTS,
     ...(chance(0.3) ? PEOPLE : []),
-    ...(chance(0.3) ? CONTROLLER : []),
+    ...(chance(0.3) ? CONTROLLER_FAILURES : []),
     ...(chance(0.4) ? FAULTS : []),
   ];
   const some = Array.from({ length: pick([0, 1, 2, 3, 5]) }, () => ({

@@ -1,6 +1,6 @@
-import type { Ran } from '../../../../src/simulation/run-schedule.ts';
+import type { ScenarioResult } from '../../../../src/simulation/run-schedule.ts';
 import { runStory } from '../run-schedule.ts';
 import { drawHostStory } from './draw-story.ts';
 
 /** Runs a schedule of a cluster on servers that were there before skep, from its seed. */
-export const runSchedule = (seed: number): Promise<Ran> => runStory(drawHostStory(seed));
+export const runSchedule = (seed: number): Promise<ScenarioResult> => runStory(drawHostStory(seed));

@@ -1,4 +1,4 @@
-import type { Ran } from '../../../../src/simulation/run-schedule.ts';
+import type { ScenarioResult } from '../../../../src/simulation/run-schedule.ts';
 import type { Counts as AllCounts } from '../counters.ts';
 import { addCounts as addAll, addRan as addOne, noCounts as none } from '../counters.ts';
 
@@ -13,7 +13,7 @@ export interface Counts {
 
 export const noCounts = (): Counts => ({ all: none(), schedules: 0, broken: [], followed: {} });
 
-export function addRan(counts: Counts, ran: Ran): void {
+export function addRan(counts: Counts, ran: ScenarioResult): void {
   const all = none();
   addOne(all, ran);
   const followed: Record<string, number> = {};

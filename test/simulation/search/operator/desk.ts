@@ -2,7 +2,7 @@ import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, 
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import type { Clock } from '../../../../src/base/clock.ts';
-import type { Documents } from '../../../../src/simulation/documents.ts';
+import type { SimulatedSpecs } from '../../../../src/simulation/simulated-specs.ts';
 import { PATHS, type Simulation } from '../../../../src/simulation/simulation.ts';
 
 /**
@@ -18,7 +18,7 @@ export interface Desk {
   clear(): void;
 }
 
-export function createDesk(sim: Simulation, documents: Documents): Desk {
+export function createDesk(sim: Simulation, documents: SimulatedSpecs): Desk {
   const at = mkdtempSync(join(tmpdir(), 'skep-operator-'));
   let goToSleep = (): void => {};
   function wakeUp(): void {

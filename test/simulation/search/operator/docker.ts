@@ -1,14 +1,14 @@
 import { ok } from '../../../../src/base/result.ts';
 import type { ClusterName, MachineId } from '../../../../src/model/ids.ts';
-import { createActOn } from '../../../../src/providers/simulated/act-on.ts';
-import type { Acts } from '../../../../src/simulation/machine-acts.ts';
+import { createActionHelpers } from '../../../../src/providers/simulated/action-helpers.ts';
+import type { WorldActions } from '../../../../src/simulation/machine-failures.ts';
 import type { Simulation } from '../../../../src/simulation/simulation.ts';
 import type { Answer } from './screen.ts';
 
 const DONE: Answer = { code: 0, text: '' };
 
 /** `docker` on a manager of a simulated swarm: what skep advises about nodes (`CURES` in model/commands.ts). */
-export async function typeInSwarm(sim: Simulation, acts: Acts, name: string, command: string): Promise<Answer> {
+export async function typeInSwarm(sim: Simulation, acts: WorldActions, name: string, command: string): Promise<Answer> {
   const [what, verb, ...rest] = command.split(' ');
   if (verb !== 'update') return DONE;
   const after = (option: string): string | undefined =>
@@ -16,7 +16,7 @@ export async function typeInSwarm(sim: Simulation, acts: Acts, name: string, com
   const [label, value = ''] = after('--label-add')?.split('=') ?? [];
   const gone = after('--label-rm');
   if (what === 'service') {
-    await createActOn(sim.worlds, new AbortController().signal).onSwarm(name as ClusterName, (swarm) => {
+    await createActionHelpers(sim.worlds, new AbortController().signal).onSwarm(name as ClusterName, (swarm) => {
       const service = swarm.services.find((one) => one.name === rest.at(-1));
       if (service && label) {
         swarm.index += 1;
@@ -45,7 +45,7 @@ export async function leaveSwarm(sim: Simulation, cluster: ClusterName, id: Mach
       at: sim.clock.monotonic(),
       what: `${cluster}: ${id}, a manager, was to leave swarm ${swarm.id}, which lives`,
     });
-  await createActOn(sim.worlds, new AbortController().signal).onMachine(cluster, id, (machine) => {
+  await createActionHelpers(sim.worlds, new AbortController().signal).onMachine(cluster, id, (machine) => {
     Object.assign(machine, { membership: null, joining: null });
   });
   return DONE;

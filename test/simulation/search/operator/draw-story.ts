@@ -1,6 +1,6 @@
 import { seededRandom } from '../../../../src/base/random.ts';
 import { type Dice, diceOf } from '../../../../src/simulation/dice.ts';
-import type { EventKind, Story, TimedEvent } from '../../../../src/simulation/story.ts';
+import type { EventKind, Scenario, TimedEvent } from '../../../../src/simulation/scenario.ts';
 import { drawCloudStory } from '../cloud/draw-story.ts';
 import { STANDS_MS } from '../draw-arc.ts';
 import { drawStory } from '../draw-story.ts';
@@ -20,7 +20,7 @@ const STREAM = 0x0b3d;
 /** So many schedules are of stacks, whose services end by themselves. */
 const STACKS_IN = 8;
 
-export function drawOperatorStory(seed: number): Story {
+export function drawOperatorStory(seed: number): Scenario {
   const dice = diceOf(seededRandom(seed ^ STREAM));
   const { between, chance, pick } = dice;
   if (seed % STACKS_IN === 0) return drawEndingServices(seed, dice);
@@ -40,7 +40,7 @@ export function drawOperatorStory(seed: number): Story {
 }
 
 /** Programs end with an error until Docker does not start them again. */
-function drawEndingServices(seed: number, { between, pick, roll }: Dice): Story {
+function drawEndingServices(seed: number, { between, pick, roll }: Dice): Scenario {
   const story = drawStackStory(seed);
   const which = roll();
   const first = between(STANDS_MS, STANDS_MS + MINUTE);

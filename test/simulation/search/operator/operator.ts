@@ -1,9 +1,9 @@
 import type { ClusterName, MachineId } from '../../../../src/model/ids.ts';
-import { answers } from '../../../../src/providers/simulated/reach.ts';
-import type { Performed } from '../../../../src/simulation/machine-acts.ts';
-import type { Stage } from '../../../../src/simulation/run-schedule.ts';
+import { isEngineUp } from '../../../../src/providers/simulated/reach.ts';
+import type { Performed } from '../../../../src/simulation/machine-failures.ts';
+import type { ScenarioContext } from '../../../../src/simulation/run-schedule.ts';
+import type { OperatorOptions, ScenarioEvent } from '../../../../src/simulation/scenario.ts';
 import { PATHS } from '../../../../src/simulation/simulation.ts';
-import type { OperatorOptions, StoryEvent } from '../../../../src/simulation/story.ts';
 import { createHostActs } from '../people/host-acts.ts';
 import { performOnHosts } from '../people/hosts.ts';
 import { createDesk } from './desk.ts';
@@ -22,12 +22,12 @@ const MOST_REFUSALS = 4;
 /** Knows nothing of swarms, and does what skep says: types the first command, and presses the first button. */
 export interface Operator {
   /** Somebody else opens a form of the page, and sends it later as it was. */
-  openForm(cluster: ClusterName, form: Extract<StoryEvent, { kind: 'old-form' }>): Promise<Performed>;
+  openForm(cluster: ClusterName, form: Extract<ScenarioEvent, { kind: 'old-form' }>): Promise<Performed>;
   end(): Promise<void>;
 }
 
 export async function createOperator(
-  { story, sim, documents, acts, crew }: Stage,
+  { story, sim, documents, acts, crew }: ScenarioContext,
   options: OperatorOptions,
 ): Promise<Operator> {
   const desk = createDesk(sim, documents);
@@ -76,7 +76,7 @@ export async function createOperator(
   async function startsThose(cluster: ClusterName, command: string): Promise<boolean> {
     const lost = / --lost (\S+)/.exec(command)?.[1]?.split(',') ?? [];
     const machines = sim.worlds.read(cluster)?.machines ?? [];
-    const off = machines.filter((machine) => lost.includes(machine.id) && !answers(machine));
+    const off = machines.filter((machine) => lost.includes(machine.id) && !isEngineUp(machine));
     for (const { id } of off) await createHostActs(sim.worlds).powerOn(cluster, id);
     return off.length > 0;
   }

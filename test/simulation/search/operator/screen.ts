@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { seededRandom } from '../../../../src/base/random.ts';
 import type { CliContext } from '../../../../src/cli/context.ts';
 import { runCli } from '../../../../src/cli/run-cli.ts';
-import { leaveIntent } from '../../../../src/controller/store/inbox.ts';
+import { enqueueIntent } from '../../../../src/controller/store/inbox.ts';
 import { noFaults } from '../../../../src/providers/simulated/faults.ts';
 import { createSimulatedHosts } from '../../../../src/providers/simulated/hosts/provider.ts';
 import { createSimulatedProvider } from '../../../../src/providers/simulated/provider.ts';
@@ -98,7 +98,7 @@ export function createScreen(sim: Simulation, desk: Desk, crew: Controllers): Sc
           version: '0.4.0',
           sink: { emit: () => {} },
           metrics: { read: async () => ({ contentType: 'text/plain', text: '' }) },
-          leave: (pending) => leaveIntent(paths.state, pending),
+          leave: (pending) => enqueueIntent(paths.state, pending),
           isWaiting: async () => false,
           events: async () => [],
         });

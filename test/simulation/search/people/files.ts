@@ -1,9 +1,9 @@
-import type { Documents } from '../../../../src/simulation/documents.ts';
-import type { Performed } from '../../../../src/simulation/machine-acts.ts';
-import type { StoryEvent } from '../../../../src/simulation/story.ts';
+import type { Performed } from '../../../../src/simulation/machine-failures.ts';
+import type { ScenarioEvent } from '../../../../src/simulation/scenario.ts';
+import type { SimulatedSpecs } from '../../../../src/simulation/simulated-specs.ts';
 
 type FileAct = Extract<
-  StoryEvent,
+  ScenarioEvent,
   {
     kind:
       | 'write-slowly'
@@ -20,7 +20,7 @@ type FileAct = Extract<
 >;
 
 /** Acts of people on the files. */
-export function performOnFiles(documents: Documents, name: string, act: FileAct): Performed {
+export function performOnFiles(documents: SimulatedSpecs, name: string, act: FileAct): Performed {
   const path = `${name}.yaml`;
   const before = documents.text(path);
   const putBack = async (): Promise<void> => documents.set(path, before);

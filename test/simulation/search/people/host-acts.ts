@@ -1,34 +1,34 @@
 import { ok, type Result } from '../../../../src/base/result.ts';
 import type { ClusterName, MachineId, NodeId, SwarmId } from '../../../../src/model/ids.ts';
 import type { Problem } from '../../../../src/model/problem.ts';
-import { createActOn } from '../../../../src/providers/simulated/act-on.ts';
-import { found } from '../../../../src/providers/simulated/grants.ts';
+import { createActionHelpers } from '../../../../src/providers/simulated/action-helpers.ts';
+import { initWorldSwarm } from '../../../../src/providers/simulated/control-api.ts';
 import { admit } from '../../../../src/providers/simulated/members.ts';
 import { machineOf } from '../../../../src/providers/simulated/reach.ts';
 import { BOOT_MS, RESTART_MS } from '../../../../src/providers/simulated/times.ts';
 import { digestsOf } from '../../../../src/providers/simulated/view.ts';
 import {
-  type Closed,
   createWorld,
   nextAddress,
+  type SimulatedSshFailure,
   type World,
   type WorldHost,
   type WorldMachine,
 } from '../../../../src/providers/simulated/world.ts';
 import type { WorldStore } from '../../../../src/providers/simulated/world-store.ts';
-import type { NewHost, PeoplesSwarm } from '../../../../src/simulation/story.ts';
+import type { NewHost, PreexistingSwarm } from '../../../../src/simulation/scenario.ts';
 
 type Done = Promise<Result<void, Problem>>;
 
 /** What people and nature do to servers that were there before skep. */
 export function createHostActs(worlds: WorldStore, signal: AbortSignal = new AbortController().signal) {
-  const { onMachine } = createActOn(worlds, signal);
+  const { onMachine } = createActionHelpers(worlds, signal);
   const boot = (machine: WorldMachine, world: World): void => {
     if (machine.state === 'stopped' && !machine.host?.isOff)
       Object.assign(machine, { state: 'booting', bootsAt: world.at + BOOT_MS, detail: null });
   };
   return {
-    standUp: (cluster: ClusterName, owner: string, hosts: readonly NewHost[], swarm: PeoplesSwarm | null): Done =>
+    standUp: (cluster: ClusterName, owner: string, hosts: readonly NewHost[], swarm: PreexistingSwarm | null): Done =>
       worlds.change(cluster, null, signal, (draft) => {
         const world = createWorld(cluster, owner, 'hosts', draft.now);
         world.machines = hosts.map((request) => newHost(world, request));
@@ -50,7 +50,11 @@ export function createHostActs(worlds: WorldStore, signal: AbortSignal = new Abo
      * @param ids null: all
      * @param closed null: the login works again
      */
-    close: (cluster: ClusterName, ids: readonly MachineId[] | null, closed: Closed | null): Promise<void> =>
+    close: (
+      cluster: ClusterName,
+      ids: readonly MachineId[] | null,
+      closed: SimulatedSshFailure | null,
+    ): Promise<void> =>
       worlds.change(cluster, null, signal, ({ world }) => {
         for (const { id, host } of world?.machines ?? []) {
           if (!host || (ids !== null && !ids.includes(id))) continue;
@@ -118,11 +122,11 @@ function newHost(world: World, { name, zone, engineVersion, of }: NewHost): Worl
 }
 
 /** A swarm as skep finds it after months: all members are there, active, and have none of skep's labels. */
-function raise(world: World, { managers, workers, options }: PeoplesSwarm): void {
+function raise(world: World, { managers, workers, options }: PreexistingSwarm): void {
   const all = [...managers, ...workers].flatMap((name) => machineOf(world, name as MachineId) ?? []);
   const [first, ...others] = all;
   if (!first) return;
-  found(world, first, options);
+  initWorldSwarm(world, first, options);
   const [swarm] = world.swarms;
   if (!swarm) return;
   for (const machine of others) {

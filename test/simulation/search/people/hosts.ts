@@ -5,18 +5,18 @@ import { adoptedRecord, labellingSteps } from '../../../../src/controller/plan/l
 import { parseFile } from '../../../../src/model/cluster-spec/parse.ts';
 import { type Desired, expand } from '../../../../src/model/desired.ts';
 import type { ClusterName } from '../../../../src/model/ids.ts';
-import { createActs } from '../../../../src/providers/simulated/acts.ts';
+import { createActs } from '../../../../src/providers/simulated/actions.ts';
 import { noFaults } from '../../../../src/providers/simulated/faults.ts';
 import { createSimulatedHosts } from '../../../../src/providers/simulated/hosts/provider.ts';
-import type { Closed } from '../../../../src/providers/simulated/world.ts';
-import type { Documents } from '../../../../src/simulation/documents.ts';
-import { type Performed, victim } from '../../../../src/simulation/machine-acts.ts';
+import type { SimulatedSshFailure } from '../../../../src/providers/simulated/world.ts';
+import { type Performed, pickTargetMachine } from '../../../../src/simulation/machine-failures.ts';
+import { clusterOf, type Scenario, type ScenarioEvent } from '../../../../src/simulation/scenario.ts';
+import type { SimulatedSpecs } from '../../../../src/simulation/simulated-specs.ts';
 import { OWNER, type Simulation } from '../../../../src/simulation/simulation.ts';
-import { clusterOf, type Story, type StoryEvent } from '../../../../src/simulation/story.ts';
 import { createHostActs } from './host-acts.ts';
 
 type HostAct = Extract<
-  StoryEvent,
+  ScenarioEvent,
   {
     kind:
       | 'outage'
@@ -32,7 +32,7 @@ type HostAct = Extract<
 >;
 
 /** What ssh says when skep cannot log in to servers that run. */
-const CLOSED: Readonly<Record<Extract<HostAct, { kind: 'no-login' }>['how'], Closed>> = {
+const CLOSED: Readonly<Record<Extract<HostAct, { kind: 'no-login' }>['how'], SimulatedSshFailure>> = {
   key: { silence: { kind: 'login-refused' }, said: 'Permission denied (publickey).' },
   agent: { silence: { kind: 'ssh-not-started' }, said: 'there is no ssh on the PATH' },
   bastion: { silence: { kind: 'no-way', through: 'ops@bastion' }, said: 'Connection closed by UNKNOWN port 65535' },
@@ -40,7 +40,7 @@ const CLOSED: Readonly<Record<Extract<HostAct, { kind: 'no-login' }>['how'], Clo
 };
 
 /** Makes the servers of a story, and the swarm that people made of them, before any skep looks. */
-export async function standUpHosts({ worlds }: Simulation, story: Story): Promise<void> {
+export async function standUpHosts({ worlds }: Simulation, story: Scenario): Promise<void> {
   const { hosts, peoplesSwarm, files } = story;
   if (!hosts) return;
   const desired = desiredIn(Object.values(files)[0] ?? '');
@@ -57,12 +57,12 @@ function desiredIn(text: string): Desired | null {
 /** What happens to servers that were there before skep. */
 export async function performOnHosts(
   sim: Simulation,
-  documents: Documents,
+  documents: SimulatedSpecs,
   c: ClusterName,
   act: HostAct,
 ): Promise<Performed> {
   if (act.kind === 'adopt') return adopt(sim, documents, c);
-  const machine = victim(sim.worlds.read(c), 'role' in act ? act.role : 'any', act.roll);
+  const machine = pickTargetMachine(sim.worlds.read(c), 'role' in act ? act.role : 'any', act.roll);
   if (!machine) return { what: `${c}: no host for ${act.kind}` };
   const { id } = machine;
   const acts = createHostActs(sim.worlds);
@@ -115,7 +115,11 @@ export async function performOnHosts(
 }
 
 /** Does the same as `skep adopt`, with a separate skep: labels first, then the record. */
-async function adopt({ worlds, clock, random }: Simulation, documents: Documents, c: ClusterName): Promise<Performed> {
+async function adopt(
+  { worlds, clock, random }: Simulation,
+  documents: SimulatedSpecs,
+  c: ClusterName,
+): Promise<Performed> {
   const desired = desiredIn(documents.text(`${c}.yaml`) ?? '');
   const swarmId = worlds.read(c)?.swarms[0]?.id;
   if (!desired || !swarmId || worlds.read(c)?.record) return { what: `skep adopt: there is nothing to adopt for ${c}` };

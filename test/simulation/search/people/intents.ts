@@ -1,18 +1,18 @@
-import { leaveIntent } from '../../../../src/controller/store/inbox.ts';
+import { enqueueIntent } from '../../../../src/controller/store/inbox.ts';
 import { type ClusterName, MANAGERS } from '../../../../src/model/ids.ts';
-import { isAwaitingRestore } from '../../../../src/model/policy/home.ts';
+import { isAwaitingRestore } from '../../../../src/model/policy/pinned-node.ts';
 import type { Intent } from '../../../../src/model/record.ts';
 import type { Recovery } from '../../../../src/model/recovery.ts';
-import { REBOOT_FOR_MS } from '../../../../src/model/restart.ts';
+import { REBOOT_REQUEST_TTL_MS } from '../../../../src/model/restart.ts';
 import type { StatusFile } from '../../../../src/model/status/status.ts';
 import { snapshotsIn } from '../../../../src/providers/simulated/data-work.ts';
 import type { World, WorldMachine } from '../../../../src/providers/simulated/world.ts';
-import { type Performed, victim } from '../../../../src/simulation/machine-acts.ts';
+import { type Performed, pickTargetMachine } from '../../../../src/simulation/machine-failures.ts';
+import type { ScenarioEvent } from '../../../../src/simulation/scenario.ts';
 import { PATHS, type Simulation } from '../../../../src/simulation/simulation.ts';
-import type { StoryEvent } from '../../../../src/simulation/story.ts';
 
 type IntentAct = Extract<
-  StoryEvent,
+  ScenarioEvent,
   {
     kind:
       | 'pause-intent'
@@ -39,7 +39,7 @@ export async function performIntent(sim: Simulation, cluster: ClusterName, act: 
   const { tree, clock, watchers, random } = sim;
   async function leave(kind: Intent['kind'], more: Partial<Intent> = {}): Promise<void> {
     const intent = { id: random.id(12), kind, by: 'ops', at: clock.now(), reason: null, until: null, ...more };
-    await leaveIntent(PATHS.state, { cluster, intent }, tree.disk);
+    await enqueueIntent(PATHS.state, { cluster, intent }, tree.disk);
     for (const hint of [...watchers]) hint();
   }
   const world = sim.worlds.read(cluster);
@@ -58,7 +58,7 @@ export async function performIntent(sim: Simulation, cluster: ClusterName, act: 
       return { what: `skep recover ${cluster}: ${recovery.how}` };
     }
     case 'backup': {
-      const machine = victim(world, 'manager', act.roll)?.id;
+      const machine = pickTargetMachine(world, 'manager', act.roll)?.id;
       if (machine === undefined) return { what: `skep backup ${cluster}: no manager to read` };
       await leave('backup', { until: clock.now() + act.ms, machine });
       return { what: `skep backup ${cluster}: ${machine} is to be read` };
@@ -74,7 +74,7 @@ export async function performIntent(sim: Simulation, cluster: ClusterName, act: 
     case 'move-service': {
       const swarm = world?.swarms[0];
       const service = swarm?.services.filter(({ localData }) => localData.length > 0).at(act.roll < 0.5 ? 0 : -1);
-      const to = victim(world, 'worker', (act.roll * 2) % 1)?.id;
+      const to = pickTargetMachine(world, 'worker', (act.roll * 2) % 1)?.id;
       if (!service || to === undefined) return { what: `skep move ${cluster}: there is nothing to move` };
       await leave('move', { service: service.name, to, limitMs: 5 * 60_000 });
       return { what: `skep move ${cluster} ${service.name} ${to}` };
@@ -96,9 +96,9 @@ export async function performIntent(sim: Simulation, cluster: ClusterName, act: 
       return { what: `skep restore ${cluster}${act.empty ? ' --empty' : ''}: ${waiting.length} waiting` };
     }
     case 'reboot': {
-      const machine = victim(world, 'any', act.roll)?.id;
+      const machine = pickTargetMachine(world, 'any', act.roll)?.id;
       if (machine === undefined) return { what: `skep reboot ${cluster}: there is no server` };
-      await leave('reboot', { until: clock.now() + REBOOT_FOR_MS, machines: [machine] });
+      await leave('reboot', { until: clock.now() + REBOOT_REQUEST_TTL_MS, machines: [machine] });
       return { what: `skep reboot ${cluster} ${machine}` };
     }
     default:

@@ -1,19 +1,19 @@
 import { ok } from '../../../../src/base/result.ts';
 import type { ClusterName } from '../../../../src/model/ids.ts';
-import { createActOn } from '../../../../src/providers/simulated/act-on.ts';
-import type { WorldTrouble } from '../../../../src/providers/simulated/network/trouble.ts';
-import { runs } from '../../../../src/providers/simulated/network/troubles.ts';
+import { createActionHelpers } from '../../../../src/providers/simulated/action-helpers.ts';
+import type { WorldNetworkFault } from '../../../../src/providers/simulated/network/fault.ts';
+import { isTaskRunning } from '../../../../src/providers/simulated/network/faults.ts';
 import { machineOfNode } from '../../../../src/providers/simulated/reach.ts';
 import type { World } from '../../../../src/providers/simulated/world.ts';
-import { type Performed, victim } from '../../../../src/simulation/machine-acts.ts';
+import { type Performed, pickTargetMachine } from '../../../../src/simulation/machine-failures.ts';
+import type { ScenarioEvent } from '../../../../src/simulation/scenario.ts';
 import type { Simulation } from '../../../../src/simulation/simulation.ts';
-import type { StoryEvent } from '../../../../src/simulation/story.ts';
 
-type NetworkAct = Extract<StoryEvent, { kind: 'network' }>;
+type NetworkAct = Extract<ScenarioEvent, { kind: 'network' }>;
 
 /** What happens to the networks of a swarm while Docker shows all green. */
 export async function performOnNetworks({ worlds }: Simulation, c: ClusterName, act: NetworkAct): Promise<Performed> {
-  const { onWorld } = createActOn(worlds, new AbortController().signal);
+  const { onWorld } = createActionHelpers(worlds, new AbortController().signal);
   const change = (edit: (world: World) => void): Promise<unknown> =>
     onWorld(c, (world) => {
       edit(world);
@@ -22,18 +22,18 @@ export async function performOnNetworks({ worlds }: Simulation, c: ClusterName, 
   const { how, roll, ms } = act;
   if (how === 'full') {
     await change((world) => {
-      const used = world.swarms.flatMap(({ tasks, services }) => [...tasks.filter(runs), ...services]);
+      const used = world.swarms.flatMap(({ tasks, services }) => [...tasks.filter(isTaskRunning), ...services]);
       world.networkSize = used.length + world.machines.length;
     });
     const undo = () => change((world) => void delete world.networkSize);
     return { what: `${c}: the network of its services is full`, undo, afterMs: ms };
   }
-  const add = (make: (world: World) => readonly WorldTrouble[]): Promise<unknown> =>
+  const add = (make: (world: World) => readonly WorldNetworkFault[]): Promise<unknown> =>
     change((world) => {
       world.troubles = [...(world.troubles ?? []), ...make(world)];
     });
   if (how === 'closed' || how === 'lie') {
-    const on = victim(worlds.read(c), 'any', roll)?.id;
+    const on = pickTargetMachine(worlds.read(c), 'any', roll)?.id;
     if (!on) return { what: `${c}: no machine whose network could fail` };
     await add(({ at }) => [{ kind: how, on, at }]);
     const undo = () =>
@@ -59,8 +59,10 @@ const SAID = {
 } as const;
 
 /** One task is lost to one other machine, or all tasks of its machine to all others by their names. */
-function troublesFor(world: World, { how, roll }: NetworkAct): readonly WorldTrouble[] {
-  const tasks = world.swarms.flatMap((swarm) => swarm.tasks.filter((task) => runs(task) && task.node !== null));
+function troublesFor(world: World, { how, roll }: NetworkAct): readonly WorldNetworkFault[] {
+  const tasks = world.swarms.flatMap((swarm) =>
+    swarm.tasks.filter((task) => isTaskRunning(task) && task.node !== null),
+  );
   const task = tasks[Math.floor(roll * tasks.length)];
   const home = task?.node ? machineOfNode(world, task.node) : undefined;
   const others = world.machines.filter(({ id, membership }) => membership && id !== home?.id);

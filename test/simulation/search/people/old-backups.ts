@@ -1,5 +1,5 @@
 import type { World } from '../../../../src/providers/simulated/world.ts';
-import type { StoryEvent } from '../../../../src/simulation/story.ts';
+import type { ScenarioEvent } from '../../../../src/simulation/scenario.ts';
 
 const DAY_MS = 86_400_000;
 const DAYS = 12;
@@ -8,7 +8,7 @@ const DAYS = 12;
  * Fills the repository as if it had been in use for days. Backups of a lost swarm are added only before the new swarm
  * exists, and those of this swarm only for services that exist: otherwise skep could not have known of them in time.
  */
-export function addOldBackups(world: World, { services, of }: Extract<StoryEvent, { kind: 'old-backups' }>): void {
+export function addOldBackups(world: World, { services, of }: Extract<ScenarioEvent, { kind: 'old-backups' }>): void {
   const existing = world.swarms.flatMap((swarm) => swarm.services).map(({ name }) => name);
   const isLost = of === 'a lost swarm';
   if (isLost && world.swarms.length > 0) return;

@@ -1,5 +1,5 @@
-import type { People, Stage } from '../../../../src/simulation/run-schedule.ts';
-import type { Broken, Trace } from '../../../../src/simulation/trace.ts';
+import type { ScenarioContext, SimulatedUsers } from '../../../../src/simulation/run-schedule.ts';
+import type { Trace, Violation } from '../../../../src/simulation/trace.ts';
 import { createAccount } from '../cloud/account.ts';
 import { judgeAccount } from '../cloud/judge.ts';
 import { cloudProviderOver, textsInMemory } from '../cloud/provider.ts';
@@ -12,11 +12,11 @@ import { performOnSwarm } from './swarm.ts';
 
 interface Judge {
   /** Rules about what only these people see. */
-  judge(trace: Trace): readonly Broken[];
+  judge(trace: Trace): readonly Violation[];
 }
 
 /** The people around a cluster, and the operator who does what skep says, if the story has one. */
-export function createPeople(stage: Stage): People & Judge {
+export function createPeople(stage: ScenarioContext): SimulatedUsers & Judge {
   const { story, sim, documents, acts } = stage;
   const account = story.isRented ? createAccount(sim) : null;
   let operator: Operator | null = null;

@@ -1,17 +1,17 @@
 import type { ClusterName, MachineId } from '../../../../src/model/ids.ts';
 import { LABEL } from '../../../../src/model/swarm/labels.ts';
-import { demote } from '../../../../src/providers/simulated/grants.ts';
+import { demote } from '../../../../src/providers/simulated/control-api.ts';
 import { PEER_MS } from '../../../../src/providers/simulated/times.ts';
-import { beginUpdate } from '../../../../src/providers/simulated/updates.ts';
-import { EXITS, type WorldService } from '../../../../src/providers/simulated/workload.ts';
+import { startServiceUpdate } from '../../../../src/providers/simulated/updates.ts';
+import { NON_ZERO_EXIT, type WorldService } from '../../../../src/providers/simulated/workload.ts';
 import type { World, WorldMember, WorldSwarm } from '../../../../src/providers/simulated/world.ts';
-import { type Acts, type Performed, victim } from '../../../../src/simulation/machine-acts.ts';
+import { type Performed, pickTargetMachine, type WorldActions } from '../../../../src/simulation/machine-failures.ts';
+import type { ScenarioEvent } from '../../../../src/simulation/scenario.ts';
 import type { Simulation } from '../../../../src/simulation/simulation.ts';
-import type { StoryEvent } from '../../../../src/simulation/story.ts';
 import { addOldBackups } from './old-backups.ts';
 
 type SwarmAct = Extract<
-  StoryEvent,
+  ScenarioEvent,
   {
     kind:
       | 'availability'
@@ -37,7 +37,12 @@ type SwarmAct = Extract<
 >;
 
 /** Acts of people who use docker on a manager. */
-export async function performOnSwarm(sim: Simulation, acts: Acts, c: ClusterName, act: SwarmAct): Promise<Performed> {
+export async function performOnSwarm(
+  sim: Simulation,
+  acts: WorldActions,
+  c: ClusterName,
+  act: SwarmAct,
+): Promise<Performed> {
   switch (act.kind) {
     case 'options':
       await acts.setOptionsByHand(c, { taskHistoryLimit: 3 });
@@ -79,7 +84,7 @@ export async function performOnSwarm(sim: Simulation, acts: Acts, c: ClusterName
       await onWorld(sim, c, ({ swarms }) => {
         for (const task of swarms.flatMap(({ tasks }) => tasks))
           if (task.service === id && task.state === 'running')
-            Object.assign(task, { desired: 'shutdown', state: 'failed', changesAt: null, detail: EXITS });
+            Object.assign(task, { desired: 'shutdown', state: 'failed', changesAt: null, detail: NON_ZERO_EXIT });
       });
       return { what: `${c}: the programs of ${name ?? '(none)'} end with an error` };
     }
@@ -112,10 +117,10 @@ type NodeAct = Extract<
   }
 >;
 
-async function performOnNode(sim: Simulation, acts: Acts, c: ClusterName, act: NodeAct): Promise<Performed> {
+async function performOnNode(sim: Simulation, acts: WorldActions, c: ClusterName, act: NodeAct): Promise<Performed> {
   const role =
     act.kind === 'role' ? (act.how === 'promote' ? 'worker' : 'manager') : act.kind === 'ghost' ? 'manager' : 'any';
-  const machine = victim(sim.worlds.read(c), role, act.roll);
+  const machine = pickTargetMachine(sim.worlds.read(c), role, act.roll);
   if (!machine) return { what: `${c}: nothing there to ${act.kind}` };
   const { id } = machine;
   switch (act.kind) {
@@ -185,7 +190,7 @@ function updateService(world: World, name: string | undefined, isBroken: boolean
 function changeService(world: World, name: string | undefined, change: Partial<WorldService>): void {
   for (const swarm of world.swarms) {
     const service = swarm.services.find((other) => other.name === name);
-    if (service && swarm.leader !== null) beginUpdate(swarm, Object.assign(service, change));
+    if (service && swarm.leader !== null) startServiceUpdate(swarm, Object.assign(service, change));
   }
 }
 

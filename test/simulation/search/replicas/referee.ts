@@ -1,4 +1,4 @@
-import type { Broken } from '../../../../src/simulation/trace.ts';
+import type { Violation } from '../../../../src/simulation/trace.ts';
 
 /** An effect that was begun, and has neither ended nor been aborted. */
 interface UnderWay {
@@ -10,7 +10,7 @@ interface UnderWay {
 
 /** Watches the effects of lease holders, and reports when two work at once. */
 export interface Referee {
-  readonly broken: readonly Broken[];
+  readonly broken: readonly Violation[];
   readonly effects: number;
   /** The term of the last effect that was begun. The next holder learns it from the record. */
   highestTerm(): number;
@@ -20,7 +20,7 @@ export interface Referee {
 }
 
 export function createReferee(now: () => number): Referee {
-  const broken: Broken[] = [];
+  const broken: Violation[] = [];
   const underWay = new Set<UnderWay>();
   let last: UnderWay | null = null;
   let effects = 0;

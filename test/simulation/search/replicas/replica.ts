@@ -2,7 +2,7 @@ import type { EventSink } from '../../../../src/base/events.ts';
 import { type Random, seededRandom } from '../../../../src/base/random.ts';
 import type { VirtualClock } from '../../../../src/base/virtual-clock.ts';
 import { type Leadership, runLeader } from '../../../../src/controller/loop/lease.ts';
-import { LEASE_TIMES, rest } from '../../../../src/controller/loop/lease-times.ts';
+import { LEASE_TIMES, sleepUnlessAborted } from '../../../../src/controller/loop/lease-times.ts';
 import { createProcess, type SimulatedProcess } from '../../../../src/simulation/process.ts';
 import type { Referee } from './referee.ts';
 import type { StoreLink } from './store.ts';
@@ -87,7 +87,7 @@ export function createReplica({ name, clock, random, link, referee, sink, ...nee
     leadership = given;
     highest = given.term;
     while (!given.signal.aborted) {
-      await rest(own.clock, BETWEEN_MS * random.next(), given.signal);
+      await sleepUnlessAborted(own.clock, BETWEEN_MS * random.next(), given.signal);
       if (given.mayBegin()) await own.through('effect', () => effect(own, given));
     }
   }
@@ -95,7 +95,7 @@ export function createReplica({ name, clock, random, link, referee, sink, ...nee
   async function effect(own: SimulatedProcess, { term, over }: Leadership): Promise<void> {
     const ended = referee.begins({ by: own.id, term, isInHand: () => own.state() === 'running' });
     const most = EFFECT_MS[Math.floor(random.next() * EFFECT_MS.length)] ?? 0;
-    await rest(clock, most * random.next(), over);
+    await sleepUnlessAborted(clock, most * random.next(), over);
     ended();
   }
 

@@ -2,7 +2,7 @@ import type { EventSink } from '../../../../src/base/events.ts';
 import { seededRandom } from '../../../../src/base/random.ts';
 import { createVirtualClock } from '../../../../src/base/virtual-clock.ts';
 import { createSharedLease } from '../../../../src/simulation/in-memory/lease.ts';
-import type { Broken } from '../../../../src/simulation/trace.ts';
+import type { Violation } from '../../../../src/simulation/trace.ts';
 import { drawReplicas } from './draw-replicas.ts';
 import { createReferee } from './referee.ts';
 import { createReplica } from './replica.ts';
@@ -18,7 +18,7 @@ const START = Date.UTC(2027, 0, 2, 12);
 
 export interface Ran {
   readonly story: ReplicaStory;
-  readonly broken: readonly Broken[];
+  readonly broken: readonly Violation[];
   /** How many effects were begun, and how often a lease was taken. */
   readonly effects: number;
   readonly taken: number;

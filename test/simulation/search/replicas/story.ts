@@ -1,4 +1,4 @@
-import type { Side } from '../../../../src/simulation/process.ts';
+import type { CrashSide } from '../../../../src/simulation/process.ts';
 
 /** The events for several controllers that share one lease, drawn from a seed: plain data. */
 export interface ReplicaStory {
@@ -25,7 +25,7 @@ export interface ReplicaHappening {
 
 export type ReplicaFault =
   /** The process dies at its `calls`-th call from now, before or after the call took effect. */
-  | { readonly kind: 'die'; readonly calls: number; readonly side: Side; readonly downMs: number }
+  | { readonly kind: 'die'; readonly calls: number; readonly side: CrashSide; readonly downMs: number }
   /** The process is asked to end. A new one starts after this time. */
   | { readonly kind: 'exit'; readonly downMs: number }
   | { readonly kind: 'suspend'; readonly ms: number }

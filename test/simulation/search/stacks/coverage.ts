@@ -1,25 +1,29 @@
 import type { StackState } from '../../../../src/model/stack.ts';
-import type { Ran } from '../../../../src/simulation/run-schedule.ts';
-import { changesOf, looksOf } from '../../../../src/simulation/trace.ts';
+import type { ScenarioResult } from '../../../../src/simulation/run-schedule.ts';
+import { changesOf, reconcileEntriesOf } from '../../../../src/simulation/trace.ts';
 import type { About } from '../about.ts';
 
-type Traced = Pick<Ran, 'trace'>;
+type Traced = Pick<ScenarioResult, 'trace'>;
 
 const isEver = ({ trace }: Traced, state: StackState['state'], why = /./): boolean =>
-  looksOf(trace).some(({ plan }) => plan.stacks?.some((one) => one.state === state && why.test(one.because)));
+  reconcileEntriesOf(trace).some(({ plan }) =>
+    plan.stacks?.some((one) => one.state === state && why.test(one.because)),
+  );
 
-const isDrift = (entry: Ran['trace']['entries'][number]): boolean =>
+const isDrift = (entry: ScenarioResult['trace']['entries'][number]): boolean =>
   entry.kind === 'look' && entry.plan.drift.some(({ what }) => what.startsWith('stack '));
 
 const hasFault = ({ trace }: Traced): boolean =>
   trace.entries.some((e) => e.kind === 'call' && e.method.startsWith('stacks.') && e.fault !== null);
 
-const hasDeath = ({ story, trace }: Ran): boolean =>
+const hasDeath = ({ story, trace }: ScenarioResult): boolean =>
   story.events.some(({ what }) => what.kind === 'die' && what.on?.startsWith('stacks.')) &&
   trace.entries.some((e) => e.kind === 'life' && e.what.includes('stacks.'));
 
 const hasGrown = ({ trace }: Traced): boolean =>
-  looksOf(trace).some(({ plan }) => Object.values(plan.sizes ?? {}).some((says) => / more comes?\b/.test(says)));
+  reconcileEntriesOf(trace).some(({ plan }) =>
+    Object.values(plan.sizes ?? {}).some((says) => / more comes?\b/.test(says)),
+  );
 
 export const ABOUT: About = {
   'a stack is rolled back': { least: 100, isIn: (ran) => isEver(ran, 'RolledBack') },

@@ -1,8 +1,8 @@
 import { seededRandom } from '../../../../src/base/random.ts';
 import { type Dice, diceOf } from '../../../../src/simulation/dice.ts';
-import { CONTROLLER, FAULTS, NATURE } from '../../../../src/simulation/draw-deeds.ts';
+import { CONTROLLER_FAILURES, FAULTS, MACHINE_FAILURES } from '../../../../src/simulation/random-events.ts';
+import type { EventKind, Scenario, TimedEvent } from '../../../../src/simulation/scenario.ts';
 import { composeName, type Kind } from '../../../../src/simulation/stacks/compose.ts';
-import type { EventKind, Story, TimedEvent } from '../../../../src/simulation/story.ts';
 import { STANDS_MS } from '../draw-arc.ts';
 import type { Written } from '../draw-spec.ts';
 import { edit, withSpec } from '../drawn-documents.ts';
@@ -37,7 +37,7 @@ const KINDS: readonly Kind[] = [
 
 type Stack = NonNullable<Written['spec']['stacks']>[number];
 
-export function drawStackStory(seed: number): Story {
+export function drawStackStory(seed: number): Scenario {
   const dice = diceOf(seededRandom(seed ^ STREAM));
   const { chance, pick, between } = dice;
   const first = drawDocument(dice);
@@ -55,8 +55,8 @@ export function drawStackStory(seed: number): Story {
     ...PEOPLE,
     ...PEOPLE,
     ...AIMED,
-    ...(chance(0.3) ? NATURE : []),
-    ...(chance(0.4) ? CONTROLLER : []),
+    ...(chance(0.3) ? MACHINE_FAILURES : []),
+    ...(chance(0.4) ? CONTROLLER_FAILURES : []),
     ...(chance(0.2) ? FAULTS : []),
   ];
   for (let n = pick([0, 1, 2, 3, 5]); n > 0; n -= 1) happen(between(STANDS_MS, quietAt), pick(kinds)(dice));

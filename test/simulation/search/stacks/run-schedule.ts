@@ -1,6 +1,6 @@
-import type { Ran } from '../../../../src/simulation/run-schedule.ts';
+import type { ScenarioResult } from '../../../../src/simulation/run-schedule.ts';
 import { runStory } from '../run-schedule.ts';
 import { drawStackStory } from './draw-story.ts';
 
 /** Runs a schedule of a cluster with compose stacks, from its seed. */
-export const runSchedule = (seed: number): Promise<Ran> => runStory(drawStackStory(seed));
+export const runSchedule = (seed: number): Promise<ScenarioResult> => runStory(drawStackStory(seed));

@@ -8,7 +8,7 @@ import type { ResourceDefinition } from '../../../template/resolved-template.ts'
 import { FUNCTION } from '../../../template/resource-type.ts';
 import type { StackResource } from '../../../template/stack.ts';
 import { typeOf } from '../../../template/types.ts';
-import { objectionTo } from '../../lambda/inline-function.ts';
+import { reasonCannotRun } from '../../lambda/inline-function.ts';
 
 /** A custom resource that a user-supplied executable backs. */
 type Custom = Pick<ResourceDefinition, 'name' | 'type'>;
@@ -54,7 +54,7 @@ function isExecutable(path: string): boolean {
   }
 }
 
-export const CUSTOM = 'AWS::CloudFormation::CustomResource';
+export const CUSTOM_RESOURCE_TYPE = 'AWS::CloudFormation::CustomResource';
 
 /**
  * Returns errors for the custom resources that have no usable provider. A user-supplied executable takes precedence
@@ -68,7 +68,7 @@ export const missingPrograms = (
   made: readonly StackResource[],
 ): readonly string[] =>
   resources
-    .filter(({ type }) => typeOf(type) === typeOf(CUSTOM))
+    .filter(({ type }) => typeOf(type) === typeOf(CUSTOM_RESOURCE_TYPE))
     .flatMap((custom) => {
       const found = findProgram(url, custom);
       if (found.ok) return [];
@@ -77,7 +77,7 @@ export const missingPrograms = (
       const named = resources.find(({ name, type }) => name === awaited?.name && type === FUNCTION);
       const there = findFunction(made, token);
       const lambda = named ?? (there && { name: there.name, properties: there.definition.properties });
-      const objection = lambda && objectionTo(lambda);
+      const objection = lambda && reasonCannotRun(lambda);
       if (objection === null) return [];
       return [`${custom.name}: ${[objection, found.problem].filter(Boolean).join('. ')}`];
     });

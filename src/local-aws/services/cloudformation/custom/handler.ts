@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import type { Clock } from '../../../../base/clock.ts';
-import { NoAnswerInTime, withLimit } from '../../../../base/limit.ts';
+import { RequestTimeoutError, withLimit } from '../../../../base/limit.ts';
 import { fail, ok, type Result } from '../../../../base/result.ts';
 import { isSameJson } from '../../../../model/same-json.ts';
 import type { Caller } from '../../../protocol/service.ts';
@@ -9,11 +9,11 @@ import type { ResourceHandler, ResourceHandlers } from '../../../template/handle
 import { type Json, type JsonMap, textAt } from '../../../template/json.ts';
 import type { StackContext } from '../../../template/resource-type.ts';
 import type { HandlerResult, StackResource } from '../../../template/stack.ts';
-import { type AskingOptions, askProgram } from './ask-program.ts';
-import { CUSTOM, findProgram } from './find-program.ts';
-import type { Maker } from './maker.ts';
+import { CUSTOM_RESOURCE_TYPE, findProgram } from './find-program.ts';
+import { type InvokeProgramOptions, invokeProgram } from './invoke-program.ts';
+import type { CustomResourceProvider } from './resource-provider.ts';
 
-interface CustomOptions extends AskingOptions {
+interface CustomOptions extends InvokeProgramOptions {
   readonly store: Store;
   readonly clock: Clock;
   /** The URL of a stack's template. Null if it was sent inline. */
@@ -28,7 +28,7 @@ interface CustomOptions extends AskingOptions {
     resource: StackResource,
     context: StackContext,
     signal: AbortSignal,
-  ): Promise<Result<Maker, string> | null>;
+  ): Promise<Result<CustomResourceProvider, string> | null>;
 }
 
 /** How a provider identifies one of its resources. */
@@ -38,7 +38,7 @@ interface ResourceIdentity {
 }
 
 /** The state of a custom resource, persisted before each request to its provider. */
-interface Made extends ResourceIdentity {
+interface CustomResourceState extends ResourceIdentity {
   /** The provider's last successful result. Null if the resource is not known to have been created. */
   readonly told: HandlerResult | null;
   /** Whether the last request succeeded. If not, the resource may be partly updated. */
@@ -65,14 +65,14 @@ const text = (value: unknown): Json =>
   JSON.parse(JSON.stringify(value), (_, inner) =>
     typeof inner === 'object' && inner !== null ? inner : String(inner),
   );
-const answerSchema = z.looseObject({
+const providerResponseSchema = z.looseObject({
   Status: z.enum(['SUCCESS', 'FAILED']).default('SUCCESS'),
   Reason: z.string().optional(),
   PhysicalResourceId: z.string().min(1).optional(),
   Data: z.record(z.string(), z.json().transform(text)).nullish(),
 });
 /** CloudFormation's default timeout (AWS CloudFormation User Guide, "Custom resources"). */
-const LIMIT_S = 3_600;
+const DEFAULT_SERVICE_TIMEOUT_S = 3_600;
 
 /**
  * Handles custom resources with executables next to the template, or with the template's inline functions. Both receive
@@ -80,7 +80,7 @@ const LIMIT_S = 3_600;
  */
 export function customHandlers(options: CustomOptions): ResourceHandlers {
   const { store, clock, random, templateOf, keyOf } = options;
-  const collectionOf = ({ account, region }: Caller): Collection<Made> =>
+  const collectionOf = ({ account, region }: Caller): Collection<CustomResourceState> =>
     store.collection('custom resource', { account, region });
 
   /** A user-supplied executable takes precedence over the template's function. */
@@ -88,7 +88,7 @@ export function customHandlers(options: CustomOptions): ResourceHandlers {
     resource: StackResource,
     signal: AbortSignal,
     context: StackContext,
-  ): Promise<Result<Maker, string>> {
+  ): Promise<Result<CustomResourceProvider, string>> {
     const found = findProgram(templateOf(context), resource);
     if (!found.ok) return (await options.functionOf(resource, context, signal)) ?? found;
     const { account, region } = context;
@@ -96,7 +96,7 @@ export function customHandlers(options: CustomOptions): ResourceHandlers {
     return ok({
       name: found.value,
       isFunction: false,
-      ask: (request, until) => askProgram({ ...asking, request }, options, until),
+      ask: (request, until) => invokeProgram({ ...asking, request }, options, until),
     });
   }
 
@@ -118,13 +118,13 @@ export function customHandlers(options: CustomOptions): ResourceHandlers {
       ResourceType: resource.type,
       LogicalResourceId: resource.name,
     };
-    const limitMs = Number(textAt(asked.ResourceProperties, 'ServiceTimeout') || LIMIT_S) * 1_000;
+    const limitMs = Number(textAt(asked.ResourceProperties, 'ServiceTimeout') || DEFAULT_SERVICE_TIMEOUT_S) * 1_000;
     const said = await withLimit(clock, limitMs, signal, (inner) => askMaker(request, inner)).catch((error) => {
-      if (error instanceof NoAnswerInTime) return fail(`${name}: ${error.message}`);
+      if (error instanceof RequestTimeoutError) return fail(`${name}: ${error.message}`);
       throw error;
     });
     if (!said.ok) return said;
-    const answer = readAnswer(said.value);
+    const answer = parseProviderResponse(said.value);
     if (!answer) return fail(`${name} gave no answer that can be read: ${said.value.slice(0, 200)}`);
     const { Status, Reason, PhysicalResourceId: ref, Data } = answer;
     if (Status === 'FAILED') return fail(Reason ?? `${name} says that it failed`);
@@ -132,7 +132,12 @@ export function customHandlers(options: CustomOptions): ResourceHandlers {
   }
 
   /** Deletes replaced physical resources. Failed deletions are retried when the resource is deleted. */
-  async function clear(resource: StackResource, made: Made, signal: AbortSignal, context: StackContext): Promise<Made> {
+  async function clear(
+    resource: StackResource,
+    made: CustomResourceState,
+    signal: AbortSignal,
+    context: StackContext,
+  ): Promise<CustomResourceState> {
     let left = made;
     for (const old of made.replaced) {
       const gone = await ask(resource, deletionOf(old), signal, context);
@@ -145,7 +150,7 @@ export function customHandlers(options: CustomOptions): ResourceHandlers {
 
   const remove = async (
     resource: StackResource,
-    made: Made,
+    made: CustomResourceState,
     signal: AbortSignal,
     context: StackContext,
   ): Promise<Result<HandlerResult, string>> => {
@@ -159,7 +164,7 @@ export function customHandlers(options: CustomOptions): ResourceHandlers {
     const collection = collectionOf(context);
     const { properties } = resource.definition;
     const first = { id: resource.returnValues.ref, properties, told: null, isAnswered: false, replaced: [] };
-    let made: Made = collection.get(resource.key) ?? first;
+    let made: CustomResourceState = collection.get(resource.key) ?? first;
     if (!made.isAnswered || !isSameJson(made.properties, properties)) {
       const maker = await findMaker(resource, signal, context);
       // No request was sent, so there is nothing to roll back.
@@ -192,7 +197,7 @@ export function customHandlers(options: CustomOptions): ResourceHandlers {
   };
 
   return {
-    [CUSTOM]: {
+    [CUSTOM_RESOURCE_TYPE]: {
       create,
       update: create,
       async delete(resource, signal, context) {
@@ -213,9 +218,9 @@ export function customHandlers(options: CustomOptions): ResourceHandlers {
   };
 }
 
-function readAnswer(said: string): z.output<typeof answerSchema> | null {
+function parseProviderResponse(said: string): z.output<typeof providerResponseSchema> | null {
   try {
-    return answerSchema.parse(JSON.parse(said || '{}'));
+    return providerResponseSchema.parse(JSON.parse(said || '{}'));
   } catch {
     return null;
   }

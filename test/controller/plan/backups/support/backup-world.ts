@@ -1,11 +1,16 @@
 import { expect } from 'vitest';
 import { fail, ok } from '../../../../../src/base/result.ts';
 import { planCluster } from '../../../../../src/controller/plan/plan-cluster.ts';
-import type { BackupsNote } from '../../../../../src/model/data/backups.ts';
-import type { DataAct, DataHelper, DataResult, ObservedListing } from '../../../../../src/model/data/data-work.ts';
+import type { BackupsRecord } from '../../../../../src/model/data/backups.ts';
+import type { DataAction, DataHelper, DataResult, ObservedListing } from '../../../../../src/model/data/data-work.ts';
 import type { Snapshot } from '../../../../../src/model/data/snapshot.ts';
 import type { Plan } from '../../../../../src/model/plan.ts';
-import { homeIn, isAwaitingRestore, type Placement, withHome } from '../../../../../src/model/policy/home.ts';
+import {
+  isAwaitingRestore,
+  type Placement,
+  pinnedNodeFromConstraints,
+  withPinnedNode,
+} from '../../../../../src/model/policy/pinned-node.ts';
 import { readRecord } from '../../../../../src/model/read-record.ts';
 import type { Intent } from '../../../../../src/model/record.ts';
 import type { Step } from '../../../../../src/model/step.ts';
@@ -24,7 +29,7 @@ export const STOPS = { ...FILES, labels: { 'skep.backup': 'stop' } };
 
 /** How container work ends. Null: it keeps running. */
 export type Ending = (Partial<DataResult> & { readonly bytes?: number }) | null;
-type Endings = Partial<Record<DataAct['kind'], Ending>>;
+type Endings = Partial<Record<DataAction['kind'], Ending>>;
 
 export const aSnapshot = (id: string, at: number, more: Partial<Snapshot> = {}): Snapshot => ({
   ...{ id, at, service: 'shop_db', bytes: 1e6, way: 'postgres', marks: [] },
@@ -37,13 +42,13 @@ export function aBackupWorld(services: readonly ServiceView[] = [DB], backups: o
     aSituation({ managers: 1, web: 2 }, { workers: { web: 2 }, spec });
   let at = situation(backups ? { backups } : {});
   let helper: DataHelper | null = null;
-  let act: DataAct | null = null;
+  let act: DataAction | null = null;
   let listing: ObservedListing | undefined;
   let lost: string | null = null;
 
   function reschedule(all: readonly ServiceView[]): void {
     const runs = (one: ServiceView) => world.tasksRun && one.replicas !== 0 && !isAwaitingRestore(one);
-    const placed = all.filter(runs).map((one) => aTask(one.name, `n-${homeIn(one) ?? HOME}`));
+    const placed = all.filter(runs).map((one) => aTask(one.name, `n-${pinnedNodeFromConstraints(one) ?? HOME}`));
     at = { ...at, swarm: { ...at.swarm, services: all, tasks: placed.filter(({ nodeId }) => nodeId !== `n-${lost}`) } };
   }
 
@@ -69,7 +74,7 @@ export function aBackupWorld(services: readonly ServiceView[] = [DB], backups: o
     world.begun.push({ ...act, on: step.machine });
   }
 
-  function resultOf(done: DataAct, { bytes = 1e6, ...ending }: NonNullable<Ending>): DataResult {
+  function resultOf(done: DataAction, { bytes = 1e6, ...ending }: NonNullable<Ending>): DataResult {
     if (ending.problem) return { problem: null, ...ending };
     if (done.kind === 'forget') world.repository = world.repository.filter(({ id }) => !done.backups.includes(id));
     const made =
@@ -86,7 +91,7 @@ export function aBackupWorld(services: readonly ServiceView[] = [DB], backups: o
     repository: [] as readonly Snapshot[],
     listingError: null as string | null,
     tasksRun: true,
-    begun: [] as (DataAct & { readonly on: string })[],
+    begun: [] as (DataAction & { readonly on: string })[],
     placed: [] as Placement[],
     listedOn: [] as string[],
     kinds: () => world.begun.map(({ kind }) => kind),
@@ -102,7 +107,7 @@ export function aBackupWorld(services: readonly ServiceView[] = [DB], backups: o
       at = { ...at, record: read.value };
     },
     /** Replaces what the record says about backups. */
-    note: (note: BackupsNote | object) => world.store({ ...at.record, backups: note }),
+    note: (note: BackupsRecord | object) => world.store({ ...at.record, backups: note }),
     /** @param applies false for the steps that a crash of the controller prevents */
     reconcile(trouble: string | null = null, applies: (step: Step) => boolean = () => true): Plan {
       reschedule(at.swarm.services);
@@ -145,7 +150,7 @@ export function aBackupWorld(services: readonly ServiceView[] = [DB], backups: o
     update(name: string, { home, replicas }: Placement): void {
       const updated = (one: ServiceView): ServiceView => ({
         ...one,
-        ...(home !== undefined && withHome(one, home)),
+        ...(home !== undefined && withPinnedNode(one, home)),
         replicas: replicas ?? one.replicas,
         version: one.version + 1,
       });

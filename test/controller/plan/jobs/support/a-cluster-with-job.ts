@@ -1,7 +1,7 @@
 import { createStacks } from '../../../../../src/controller/stacks/stacks.ts';
 import { isoTime } from '../../../../../src/model/iso-time.ts';
 import type { Provider } from '../../../../../src/providers/provider.ts';
-import { drawnFiles } from '../../../../../src/simulation/stacks/compose.ts';
+import { generatedComposeRenderer } from '../../../../../src/simulation/stacks/compose.ts';
 import { createFakeClock } from '../../../../support/fake-clock.ts';
 import { createKeeper } from '../../../../support/planner/keeper.ts';
 
@@ -21,7 +21,7 @@ export async function aClusterWithJob(from: string, { labels = NIGHTLY, deploy =
   const stacks = createStacks({
     specs: '/',
     env: {},
-    renderer: drawnFiles,
+    renderer: generatedComposeRenderer,
     run: async () => {
       throw new Error('there is no program');
     },

@@ -6,7 +6,10 @@ import { Hono } from 'hono';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { systemClock } from '../../../../../src/base/clock.ts';
 import { systemRandom } from '../../../../../src/base/random.ts';
-import { CUSTOM, missingPrograms } from '../../../../../src/local-aws/services/cloudformation/custom/find-program.ts';
+import {
+  CUSTOM_RESOURCE_TYPE,
+  missingPrograms,
+} from '../../../../../src/local-aws/services/cloudformation/custom/find-program.ts';
 import { customHandlers } from '../../../../../src/local-aws/services/cloudformation/custom/handler.ts';
 import { openStore, type Store } from '../../../../../src/local-aws/store.ts';
 import type { ResourceHandler } from '../../../../../src/local-aws/template/handler.ts';
@@ -47,7 +50,7 @@ describe('a custom resource', () => {
       templateOf: () => template,
       functionOf: async () => null,
       api: () => new Hono().post('/', async ({ req }) => new Response(`region heard ${await req.text()}`)),
-    })[CUSTOM];
+    })[CUSTOM_RESOURCE_TYPE];
     if (!made) throw new Error('nothing makes them');
     zones = made;
   });
@@ -163,8 +166,8 @@ END`);
     const one = { name: 'Zones', type: 'Custom::zones', properties: {} };
     expect(missingPrograms([one, { ...one, type: 'AWS::EC2::VPC' }], template, [])).toEqual([]);
     expect(missingPrograms([one], null, [])).toEqual([expect.stringContaining('give the template as a file')]);
-    expect(missingPrograms([{ ...one, name: 'Other', type: CUSTOM }], template, [])).toEqual([
-      `Other: ${CUSTOM} is made by a program of yours: there is no Other in ${directory}`,
+    expect(missingPrograms([{ ...one, name: 'Other', type: CUSTOM_RESOURCE_TYPE }], template, [])).toEqual([
+      `Other: ${CUSTOM_RESOURCE_TYPE} is made by a program of yours: there is no Other in ${directory}`,
     ]);
     chmodSync(join(directory, 'zones.sh'), 0o644);
     expect(missingPrograms([one], template, [])).toEqual([expect.stringContaining(`chmod +x ${directory}/zones.sh`)]);

@@ -1,0 +1,83 @@
+import { ON_CONTROLLER_HOST, ON_SERVER } from '../../model/commands.ts';
+import type { Finding } from '../../model/finding.ts';
+import { type EngineFacts, type HostFacts, KERNEL_MODULES, type KernelModule } from '../../model/hosts/host-facts.ts';
+import { inotifyInstancesFor, isInotifyShort } from '../../model/hosts/host-limits.ts';
+import { type LocalCluster, ok, trouble, warning } from './local-cluster.ts';
+
+const MB = 1_000_000;
+const GB = 1_000 * MB;
+/** Measured: 1.6–2.3 GB for 40 idle nodes. */
+const NODE_MEMORY = 60 * MB;
+/** Estimated minimum for a node's image layers and task logs. */
+const NODE_DISK = 0.5 * GB;
+/** With less free space, Docker itself starts to fail. */
+const MIN_FREE_DISK = 1 * GB;
+
+/** Checks that the host's kernel, disk and memory are sufficient for all these nodes. */
+export function checkHost(facts: EngineFacts, wanted: readonly LocalCluster[]): readonly Finding[] {
+  const nodes = wanted.reduce((sum, one) => sum + one.nodes, 0);
+  if (facts.host === null) {
+    const saw = `cannot tell kernel modules, inotify limits and disk: the engine runs under another kernel`;
+    const cure = `look there: ${ON_CONTROLLER_HOST.showLimitsOfEngine()}`;
+    return [warning('modules', saw, cure), checkMemory(facts, nodes)];
+  }
+  return [
+    ...KERNEL_MODULES.map((name) => moduleFinding(name, facts.host?.modules[name] ?? 'unknown')),
+    checkInotify(facts.host, nodes),
+    checkDisk(facts.host, facts.dataRoot, nodes),
+    checkMemory(facts, nodes),
+  ];
+}
+
+const MODULE_PURPOSE: Readonly<Record<KernelModule, string>> = {
+  overlay: 'Docker stores images with it',
+  vxlan: 'overlay networks need it',
+  ip_vs: 'virtual addresses and published ports of services need it',
+};
+
+/**
+ * The kernel loads overlay and vxlan on first use. For ip_vs, a node runs modprobe, which fails because nodes have no
+ * module files.
+ */
+function moduleFinding(name: KernelModule, state: HostFacts['modules'][KernelModule]): Finding {
+  const cure = `${ON_CONTROLLER_HOST.loadModule(name)}; to keep it: ${ON_CONTROLLER_HOST.keepModule(name)}`;
+  if (state === 'present') return ok('modules', `${name} is there`);
+  if (state === 'unknown')
+    return warning('modules', `cannot tell whether the kernel has ${name}: ${MODULE_PURPOSE[name]}`, cure);
+  if (name === 'ip_vs') return warning('modules', `${name} is not loaded: ${MODULE_PURPOSE[name]}`, cure);
+  return ok('modules', `${name} is there, loaded when first used`);
+}
+
+function checkInotify({ inotify: limits }: HostFacts, nodes: number): Finding {
+  if (limits === null) return warning('inotify', 'cannot tell the inotify limits', ON_CONTROLLER_HOST.showLimits());
+  const saw = `inotify limits of a user: ${limits.instances} instances, ${limits.watches} watches`;
+  if (!isInotifyShort(limits, nodes)) return ok('inotify', saw);
+  const cure = ON_CONTROLLER_HOST.setLimits(Math.max(512, inotifyInstancesFor(nodes)), 524_288);
+  return warning('inotify', `${saw}; ${nodes} nodes and other programs may need more`, cure);
+}
+
+function checkDisk({ disk: room }: HostFacts, dataRoot: string, nodes: number): Finding {
+  if (room === null)
+    return warning('disk', `cannot tell the room at ${dataRoot}`, ON_CONTROLLER_HOST.showRoom(dataRoot));
+  const needed = MIN_FREE_DISK + nodes * NODE_DISK;
+  const saw = `${inGb(room.free)} of ${inGb(room.total)} free at ${room.at ?? dataRoot}`;
+  const cure = `make room: ${ON_SERVER.showDiskUse()} shows what uses it`;
+  if (room.free < MIN_FREE_DISK) return trouble('disk', saw, cure);
+  if (room.free < needed) return warning('disk', `${saw}; ${nodes} nodes may take ${inGb(needed)}`, cure);
+  return ok('disk', saw);
+}
+
+function checkMemory({ host, memoryTotal }: EngineFacts, nodes: number): Finding {
+  const free = host?.memoryAvailable ?? null;
+  const has = free ?? memoryTotal;
+  const needed = nodes * NODE_MEMORY;
+  const saw = `${inGb(has)} of memory ${free === null ? 'in all (how much is free is not known)' : 'available'}`;
+  const much = `${nodes} nodes take about ${inGb(needed)} when idle`;
+  const cure = 'declare fewer nodes, or give the host more memory';
+  if (has < needed) return trouble('memory', `${saw}; ${much}`, cure);
+  if (has < 2 * needed) return warning('memory', `${saw}; ${much}`, cure);
+  if (free === null) return warning('memory', `${saw}; ${much}`, 'check the free memory where the engine runs');
+  return ok('memory', `${saw}; ${much}`);
+}
+
+const inGb = (bytes: number): string => `${(bytes / GB).toFixed(1)} GB`;

@@ -1,0 +1,79 @@
+import { worthABackup } from '../../../controller/plan/backups/method.ts';
+import type { ClusterSpec } from '../../../model/cluster-spec/schema.ts';
+import { STACK_LABEL } from '../../../model/stack.ts';
+import type { ClusterStatus } from '../../../model/status/status.ts';
+import { LABEL } from '../../../model/swarm/labels.ts';
+import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
+import { nameList } from '../../../report/words.ts';
+import type { SwarmFinding } from './finding.ts';
+import type { RebuildInputs } from './rebuild-inputs.ts';
+
+/**
+ * Lists what a rebuild from git and the restic repository would lack. `checkBackups` reports a cluster that has no
+ * repository at all. Pure.
+ */
+export function checkRebuild(
+  { spec }: ClusterSpec,
+  all: readonly ServiceView[],
+  status: Pick<ClusterStatus, 'backups'> | null,
+  { external, untracked, unread }: RebuildInputs,
+): readonly SwarmFinding[] {
+  // skep's own services, such as the twin of a restore, are temporary.
+  const services = all.filter(({ labels }) => labels[LABEL.kind] === undefined);
+  if (services.length === 0 && !spec.stacks) return [];
+  const namesOf = (is: (service: ServiceView) => boolean) => services.filter(is).map(({ name }) => name);
+  const stacks = new Set<string | undefined>(spec.stacks?.map(({ name }) => name));
+  const backups = status?.backups ?? [];
+  const saved = backups.filter(({ lastGoodAt, snapshot }) => lastGoodAt !== null || snapshot).map((one) => one.service);
+  const withData = spec.backups ? [...new Set([...worthABackup(services), ...backups.map((one) => one.service)])] : [];
+  const isSaved = (name: string): boolean => {
+    const others = services.filter((one) => saved.includes(one.name)).flatMap(({ localData }) => localData);
+    const own = services.find((one) => one.name === name)?.localData ?? [];
+    return saved.includes(name) || (own.length > 0 && own.every((source) => others.includes(source)));
+  };
+  const findings = [
+    ...lacking(
+      'data that has no good backup',
+      withData.filter((name) => !isSaved(name)),
+      'set the label skep.backup on these services, and check that a backup succeeds: docs/guides/backups.md',
+    ),
+    ...lacking(
+      'external secrets and configs',
+      external,
+      'store their values outside the swarm, or declare them with file: and encrypt the files with sops',
+    ),
+    ...lacking(
+      'files that git ignores or does not track',
+      untracked ?? [],
+      'commit them, encrypting secrets with sops, or keep a copy on another machine',
+    ),
+    ...lacking(
+      'images that no registry confirmed at deployment',
+      services.flatMap(({ image, digests = [] }) => (image !== undefined && digests.length === 0 ? image : [])),
+      'push them to a registry that runs outside this swarm',
+    ),
+    ...lacking(
+      'services that no stack in spec.stacks declares',
+      namesOf(({ labels }) => !stacks.has(labels[STACK_LABEL])),
+      'add their compose files to spec.stacks: docs/guides/stacks.md',
+    ),
+    ...(untracked === null ? [unknown('the cluster spec is not in a git repository that skep can read')] : []),
+    ...unread.map(unknown),
+  ];
+  if (findings.length > 0 || !spec.backups) return findings;
+  const excluded = namesOf(({ labels, localData }) => labels[LABEL.backup] === 'none' && localData.length > 0);
+  const except = excluded.length > 0 ? `, except the data of ${nameList(excluded)} (skep.backup: none)` : '';
+  return [{ check: 'rebuild', level: 'ok', saw: `git and the backups cover all services${except}` }];
+}
+
+function lacking(what: string, names: readonly string[], to: string): readonly SwarmFinding[] {
+  if (names.length === 0) return [];
+  const saw = `a rebuild would lack ${what}: ${[...new Set(names)].sort().join(', ')}`;
+  return [{ check: 'rebuild', level: 'warning', saw, cures: [{ to }] }];
+}
+
+const unknown = (why: string): SwarmFinding => ({
+  check: 'rebuild',
+  level: 'warning',
+  saw: `cannot tell which files or secrets a rebuild would lack: ${why}`,
+});

@@ -1,0 +1,129 @@
+import { leftBehind } from '../../../controller/plan/drains/left-behind.ts';
+import { volumeLeft } from '../../../controller/status/volume-left.ts';
+import { REMEDIATION_COMMANDS } from '../../../model/commands.ts';
+import { nodesWithOtherCopies } from '../../../model/data/volume-locations.ts';
+import type { CheckUp } from '../../../model/hosts/check-up.ts';
+import { listed } from '../../../model/network/detect-faults.ts';
+import type { Member, ServiceView, SwarmView } from '../../../model/swarm/swarm-view.ts';
+import { plural } from '../../../report/words.ts';
+import type { SwarmFinding } from './finding.ts';
+
+/** Checks that services are running and cannot be rescheduled away from their data. */
+export const checkServices = (seen: CheckUp): readonly SwarmFinding[] => [
+  ...checkReplicas(seen.swarm),
+  ...checkDisplacedData(seen),
+  ...checkUnpinnedData(seen),
+];
+
+/** The states of a task that is assigned to a node and is starting or running. */
+const STARTING_OR_RUNNING = ['assigned', 'accepted', 'preparing', 'ready', 'starting', 'running'];
+const FAILED_STATES = ['failed', 'rejected'];
+
+/** Reports services with missing replicas. Skips jobs, which exit, and services that are being updated. */
+function checkReplicas({ services: all, tasks }: SwarmView): readonly SwarmFinding[] {
+  return all.flatMap((service): readonly SwarmFinding[] => {
+    const { id, name, replicas, mode, updating } = service;
+    if (mode !== 'replicated' || replicas === null || updating) return [];
+    const its = tasks.filter((task) => task.serviceId === id && task.desired === 'running');
+    const running = its.filter(({ state }) => state === 'running').length;
+    if (running >= replicas) return [];
+    const saw = `${running} of ${plural(replicas, 'task')} of ${name} ${running === 1 ? 'runs' : 'run'}`;
+    const hasFailed = tasks.some(({ serviceId, state }) => serviceId === id && FAILED_STATES.includes(state));
+    if (its.length >= replicas && !hasFailed && its.every(({ state }) => STARTING_OR_RUNNING.includes(state))) {
+      const effect = 'They are being started. If this stays so for minutes, their image may be large or out of reach.';
+      return [{ check: 'services', level: 'warning', saw, effect }];
+    }
+    const why = its.find(({ state, detail }) => state !== 'running' && detail)?.detail;
+    return [
+      {
+        check: 'services',
+        level: running === 0 ? 'trouble' : 'warning',
+        saw: `${saw}${why ? `: ${why}` : ''}`,
+        effect: running === 0 ? `Nobody reaches ${name}.` : 'The others carry its load.',
+      },
+    ];
+  });
+}
+
+interface UnpinnedService {
+  readonly service: ServiceView;
+  readonly volumes: readonly string[];
+  readonly member: Member;
+  /** Other nodes that may have an earlier copy of the volumes. */
+  readonly copies: readonly string[];
+  /** The node with the data, or `NODE` for the operator to fill in when skep cannot tell which copy has it. */
+  readonly dataOn: string;
+}
+
+/**
+ * Unpinned services whose volumes are on a single node. A service with volumes on several nodes is skipped, since its
+ * data is less critical or self-replicated. So are bind mounts: Docker does not start a task where the directory is
+ * missing.
+ */
+export function unpinnedServices({ swarm, things }: CheckUp): readonly UnpinnedService[] {
+  const found = swarm.members.flatMap((member) =>
+    leftBehind({ machine: null, member }, swarm).flatMap(({ service, data: left }) => {
+      const volumes = left.filter((name) => !name.startsWith('/'));
+      const copies = nodesWithOtherCopies(service, volumes, swarm, (node) => things?.get(node));
+      const dataOn = service.displaced?.from[0] ?? (copies.length > 0 ? 'NODE' : member.hostname);
+      return volumes.length > 0 ? [{ service, volumes, member, copies, dataOn }] : [];
+    }),
+  );
+  return found
+    .filter(({ service }) => found.filter((other) => other.service.id === service.id).length === 1)
+    .sort((a, b) => (a.service.name < b.service.name ? -1 : 1));
+}
+
+/** Reports services that run, or may be running, on a copy of their volumes that does not hold their data. */
+function checkDisplacedData(seen: CheckUp): readonly SwarmFinding[] {
+  const known = volumeLeft(seen.swarm, 'NAME').map(({ what, cure }): SwarmFinding => {
+    const effect = 'The service may be running on an empty volume.';
+    return { check: 'data', level: 'trouble', saw: what, effect, cures: [{ to: cure }] };
+  });
+  const suspects = unpinnedServices(seen).filter(({ service, copies }) => !service.displaced && copies.length > 0);
+  const possible = suspects.map(({ service, volumes, member, copies, dataOn }): SwarmFinding => {
+    const saw = `${service.name} runs on ${member.hostname}, and ${listed(volumes)} may also be on ${listed(copies)}`;
+    const effect = 'The service may have left its data there, and can move again after a failure or an update.';
+    const to = 'check which copy has the data, then pin the service to that node, also in its stack file if it has one';
+    return {
+      check: 'data',
+      level: 'warning',
+      saw,
+      effect,
+      cures: [{ to, type: REMEDIATION_COMMANDS.bindToNode(service.name, dataOn) }],
+    };
+  });
+  return [...known, ...possible];
+}
+
+function checkUnpinnedData(seen: CheckUp): readonly SwarmFinding[] {
+  const found = unpinnedServices(seen).filter(({ service, copies }) => !service.displaced && copies.length === 0);
+  const [first] = found;
+  if (!first) return [];
+  const named = found.map(
+    ({ service, volumes, member }) => `${service.name} (${listed(volumes)} on ${member.hostname})`,
+  );
+  const isOne = found.length === 1;
+  const ofStacks = found.some(({ service }) => 'com.docker.stack.namespace' in service.labels);
+  return [
+    {
+      check: 'data',
+      level: 'warning',
+      saw: `${named.join(', ')} may start on another server without ${isOne ? 'its' : 'their'} data`,
+      effect: `After a failure or an update ${isOne ? 'it' : 'they'} can come up empty. The data stays where it is.`,
+      cures: [
+        ...found.map(({ service, member }, i) => ({
+          to: i > 0 ? '' : `bind ${isOne ? 'it' : 'each'} to its data, which restarts nothing`,
+          type: REMEDIATION_COMMANDS.bindToNode(service.name, member.hostname),
+        })),
+        ...(ofStacks
+          ? [
+              {
+                to: "write the same into deploy.placement.constraints of its stack's file, or the next deployment undoes it",
+              },
+            ]
+          : []),
+      ],
+    },
+  ];
+}

@@ -1,0 +1,105 @@
+import { parse } from 'yaml';
+import { countText, type PoolCount } from '../../model/cluster-spec/pool-count.ts';
+import type { ClusterSpec } from '../../model/cluster-spec/schema.ts';
+import { SKEP } from '../../model/commands.ts';
+import { yamlProblem } from '../../model/yaml-problem.ts';
+import { badInput } from '../exit.ts';
+import type { LocatedSpec } from '../files/spec-files.ts';
+import type { Assignment } from '../flags.ts';
+import { saveSpec } from './save-spec.ts';
+import { documentSpans, type Edited, setInText, valueIn } from './yaml-text.ts';
+
+export interface Change {
+  readonly path: string;
+  readonly value: unknown;
+}
+
+export interface Changed {
+  readonly spec: ClusterSpec;
+  /** For display, e.g. `clusters/demo.yaml: spec.workers[0].count 2 → 3`. */
+  readonly lines: readonly string[];
+}
+
+/**
+ * Parses `--set` values as YAML, so numbers, booleans, lists and quoted strings mean the same as in the file.
+ * @param place the cluster spec to change, or undefined for a new one
+ */
+export function parseChanges(assignments: readonly Assignment[], place?: LocatedSpec): readonly Change[] {
+  return assignments.map(({ path, value }) => {
+    if (path === 'metadata.name' && place?.document.name)
+      throw badInput(
+        `${path} cannot change. To have the same cluster under another name: ${SKEP.create(value, place.file.path)}, and then: ${SKEP.rm(place.document.name)}`,
+      );
+    if (path === 'metadata.name') throw badInput(`${path} is the first word after create`);
+    if (path === 'apiVersion' || path === 'kind') throw badInput(`${path} cannot change`);
+    try {
+      return { path, value: parse(value, { logLevel: 'error' }) as unknown };
+    } catch (error) {
+      throw badInput(`--set ${path}: the value is not YAML: ${yamlProblem(error as Error)}`);
+    }
+  });
+}
+
+/** Applies changes to the YAML document of cluster `name`. Preserves line endings. */
+export function changeText(
+  text: string,
+  name: string,
+  changes: readonly Change[],
+): { text: string; edits: readonly Edited[] } {
+  const edits: Edited[] = [];
+  const isWindows = text.includes('\r\n') && !/(?<!\r)\n/.test(text);
+  let now = isWindows ? text.replaceAll('\r\n', '\n') : text;
+  for (const { path, value } of changes) {
+    const span = documentSpans(now).find((found) => found.name === name);
+    if (span === undefined)
+      throw badInput(`the document of ${name} cannot be edited: its metadata.name is not plain text`);
+    const edited = setInText(now, span, path, value);
+    edits.push(edited);
+    now = edited.text;
+  }
+  return { text: isWindows ? now.replaceAll('\n', '\r\n') : now, edits };
+}
+
+/** Appends items to a list in the spec of cluster `name`, creating the list if necessary. */
+export function appendTo(text: string, name: string, path: string, items: readonly unknown[]): string {
+  const span = documentSpans(text).find((found) => found.name === name);
+  const old = span && valueIn(text, span, path);
+  return changeText(text, name, [{ path, value: [...(Array.isArray(old) ? old : []), ...items] }]).text;
+}
+
+/** Edits a cluster spec in its file. Writes nothing if the result is invalid. */
+export async function changeSpec({ file, document }: LocatedSpec, changes: readonly Change[]): Promise<Changed> {
+  const name = document.name ?? '';
+  const { text, edits } = changeText(file.text, name, changes);
+  const { path, shown } = file;
+  const spec = await saveSpec({ path, shown, before: file.text, after: text, name });
+  return { spec, lines: edits.map((edit) => `${shown}: ${edit.path} ${show(edit.before)} → ${show(edit.after)}`) };
+}
+
+const show = (value: unknown): string => (value === undefined ? 'unset' : JSON.stringify(value));
+
+/** The change that resizes a pool. If `pool` is null, resizes the first worker pool, adding one if there is none. */
+export function sizeChange({ spec }: ClusterSpec, count: PoolCount, pool: string | null = null): Change {
+  if (pool === 'managers') return { path: 'spec.managers.count', value: count };
+  const names = spec.workers.map(({ name }) => name);
+  const index = pool === null ? 0 : names.indexOf(pool);
+  if (index < 0) throw badInput(`there is no pool ${pool} (pools: ${['managers', ...names].join(', ')})`);
+  if (names.length === 0) return { path: 'spec.workers', value: [{ name: 'default', count }] };
+  return { path: `spec.workers[${index}].count`, value: count };
+}
+
+/**
+ * Rejects a fixed count for an autoscaled pool. It would replace the range, which is rarely what an operator who needs
+ * more nodes wants.
+ */
+export function expectNoRange(
+  { metadata: { name }, spec }: ClusterSpec,
+  count: number,
+  pool: string | null = null,
+): void {
+  const known = pool === null ? spec.workers[0] : spec.workers.find((one) => one.name === pool);
+  if (!known || typeof known.count === 'number') return;
+  throw badInput(
+    `skep decides how many nodes ${known.name} has (${countText(known.count)}). To have at least ${count} for a while: ${SKEP.scale(name, known.name, count, '2h')}. To have ${count} for good: ${SKEP.update(name, `workers.${known.name}.count`, count)}`,
+  );
+}

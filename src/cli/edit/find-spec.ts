@@ -1,0 +1,26 @@
+import type { Paths } from '../../model/paths.ts';
+import { badInput } from '../exit.ts';
+import {
+  allLocatedSpecs,
+  describeSpecLocation,
+  type LocatedSpec,
+  readSpecDirectory,
+  specsNamed,
+} from '../files/spec-files.ts';
+
+/** Finds the spec of cluster `name`. Throws unless there is exactly one. */
+export async function findClusterSpec(name: string, { specs }: Paths): Promise<LocatedSpec> {
+  const files = await readSpecDirectory(specs);
+  const places = specsNamed(files, name);
+  const [place] = places;
+  if (place === undefined) {
+    const known = allLocatedSpecs(files).flatMap(({ document }) => document.name ?? []);
+    throw badInput(`no document declares ${name} in ${specs} (declared: ${known.join(', ') || 'none'})`);
+  }
+  if (places.length > 1) {
+    throw badInput(
+      `${places.length} documents are called ${name}: ${places.map(describeSpecLocation).join(', ')}; keep one`,
+    );
+  }
+  return place;
+}

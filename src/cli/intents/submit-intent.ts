@@ -1,0 +1,65 @@
+import { enqueueIntent } from '../../controller/store/inbox.ts';
+import type { ClusterName } from '../../model/ids.ts';
+import type { Paths } from '../../model/paths.ts';
+import type { Intent } from '../../model/record.ts';
+import { readStatus } from '../../report/status-files.ts';
+import type { CliContext } from '../context.ts';
+import { badInput } from '../exit.ts';
+import { readSpecDirectory, specsNamed } from '../files/spec-files.ts';
+import { warnIfNoController } from '../wait/wait-for.ts';
+import { expectInbox } from './expect-inbox.ts';
+import { withInbox } from './with-inbox.ts';
+
+/** `specHash`: see `currentSpecHash`. */
+export type IntentRequest = Omit<Intent, 'id' | 'by' | 'at'>;
+
+/** Queues an intent in the controller's inbox and returns its ID. Warns if no controller is running. */
+export async function submitIntent(
+  name: string,
+  ask: IntentRequest,
+  paths: Paths,
+  context: CliContext,
+): Promise<string> {
+  const id = await queueIntent(name, ask, paths, context);
+  await warnIfNoController(paths.status, context);
+  return id;
+}
+
+/** Queues an intent in the controller's inbox and returns its ID. */
+export async function queueIntent(
+  name: string,
+  ask: IntentRequest,
+  paths: Paths,
+  context: CliContext,
+): Promise<string> {
+  await expectInbox(paths, context);
+  const { random, clock, env } = context;
+  const by = env.SUDO_USER || env.USER || env.LOGNAME || 'an unnamed operator';
+  const intent: Intent = { id: random.id(16), by, at: clock.now(), ...ask };
+  const pending = { cluster: name as ClusterName, intent };
+  await withInbox(name, paths, context, (directory, disk) => enqueueIntent(directory, pending, disk));
+  return intent.id;
+}
+
+/** The hash of the spec that a rollout intent refers to. Null unless exactly one spec has this name and it is valid. */
+export async function currentSpecHash(name: string, { specs }: Paths): Promise<string | null> {
+  const [place, ...more] = specsNamed(await readSpecDirectory(specs), name);
+  if (!place?.document.spec || more.length > 0) return null;
+  const { specHashOf } = await import('../../model/desired.ts');
+  return specHashOf(place.document.spec);
+}
+
+/** Rejects a name with neither a spec nor a status, which is probably a typo. */
+export async function expectKnown(name: string, { specs, status }: Paths): Promise<void> {
+  if ((await readStatus(status, name)) !== null) return;
+  if (specsNamed(await readSpecDirectory(specs), name).length > 0) return;
+  throw badInput(`there is no cluster ${name}: no document in ${specs}, no status in ${status}`);
+}
+
+/** Rejects a change digest that is no longer held: the operator reviewed an outdated change. */
+export async function expectHeld(name: string, change: string, { status }: Paths): Promise<void> {
+  const { holds = [], stacks = [] } = (await readStatus(status, name))?.status ?? {};
+  const waiting = [...holds, ...stacks].flatMap(({ change }) => change ?? []);
+  if (waiting.includes(change)) return;
+  throw badInput(`${name} has no held change ${change} (held: ${waiting.join(', ') || 'none'})`);
+}

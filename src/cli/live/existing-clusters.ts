@@ -1,0 +1,55 @@
+import { access } from 'node:fs/promises';
+import { join } from 'node:path';
+import { PROVIDER_KINDS } from '../../model/ids.ts';
+import { describeProblem, type Problem } from '../../model/problem.ts';
+import { TRAITS } from '../../model/provider-traits.ts';
+import { readFleet } from '../../report/status-files.ts';
+import type { CliContext, RunOptions } from '../context.ts';
+
+/** The clusters known to exist. */
+export interface ExistingClusters {
+  readonly clusters: readonly string[];
+  /** Why a provider could not list its clusters. Null if every relevant provider responded. */
+  readonly silent: string | null;
+}
+
+/**
+ * Uses the status files. If there are none, for example after their mount was lost, lists the records that providers
+ * store with the clusters.
+ */
+export async function findExistingClusters(
+  { paths, owner }: RunOptions,
+  context: CliContext,
+): Promise<ExistingClusters> {
+  const { clusters } = await readFleet(paths.status);
+  const shown = clusters.filter((file) => file.status.phase !== 'Deleted').map((file) => file.metadata.name);
+  if (shown.length > 0) return { clusters: shown, silent: null };
+  const lists = await Promise.all(
+    PROVIDER_KINDS.map(async (kind) => {
+      const provider = await context.provider(kind, owner, paths);
+      try {
+        return { kind, list: await provider.records.list(context.signal) };
+      } finally {
+        await provider.close();
+      }
+    }),
+  );
+  const kept = lists.flatMap(({ list }) => (list.ok ? list.value.map(({ cluster }) => cluster) : []));
+  const problem = lists.flatMap(({ kind, list }) => (TRAITS[kind].needsOwnEngine && !list.ok ? [list.problem] : []))[0];
+  const isSilent = problem !== undefined && ((await hadClusters(paths.state)) || !isNoEngine(problem));
+  return { clusters: kept, silent: isSilent ? describeProblem(problem) : null };
+}
+
+/** While local clusters exist, the controller keeps a file in the state directory that names their engine. */
+const hadClusters = (state: string): Promise<boolean> =>
+  access(join(state, 'docker-engine')).then(
+    () => true,
+    () => false,
+  );
+
+/**
+ * Whether Docker is missing or inaccessible to this user. That is common on hosts where people try skep, and such users
+ * have no local clusters.
+ */
+const isNoEngine = (problem: Problem): boolean =>
+  problem.kind === 'unreachable' && /ENOENT|EACCES|permission denied|is no unix:/i.test(problem.detail);

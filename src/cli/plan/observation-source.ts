@@ -1,0 +1,159 @@
+import { fail, type Result } from '../../base/result.ts';
+import { NO_CLIENT } from '../../base/run-program.ts';
+import type { ClusterName, ProviderKind } from '../../model/ids.ts';
+import type { Observed } from '../../model/observed.ts';
+import type { Paths } from '../../model/paths.ts';
+import type { Problem } from '../../model/problem.ts';
+import { isSimulated } from '../../model/provider-traits.ts';
+import { MISSING_ENV_PREFIX, type ObservedStack, STACK_LABEL } from '../../model/stack.ts';
+import type { StatusFile } from '../../model/status/status.ts';
+import { LABEL } from '../../model/swarm/labels.ts';
+import type { ClusterRef, Provider } from '../../providers/provider.ts';
+import { readStatus } from '../../report/status-files.ts';
+import type { CliContext } from '../context.ts';
+import { ownerOf } from '../files/owner.ts';
+import type { LocatedSpec } from '../files/spec-files.ts';
+import { observeForCommand, observeUnmanagedSwarm, readDeclaredStacks, recordOf } from './observe-cluster.ts';
+import { emptyObservation, type SavedObservations } from './saved-observations.ts';
+
+/** One cluster to be planned. */
+export interface PlanSubject {
+  readonly name: ClusterName;
+  /** The cluster's spec, or null if it was removed. */
+  readonly place: LocatedSpec | null;
+  /** Other specs with the same name. If there are any, none is applied. */
+  readonly others?: readonly LocatedSpec[];
+}
+
+interface PlanInput {
+  readonly observed: Observed;
+  readonly owner: string;
+  /** The controller's latest status. Undefined if it was not read. */
+  readonly told?: StatusFile | null;
+  /** The swarm that the spec describes, if it is not managed yet. */
+  readonly unkept?: Observed | null;
+}
+
+/** The source of the observed state for a plan. */
+export interface ObservationSource {
+  /** Null if the cluster neither exists nor is declared. */
+  look(subject: PlanSubject): Promise<PlanInput | null>;
+  /**
+   * The provider's own preview of its changes, or null if it has none. Undefined for a source that uses no provider.
+   */
+  preview?(
+    subject: PlanSubject,
+    observed: Observed,
+    signal: AbortSignal,
+  ): Promise<Result<readonly string[], Problem> | null>;
+  close(): Promise<void>;
+}
+
+/** Combines saved observations with the current compose files. */
+export function createSavedSource(
+  { worlds }: SavedObservations,
+  { specs }: Paths,
+  context: CliContext,
+): ObservationSource {
+  return {
+    async look({ name, place }) {
+      const observed = worlds.get(name) ?? emptyObservation(name, context.clock.now());
+      const all = await stacksOf(name, place, observed, specs, context);
+      // A pipeline may have no docker client. The plan for the nodes is still valid.
+      const stacks = all.map((stack) =>
+        stack.desired?.ok === false && stack.desired.problem === NO_CLIENT
+          ? { ...stack, desired: fail(NOT_COMPARED) }
+          : stack,
+      );
+      return { observed: { ...observed, stacks }, owner: recordOf(observed)?.owner ?? 'nobody' };
+    },
+    close: async () => {},
+  };
+}
+
+/** Observes through the providers, creating each on first use. */
+export function createLiveSource(paths: Paths, context: CliContext): ObservationSource {
+  const providers = new Map<string, Promise<Provider>>();
+  const providerFor = (kind: ProviderKind, owner: string): Promise<Provider> => {
+    const key = `${kind} ${owner}`;
+    const open = providers.get(key) ?? context.provider(kind, owner, paths);
+    providers.set(key, open);
+    return open;
+  };
+  return {
+    async look({ name, place }) {
+      const status = await readStatus(paths.status, name);
+      const kind = place?.document.spec?.spec.provider ?? status?.status.provider;
+      if (!kind) return null;
+      const owner = await ownerOf(status, paths, context);
+      const [document, provider] = [validSpecOf(place), await providerFor(kind, owner)];
+      const observed = await observeForCommand(name, document, provider, context);
+      if (observed === null) return null;
+      const unkept = document && (await observeUnmanagedSwarm(name, document, observed, provider, context));
+      const { withLastKnownState } = await import('../../controller/last-known-state.ts');
+      const declared = await stacksOf(name, place, observed, paths.specs, context);
+      const theirs = stacksDeployedByOthers(declared, observed);
+      const stacks =
+        document && theirs.length > 0 && !isSimulated(kind)
+          ? await (await import('./takeovers.ts')).withTakeovers(
+              declared,
+              theirs,
+              { cluster: name, ...document },
+              provider,
+              paths.specs,
+              context,
+            )
+          : declared;
+      return { observed: { ...withLastKnownState(observed, status), stacks }, owner, told: status, unkept };
+    },
+    async preview({ name, place }, observed, signal) {
+      const document = validSpecOf(place);
+      if (!document) return null;
+      const owner = await ownerOf(await readStatus(paths.status, name), paths, context);
+      const { infrastructure } = await providerFor(document.spec.spec.provider, owner);
+      const images = recordOf(observed)?.images ?? {};
+      return infrastructure.preview?.({ cluster: name, ...document, images }, signal) ?? null;
+    },
+    async close() {
+      for (const provider of await Promise.allSettled(providers.values())) {
+        if (provider.status === 'fulfilled') await provider.value.close();
+      }
+    },
+  };
+}
+
+/** The stacks that have services that skep did not deploy. */
+function stacksDeployedByOthers(stacks: readonly ObservedStack[], { swarm }: Observed): readonly string[] {
+  const services = swarm.ok ? (swarm.value?.services ?? []) : [];
+  const theirs = services.flatMap(({ labels }) =>
+    labels[LABEL.deployed] === undefined ? (labels[STACK_LABEL] ?? []) : [],
+  );
+  return stacks.flatMap(({ name }) => (theirs.includes(name) ? name : []));
+}
+
+/** Null if there is no valid spec. */
+function validSpecOf(place: LocatedSpec | null): Pick<ClusterRef, 'spec' | 'path'> | null {
+  const spec = place?.document.spec;
+  return place && spec ? { spec, path: place.file.path } : null;
+}
+
+/** Reads the compose files of the cluster spec or, if there is none, of the spec in the record. */
+async function stacksOf(
+  cluster: ClusterName,
+  place: LocatedSpec | null,
+  observed: Observed,
+  specs: string,
+  context: CliContext,
+): Promise<readonly ObservedStack[]> {
+  const known = recordOf(observed);
+  const { spec, path } = validSpecOf(place) ?? { spec: known?.spec, path: known?.source.path ?? '' };
+  if (!spec) return [];
+  const looks = await readDeclaredStacks({ cluster, spec, path }, known?.deployments ?? {}, specs, context);
+  return looks.map((look) => (lacksValues(look) ? { ...look, desired: fail(VALUES_MISSING) } : look));
+}
+
+/** The controller may still have the env file: CI checkouts lack files that git ignores. */
+const lacksValues = ({ desired }: ObservedStack): boolean =>
+  desired?.ok === false && desired.problem.startsWith(MISSING_ENV_PREFIX);
+const VALUES_MISSING = 'its values are not here, so this plan does not know what changes in it';
+const NOT_COMPARED = 'there is no docker client here, so this plan does not know what changes in it';

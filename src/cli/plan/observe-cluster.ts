@@ -1,0 +1,110 @@
+import { stat } from 'node:fs/promises';
+import { ok } from '../../base/result.ts';
+import type { RecordedStacks } from '../../controller/stacks/stacks.ts';
+import { lostManagersIn } from '../../model/hosts/lost.ts';
+import type { ClusterName } from '../../model/ids.ts';
+import type { Observed } from '../../model/observed.ts';
+import { describeProblem } from '../../model/problem.ts';
+import { readRecord } from '../../model/read-record.ts';
+import type { ClusterRecord } from '../../model/record.ts';
+import type { ObservedStack } from '../../model/stack.ts';
+import type { StatusFile } from '../../model/status/status.ts';
+import { fromStoredInfrastructure, type StoredInfrastructure } from '../../model/status/stored-infrastructure.ts';
+import { readSwarmView } from '../../model/swarm/read-swarm-view.ts';
+import type { ClusterRef, Provider } from '../../providers/provider.ts';
+import { readStatusFile } from '../../report/status-files.ts';
+import type { CliContext } from '../context.ts';
+import { badInput } from '../exit.ts';
+
+/**
+ * Observes a cluster through its provider. Read-only. Null if there is neither a spec nor a record, and so nothing to
+ * plan.
+ * @param document the cluster spec, or null to use the one in the record
+ */
+export async function observeForCommand(
+  cluster: ClusterName,
+  document: Pick<ClusterRef, 'spec' | 'path'> | null,
+  provider: Provider,
+  { clock, signal }: CliContext,
+): Promise<Observed | null> {
+  const { observe } = await import('../../controller/observe.ts');
+  if (document) provider.learn?.(document);
+  const record = await provider.records.read(cluster, signal);
+  const kept = record.ok ? record.value : null;
+  const known = document ?? (kept && { spec: kept.spec, path: kept.source.path });
+  const { images = {}, swarmId: swarm = null } = kept ?? {};
+  return (
+    known &&
+    observe(
+      { cluster, ...known, images, swarm, lost: kept ? lostManagersIn(kept) : [] },
+      record,
+      provider,
+      clock,
+      signal,
+    )
+  );
+}
+
+/** Observes the unmanaged swarm that a cluster spec describes. Null if there is none. */
+export async function observeUnmanagedSwarm(
+  cluster: ClusterName,
+  document: Pick<ClusterRef, 'spec' | 'path'>,
+  { infrastructure }: Observed,
+  provider: Provider,
+  { clock, signal }: CliContext,
+): Promise<Observed | null> {
+  const refused = infrastructure.ok ? (infrastructure.value.refused ?? []) : [];
+  const swarm = refused.find(({ unkept }) => unkept)?.unkept;
+  if (swarm === undefined) return null;
+  const { observe } = await import('../../controller/observe.ts');
+  return observe({ cluster, ...document, swarm }, ok(null), provider, clock, signal);
+}
+
+/**
+ * Reads what the compose files of a cluster spec declare. `noted` has the stacks in the record, which the spec may no
+ * longer list.
+ */
+export async function readDeclaredStacks(
+  ref: Pick<ClusterRef, 'cluster' | 'spec' | 'path'>,
+  noted: RecordedStacks,
+  specs: string,
+  { env, signal }: CliContext,
+): Promise<readonly ObservedStack[]> {
+  if (!ref.spec.spec.stacks && Object.keys(noted).length === 0) return [];
+  const [{ createStacks }, { runProgram }] = await Promise.all([
+    import('../../controller/stacks/stacks.ts'),
+    import('../../base/run-program.ts'),
+  ]);
+  return createStacks({ specs, env, run: runProgram }).look(ref, noted, signal);
+}
+
+/** Describes the parts of the observation that failed. */
+export function observationErrors({ record, infrastructure, swarm }: Observed): readonly string[] {
+  const spots = [record, infrastructure, swarm].flatMap((look) => (look.ok ? [] : [describeProblem(look.problem)]));
+  return [...new Set(spots)];
+}
+
+export const recordOf = ({ record }: Observed): ClusterRecord | null => (record.ok ? record.value : null);
+
+/** Reads the observation saved in a status file, for planning without a controller or credentials. */
+export async function readObserved(path: string): Promise<{ readonly file: StatusFile; readonly observed: Observed }> {
+  const file = await readStatusFile(path);
+  if ('why' in file) throw badInput(`${path}: ${file.why}`);
+  const kept = file.status.observation as Partial<Observed> | null | undefined;
+  if (!kept || ![kept.record, kept.infrastructure, kept.swarm].every(isResult)) {
+    throw badInput(
+      `${path} holds no observation: take a status that a controller wrote after it looked at the cluster`,
+    );
+  }
+  const now = typeof kept.now === 'number' ? kept.now : (await stat(path)).mtimeMs;
+  const { infrastructure: look, ...rest } = kept as Observed;
+  const infrastructure = look.ok ? ok(fromStoredInfrastructure(look.value as unknown as StoredInfrastructure)) : look;
+  const cluster = file.metadata.name as ClusterName;
+  const record = rest.record.ok && rest.record.value !== null ? readRecord(cluster, rest.record.value) : rest.record;
+  const swarm = rest.swarm.ok && rest.swarm.value ? ok(readSwarmView(rest.swarm.value)) : rest.swarm;
+  return { file, observed: { cluster, now, record, infrastructure, swarm } };
+}
+
+function isResult(value: unknown): boolean {
+  return typeof value === 'object' && value !== null && typeof (value as { ok?: unknown }).ok === 'boolean';
+}

@@ -1,0 +1,119 @@
+import type { StatusFile } from '../../model/status/status.ts';
+import { unrequestedRestores } from './awaited-restores.ts';
+
+export interface WaitTarget {
+  /** `Deployed`: both `Ready` and `StacksReady`. */
+  readonly for: 'Ready' | 'StacksReady' | 'Deployed' | 'Deleted';
+  /** The hash of the spec to wait for. If null, the version in the status. */
+  readonly specHash: string | null;
+  /** The hash of each stack's current files, by stack name. */
+  readonly stacks?: Readonly<Record<string, string>>;
+  /** With `Deployed`: the commit that the controller must have reconciled, for stacks whose hash cannot be computed here. */
+  readonly commit?: string;
+}
+
+export type WaitResult =
+  | { readonly kind: 'done' }
+  /** `isUnseen`: the status is for a different version of the files than the target. */
+  | { readonly kind: 'waiting'; readonly because: string; readonly isUnseen?: true }
+  /** The target will not be met unless an operator acts. */
+  | { readonly kind: 'failed'; readonly because: string };
+
+export const waiting = (because: string): WaitResult => ({ kind: 'waiting', because });
+const unseen = (what: string): WaitResult => ({
+  kind: 'waiting',
+  because: `the controller has not seen this version of ${what} yet`,
+  isUnseen: true,
+});
+export const failed = (because: string): WaitResult => ({ kind: 'failed', because });
+
+/** Evaluates a status against a target. Interprets conditions as the kstatus library does. */
+export function evaluateWait(file: StatusFile | null, target: WaitTarget): WaitResult {
+  if (target.for === 'Deleted') return evaluateDeleted(file);
+  const judgement = evaluateRunning(file, target);
+  // An outdated status proves nothing: the new spec may set restoreBeforeStart to false.
+  if (file === null || (judgement.kind === 'waiting' && judgement.isUnseen)) return judgement;
+  const blocked = unrequestedRestores(file);
+  return blocked === null ? judgement : failed(blocked);
+}
+
+function evaluateRunning(file: StatusFile | null, target: WaitTarget): WaitResult {
+  if (target.for === 'Deployed') return evaluateDeployed(file, target);
+  return target.for === 'Ready' ? evaluateReady(file, target.specHash) : evaluateStacks(file, target);
+}
+
+function evaluateDeployed(file: StatusFile | null, target: WaitTarget): WaitResult {
+  const { commit } = target;
+  if (file && commit !== undefined && file.status.source?.commit !== commit)
+    return unseen(`the repository (commit ${commit.slice(0, 8)})`);
+  const results = [evaluateReady(file, target.specHash), evaluateStacks(file, target)];
+  const result = results.find(({ kind }) => kind === 'failed') ?? results.find(({ kind }) => kind === 'waiting');
+  if (result) return result;
+  // While the provider throttles requests, the status keeps the previous stack states under the new commit.
+  const since = file?.status.staleSince;
+  return since ? waiting(`skep has not been able to observe the cluster since ${since}`) : { kind: 'done' };
+}
+
+/** Does not require all nodes to be ready. */
+function evaluateStacks(file: StatusFile | null, { specHash, stacks: wanted = {} }: WaitTarget): WaitResult {
+  if (file === null) return waiting('there is no status yet');
+  const { status } = file;
+  if (status.observedSpecHash !== (specHash ?? status.specHash)) return evaluateReady(file, specHash);
+  const stacks = status.stacks ?? [];
+  const isSeen = ([name, hash]: [string, string]) => stacks.some((stack) => stack.name === name && stack.hash === hash);
+  const other = Object.entries(wanted).find((one) => !isSeen(one));
+  if (other) return unseen(`stack ${other[0]}`);
+  const stuck = stacks.find(({ state }) => ['Failed', 'RolledBack', 'Held'].includes(state));
+  if (stuck) return failed(`stack ${stuck.name}: ${stuck.because}`);
+  const unready = stacks.find(({ state }) => state !== 'Healthy');
+  return unready ? waiting(`stack ${unready.name}: ${unready.because}`) : { kind: 'done' };
+}
+
+function evaluateReady(file: StatusFile | null, specHash: string | null): WaitResult {
+  if (file === null) return waiting('there is no status yet');
+  const { status, metadata } = file;
+  const wanted = specHash ?? status.specHash;
+  const isSeen = status.specHash === wanted || status.observedSpecHash === wanted;
+  // The status of an older spec, good or bad, says nothing about this one.
+  if (!isSeen) return unseen('the document');
+  // The deletion is certain only once this timestamp is set. Until then, the file may come back.
+  if (metadata.deletionTimestamp !== undefined && status.phase !== 'Deleted') {
+    return failed(`it is being deleted: ${status.because}`);
+  }
+  if (status.phase === 'Deleted')
+    return waiting('an earlier cluster of that name was deleted, and skep has not begun this one yet');
+  if (status.phase === 'Orphaned') return failed(`it has no document: ${status.because}`);
+  const stop = blockedReasonOf(file);
+  if (stop !== null) return failed(stop);
+  if (status.phase === 'Deleting') return waiting(status.because);
+  if (status.observedSpecHash !== wanted) return waiting(`this version is not in force yet: ${status.because}`);
+  if (metadata.generation !== status.observedGeneration) return waiting(status.because);
+  const isTrue = (type: string) => status.conditions.some((c) => c.type === type && c.status === 'True');
+  const isReady = status.phase === 'Ready' && isTrue('Ready') && !isTrue('Reconciling');
+  return isReady ? { kind: 'done' } : waiting(status.because);
+}
+
+/** Why an operator must act, if the cluster is stalled, held or paused. Otherwise null. */
+function blockedReasonOf({ status }: StatusFile): string | null {
+  const stalled = status.conditions.find(({ type, status: is }) => type === 'Stalled' && is === 'True');
+  const isHeld = status.phase === 'Held' || status.phase === 'Paused';
+  if (!stalled && !isHeld) return null;
+  return status.because || stalled?.message || status.phase;
+}
+
+function evaluateDeleted(file: StatusFile | null): WaitResult {
+  if (file === null || file.status.phase === 'Deleted') return { kind: 'done' };
+  const { status } = file;
+  if (status.phase === 'Orphaned') return failed(`it is kept: ${status.because}`);
+  const hold = status.holds.find(({ reason }) => reason === 'DeletionHeld');
+  if (hold) return failed(`its deletion is held: ${hold.why}; what ends it: ${hold.release}`);
+  if (status.phase === 'Deleting') {
+    const stop = blockedReasonOf(file);
+    return stop === null ? waiting(status.because) : failed(stop);
+  }
+  return waiting(
+    status.specHash === null
+      ? status.because
+      : 'its document is still there, or the controller has not seen yet that it is gone',
+  );
+}

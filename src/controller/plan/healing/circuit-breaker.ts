@@ -1,0 +1,36 @@
+import type { DesiredPool } from '../../../model/desired.ts';
+import type { Machine } from '../../../model/observed.ts';
+import { isAdmitted, type Node } from '../nodes.ts';
+
+export interface CheckedNode {
+  readonly node: Node;
+  readonly looksBad: boolean;
+}
+
+/**
+ * The circuit breaker for self-healing (safety.md 4). Returns why an unhealthy machine must not be removed, or null if
+ * it may be. When many nodes are unhealthy at once, they usually share an external cause.
+ */
+export function circuitBreakerReason(
+  { machine }: { readonly machine: Pick<Machine, 'zone'> },
+  pool: DesiredPool,
+  all: readonly CheckedNode[],
+): string | null {
+  // Missing nodes, and replacements that are not admitted yet, count as unhealthy here.
+  const well = all.filter((c) => c.node.machine.pool === pool.name && !c.looksBad && isAdmitted(c.node)).length;
+  const bad = pool.count - well;
+  const { maxUnhealthy } = pool.health;
+  if (bad > maxUnhealthy) {
+    return `${bad} of ${pool.count} nodes of ${pool.name} look bad or are being replaced, and maxUnhealthy allows ${maxUnhealthy}`;
+  }
+  // Ignore replacements that are still joining. Counted as unhealthy, they would trip the circuit breaker, be removed
+  // as surplus, and be created again.
+  const isReplaced = all.filter((c) => c.node.machine.pool === pool.name).length > pool.count;
+  const isReplacement = ({ node, looksBad }: CheckedNode): boolean =>
+    isReplaced && node.machine.pool === pool.name && !looksBad && !isAdmitted(node);
+  const zone = all.filter((c) => c.node.machine.zone === machine.zone && !isReplacement(c));
+  if (zone.length > 1 && zone.every((c) => c.looksBad || !isAdmitted(c.node))) {
+    return `all ${zone.length} nodes${machine.zone && ` of zone ${machine.zone}`} look bad`;
+  }
+  return null;
+}

@@ -1,0 +1,36 @@
+import type { Member } from '../../../model/swarm/swarm-view.ts';
+import type { Node } from '../nodes.ts';
+
+/*
+ * Messages for a node that skep can reach but its swarm cannot. The usual cause is the network. However, a node that
+ * returns just as its old heartbeat expires stays Down until Docker is restarted on it (swarmkit,
+ * `Dispatcher.register`; reproduced in 1 of 97 targeted restarts). The swarm distinguishes the two cases only for
+ * managers.
+ */
+const RESTART = 'restart Docker there';
+
+const isRejoinMissed = (member: Member | null): boolean =>
+  member?.state === 'down' && member.manager?.reachability === 'reachable';
+
+/**
+ * Describes a partitioned node, whose own engine reports only that there is no leader. Null if the node has a different
+ * problem.
+ */
+export function describePartition({ machine: { engine }, member, stage }: Node): string | null {
+  if ((stage !== 'down' && stage !== 'unreachable') || engine?.swarm !== 'active') return null;
+  if (isRejoinMissed(member)) return `its engine runs, and the other managers reach it: if it stays down, ${RESTART}`;
+  const cut =
+    'its engine runs, and the other managers do not reach it: look at the network between them (TCP 2377 and 7946, UDP 7946 and 4789)';
+  return member?.manager ? cut : `${cut}; if that is open, ${RESTART}`;
+}
+
+/** The remediation that reconnects the node to a swarm with these members. */
+export function reconnectRemedy({ machine: { id }, member }: Node, members: readonly Member[]): string {
+  if (isRejoinMissed(member)) return `the swarm hears of ${id} again: ${RESTART}`;
+  const managers = member?.manager ? [member] : members.filter(({ manager }) => manager !== null);
+  const where = managers.flatMap(({ address }) => (address === null ? [] : `${address}:2377`)).join(', ');
+  const mend = 'give back an address that changed, or open the port';
+  return member?.manager
+    ? `the other managers reach ${id} at ${where}: ${mend}`
+    : `${id} reaches a manager at ${where}: ${mend}, or else ${RESTART}`;
+}

@@ -1,0 +1,68 @@
+import type { DesiredPool } from '../../../model/desired.ts';
+import type { Hold } from '../../../model/hold.ts';
+import type { MachineId } from '../../../model/ids.ts';
+import { usesExistingMachines } from '../../../model/provider-traits.ts';
+import { describeUnreachableEngine, type Node } from '../nodes.ts';
+import type { Situation } from '../situation.ts';
+import { reconnectRemedy } from './partition.ts';
+
+interface ReplacementDecision {
+  readonly patient: { readonly node: Node; readonly pool: DesiredPool; readonly symptom: { readonly what: string } };
+  readonly hold: Hold | null;
+}
+
+/**
+ * When the spec lists the machines, an unhealthy one is removed only if a standby can replace it, because it may still
+ * recover and skep cannot create another. Holds the replacements that exceed the number of standbys.
+ */
+export function holdWithoutStandby<J extends ReplacementDecision>(judged: readonly J[], at: Situation): readonly J[] {
+  if (!usesExistingMachines(at.desired.spec.spec.provider)) return judged;
+  const takeOne = standbyAllocator(at);
+  return judged.map((each) => {
+    const { node, pool, symptom } = each.patient;
+    if (each.hold !== null || takeOne(pool)) return each;
+    const { engine } = node.machine;
+    const silence = engine === null ? ` and ${describeUnreachableEngine(node.machine)}` : '';
+    const why = `${symptom.what}${silence}, and no other host stands by for ${pool.name}`;
+    const release = `${recoveryRemedy(node, at.swarm)}; or another line with pool: ${pool.name} in spec.hosts.machines`;
+    return { ...each, hold: { reason: 'ReplacementHeld', what: `replace ${node.machine.id}`, why, release } };
+  });
+}
+
+/** How the operator can bring a member back manually. Docker retains the addresses with which a manager joined. */
+export function recoveryRemedy(node: Node, swarm: Situation['swarm']): string {
+  const { id, engine } = node.machine;
+  return engine === null
+    ? `${id} answers again: start it on site, or at its provider`
+    : reconnectRemedy(node, swarm?.members ?? []);
+}
+
+/**
+ * Returns a function that claims one standby for a pool and reports success. A standby is a machine above the pool's
+ * count, or an unused one from the spec. Each serves only one pool, and pools that lack machines are served first.
+ */
+function standbyAllocator({ desired: { pools }, infrastructure, nodes }: Situation): (pool: DesiredPool) => boolean {
+  const { benched = [], refused = [] } = infrastructure;
+  const taken = new Set<MachineId>([
+    ...nodes.map(({ machine }) => machine.id),
+    ...benched,
+    ...refused.map((r) => r.id),
+  ]);
+  const takeFree = ({ listed }: DesiredPool): boolean => {
+    const free = listed.find(({ id }) => !taken.has(id));
+    if (free) taken.add(free.id);
+    return free !== undefined;
+  };
+  const surplus = new Map<string, number>();
+  for (const pool of pools) {
+    const above = nodes.filter(({ machine }) => machine.pool === pool.name).length - pool.count;
+    surplus.set(pool.name, above);
+    for (let missing = -above; missing > 0; missing--) takeFree(pool);
+  }
+  return (pool) => {
+    const above = surplus.get(pool.name) ?? 0;
+    if (above <= 0) return takeFree(pool);
+    surplus.set(pool.name, above - 1);
+    return true;
+  };
+}

@@ -1,0 +1,219 @@
+import { describeDuration } from '../../../model/cluster-spec/duration.ts';
+import { ON_CONTROLLER_HOST, SKEP } from '../../../model/commands.ts';
+import type { Declared } from '../../../model/declared.ts';
+import { type Desired, expand, withSizes } from '../../../model/desired.ts';
+import type { Hold } from '../../../model/hold.ts';
+import { formatUtcTime } from '../../../model/iso-time.ts';
+import { isOutdated } from '../../../model/machine-hash.ts';
+import type { InfrastructureView, Observed } from '../../../model/observed.ts';
+import type { Difference } from '../../../model/plan.ts';
+import { traitsOf } from '../../../model/provider-traits.ts';
+import type { ClusterRecord } from '../../../model/record.ts';
+import { isSameJson } from '../../../model/same-json.ts';
+import { describeEngineBug } from '../../../model/swarm/engine-bugs.ts';
+import { formatValidationError, type SpecValidationError } from '../../../model/validation-error.ts';
+import { jobTakeoverDifferences } from '../jobs/who-starts.ts';
+import { isSettled, nodeChanges, optionChanges } from '../members/upkeep.ts';
+import { isLive, type LiveSituation, type PlanFacts, type Situation } from '../situation.ts';
+import { serviceDifferences } from '../stacks/differences.ts';
+import { driftDifferences } from '../stacks/drift.ts';
+import { activePauses } from './deletion-due.ts';
+import { evaluateDeletion } from './may-be-deleted.ts';
+
+/** The `what` of a hold that pauses the whole cluster, as opposed to a single node. */
+export const PAUSED_WHOLE = 'every change';
+
+/**
+ * Returns the declared spec if it is valid and applicable. Otherwise returns the last valid spec, with a hold that
+ * explains why.
+ */
+export function effectiveSpec(declared: Declared, record: ClusterRecord): { desired: Desired; holds: readonly Hold[] } {
+  const last = () => expand(record.spec, record.source, record.sizes);
+  switch (declared.kind) {
+    case 'document': {
+      if (declared.behind)
+        return { desired: last(), holds: [behindHold(declared.behind, record.source.commit ?? 'HEAD')] };
+      const refused = immutableDifferences(declared.desired, record);
+      const harmful = harmfulEngineHold(declared.desired, record);
+      if (refused.length === 0 && harmful !== null) return { desired: last(), holds: [harmful] };
+      if (refused.length === 0) return { desired: withSizes(declared.desired, record.sizes), holds: [] };
+      const why = refused.map((d) => `${d.subject}: ${d.change}`).join('; ');
+      return {
+        desired: last(),
+        holds: [invalid(why, 'put the old value back, or delete the cluster and make it anew')],
+      };
+    }
+    case 'broken':
+      return { desired: last(), holds: [brokenHold(declared.complaints)] };
+    case 'conflict':
+      return { desired: last(), holds: [conflictHold(declared.places.map((p) => `${p.path}:${p.line}`))] };
+    case 'absent':
+      return { desired: last(), holds: [] };
+  }
+}
+
+const invalid = (why: string, release: string): Hold => ({
+  reason: 'SpecInvalid',
+  what: 'apply the document',
+  why,
+  release,
+});
+
+/**
+ * Refuses to install a Docker version that is known to harm the swarm. A version already in the last valid spec stays
+ * allowed, because the swarm may need more machines. Null if the version has no known problem or skep does not install
+ * it.
+ */
+export function harmfulEngineHold({ spec }: Desired, record: ClusterRecord | null): Hold | null {
+  const { version } = spec.spec.engine;
+  if (version === null || version === record?.spec.spec.engine.version || traitsOf(spec).engineOf(spec) !== null)
+    return null;
+  const why = describeEngineBug(version);
+  return why === null ? null : invalid(`spec.engine.version: ${why}`, 'correct the file');
+}
+
+/** @param accepted the commit of the effective spec */
+const behindHold = (why: string, accepted: string): Hold => ({
+  reason: 'SourceBehind',
+  what: 'apply the document',
+  why,
+  release: `update the checkout: ${ON_CONTROLLER_HOST.pullCommits()}, or ${ON_CONTROLLER_HOST.checkOut(accepted)}; or go back on purpose, with a commit: ${ON_CONTROLLER_HOST.commitWayBack(accepted)}`,
+});
+
+export function brokenHold(complaints: readonly SpecValidationError[]): Hold {
+  const first = complaints[0] ? `, first at ${formatValidationError(complaints[0])}` : '';
+  return invalid(`its file has errors (${complaints.length})${first}`, 'correct the file');
+}
+
+export function conflictHold(places: readonly string[]): Hold {
+  return {
+    reason: 'NameConflict',
+    what: 'apply either document',
+    why: `${places.length} documents have this name: ${places.join(', ')}`,
+    release: 'remove or rename all but one',
+  };
+}
+
+export function pauseHold(
+  declared: Declared,
+  force: Desired,
+  record: ClusterRecord,
+  { facts, now }: { readonly facts: PlanFacts; readonly now: number },
+): Hold | null {
+  const hold = pauseOf(declared, force, record, now);
+  if (hold === null || declared.kind !== 'absent' || record.spec.spec.deletionPolicy === 'Retain') return hold;
+  const missing = { ...hold, release: `put the document back, then ${hold.release}` };
+  const next = evaluateDeletion(record, declared.absence, facts, now);
+  const isDeleted = next.kind === 'allowed' || (next.kind === 'wait' && next.wait.deletesAt !== undefined);
+  if (!isDeleted || hold.ask !== 'resume') return { ...missing, why: `${hold.why}; and its document is missing` };
+  const grace = describeDuration(facts.announced?.graceMs ?? 0);
+  const why = `${hold.why}; its document is missing, so ${grace} after the end of the pause skep deletes the cluster, unless the document is back by then`;
+  return { ...missing, why, beginsDeletion: true };
+}
+
+function pauseOf(declared: Declared, force: Desired, record: ClusterRecord, now: number): Hold | null {
+  if (force.spec.spec.paused) return specPause(force);
+  if (declared.kind === 'document' && declared.desired.spec.spec.paused) return specPause(declared.desired);
+  const [pause] = activePauses(record, now);
+  if (!pause) return null;
+  const end = pause.until === null ? '' : ` until ${formatUtcTime(pause.until)}`;
+  const why = `paused by ${pause.by}${end}${pause.reason ? `: ${pause.reason}` : ''}`;
+  return { reason: 'Paused', what: PAUSED_WHOLE, why, release: SKEP.resume(record.cluster), ask: 'resume' };
+}
+
+export const specPause = (desired: Desired): Hold => ({
+  reason: 'Paused',
+  what: PAUSED_WHOLE,
+  why: `spec.paused is true in ${desired.source.path}`,
+  release: 'set spec.paused to false in it',
+});
+
+/**
+ * The differences between the spec and the actual cluster, for the user-facing diff.
+ * @param at null if the cluster does not exist yet
+ * @param stacks the contents of its compose files
+ */
+export function differencesOf(
+  desired: Desired,
+  infrastructure: InfrastructureView,
+  at: Situation | null,
+  stacks: Observed['stacks'] = [],
+): readonly Difference[] {
+  const record = at?.record ?? null;
+  const list: Difference[] = [];
+  if (record === null)
+    list.push({ sign: '+', subject: `cluster ${desired.cluster}`, change: desired.spec.spec.provider });
+  const names = new Set([...desired.pools.map((p) => p.name), ...infrastructure.machines.map((m) => m.pool)]);
+  for (const name of names) {
+    const pool = desired.pools.find((p) => p.name === name);
+    const machines = infrastructure.machines.filter((m) => m.pool === name);
+    const from = machines.length;
+    const to = pool?.count ?? 0;
+    if (from !== to) {
+      const sign = from === 0 ? '+' : to === 0 ? '-' : '~';
+      list.push({ sign, subject: `pool ${name}`, change: `${from} → ${to} nodes` });
+    }
+    const outdated = pool ? machines.filter((m) => isOutdated(m, pool, record)).length : 0;
+    if (outdated > 0)
+      list.push({
+        sign: '~',
+        subject: `pool ${name}`,
+        change: `${outdated} of ${from} nodes made from another machine spec`,
+      });
+  }
+  for (const text of infrastructure.shared.differences)
+    list.push({ sign: '~', subject: 'infrastructure', change: text });
+  if (at && isLive(at)) list.push(...liveDifferences(at));
+  // No services exist before the cluster is first Ready. After that, an unreachable swarm leaves their state unknown.
+  else if (!record?.firstReadyAt) list.push(...serviceDifferences(stacks, null));
+  return [...list, ...immutableDifferences(desired, record)];
+}
+
+/** Differences that are corrected in place, without creating or removing anything. */
+function liveDifferences(at: LiveSituation): readonly Difference[] {
+  const { desired, record, swarm, nodes } = at;
+  const options = optionChanges(desired, swarm).map(
+    ({ name, from, to }): Difference => ({ sign: '~', subject: `spec.swarm.${name}`, change: `${from} → ${to}` }),
+  );
+  const changed = nodes.flatMap(({ machine, member, pool }): readonly Difference[] => {
+    if (!pool || !member || !isSettled(pool, member)) return [];
+    const changes = nodeChanges(pool, machine, member, record);
+    return changes.map((change) => ({ sign: '~', subject: `node ${machine.id}`, change }));
+  });
+  return [
+    ...options,
+    ...changed,
+    ...serviceDifferences(at.stacks, swarm),
+    ...driftDifferences(at),
+    ...jobTakeoverDifferences(at),
+  ];
+}
+
+/** Changes to fields that are immutable on a running cluster, each with the reason for rejecting it. */
+export function immutableDifferences(desired: Desired, record: ClusterRecord | null): readonly Difference[] {
+  if (record === null) return [];
+  const list: Difference[] = [];
+  const refuse = (subject: string, from: unknown, to: unknown): void => {
+    if (JSON.stringify(from) !== JSON.stringify(to)) {
+      list.push({
+        sign: '!',
+        subject,
+        change: `${JSON.stringify(from)} → ${JSON.stringify(to)} cannot be changed on a living cluster`,
+      });
+    }
+  };
+  const [was, is] = [record.spec.spec, desired.spec.spec];
+  refuse('spec.provider', was.provider, is.provider);
+  if (record.swarmId !== null) {
+    for (const key of ['addressPools', 'subnetSize', 'dataPathPort'] as const) {
+      refuse(`spec.swarm.${key}`, was.swarm[key], is.swarm[key]);
+    }
+  }
+  const { fixed } = traitsOf(desired.spec);
+  const before = new Map(fixed(record.spec).map((old) => [old.field, old]));
+  for (const { field, value, counts = value } of fixed(desired.spec)) {
+    const { value: from, counts: counted = from } = before.get(field) ?? { value, counts };
+    if (!isSameJson(counted, counts)) refuse(field, from, value);
+  }
+  return list;
+}

@@ -1,0 +1,112 @@
+import type { DesiredPool } from '../../../model/desired.ts';
+import type { Hold } from '../../../model/hold.ts';
+import type { NodeId } from '../../../model/ids.ts';
+import { isOutdated } from '../../../model/machine-hash.ts';
+import { LABEL } from '../../../model/swarm/labels.ts';
+import type { Member, SwarmView } from '../../../model/swarm/swarm-view.ts';
+import { drainSafetyHold } from '../drains/drain.ts';
+import { sortByRemovalOrder } from '../members/leavers.ts';
+import { holdLabelOf, isAvailable, isLeaving, type Node } from '../nodes.ts';
+import { findIdleNodes, type IdleNodes } from '../pools/idle.ts';
+import { type LiveSituation, labelHold } from '../situation.ts';
+
+/** The rollout's view of one declared pool. Excludes nodes that healing is replacing. */
+export interface PoolSnapshot {
+  readonly pool: DesiredPool;
+  readonly here: readonly Node[];
+  readonly available: ReadonlySet<Node>;
+  /** Nodes created from a previous machine spec. */
+  readonly outdated: ReadonlySet<Node>;
+  /** The first outdated, available nodes that are not held. At most one more than may be replaced at once. */
+  readonly replaceable: readonly Node[];
+  /** The holds on the nodes that precede these. */
+  readonly holds: readonly Hold[];
+  /** The nodes above the declared count, in removal order. */
+  readonly excess: readonly Node[];
+  /** True if at least one available node has the current spec, which means that the canary works. */
+  readonly hasGood: boolean;
+}
+
+export function poolSnapshotsOf(at: LiveSituation, nodes: readonly Node[]): readonly PoolSnapshot[] {
+  const { desired, record, swarm } = at;
+  const byPool = new Map<string, Node[]>(desired.pools.map((p) => [p.name, []]));
+  for (const node of nodes) byPool.get(node.machine.pool)?.push(node);
+  const all = desired.pools.map((pool) => {
+    const here = byPool.get(pool.name) ?? [];
+    return { pool, here, outdated: new Set(here.filter((n) => isOutdated(n.machine, pool, record))) };
+  });
+  // Use the same evaluation as the scale-down decision in sizes.ts.
+  const asks = all.filter((p) => p.pool.range && p.outdated.size === 0 && p.here.length > p.pool.count);
+  const idle = findIdleNodes(
+    asks.map(({ pool, here }) => ({ pool, here, most: here.length - pool.count })).reverse(),
+    at,
+  );
+  return all.map(({ pool, here, outdated }) => {
+    const available = new Set(here.filter((n) => isAvailable(n)));
+    const holds: Hold[] = [];
+    const replaceable: Node[] = [];
+    for (const node of sortByRemovalOrder([...outdated], outdated)) {
+      if (!available.has(node) || replaceable.length > maxConcurrentReplacements(pool)) continue;
+      const hold = nodeReplacementHold(node, pool, swarm);
+      if (hold) holds.push(hold);
+      else replaceable.push(node);
+    }
+    const excess =
+      idleExcess(pool, here, idle.get(pool.name)) ??
+      excessOf(pool, sortByRemovalOrder(here, outdated), outdated, swarm);
+    const hasGood = [...available].some((n) => !outdated.has(n));
+    return { pool, here, available, outdated, replaceable, holds, excess, hasGood };
+  });
+}
+
+/** The nodes to remove from an autoscaled pool. Null if the pool has no range or would still exceed its maximum. */
+const idleExcess = (
+  { range }: DesiredPool,
+  here: readonly Node[],
+  idle: IdleNodes | undefined,
+): readonly Node[] | null => (range && idle && here.length - idle.nodes.length <= range.max ? idle.nodes : null);
+
+/** Nodes beyond the declared count. Held nodes are picked last, because they would block the removal of the others. */
+function excessOf(
+  pool: DesiredPool,
+  order: readonly Node[],
+  outdated: ReadonlySet<Node>,
+  swarm: SwarmView,
+): readonly Node[] {
+  const count = order.length - pool.count;
+  const chosen: Node[] = [];
+  for (const kind of [order.filter((n) => outdated.has(n)), order.filter((n) => !outdated.has(n))]) {
+    const held: Node[] = [];
+    for (const node of kind) {
+      if (chosen.length >= count) break;
+      (isHeld(node, pool, swarm) ? held : chosen).push(node);
+    }
+    chosen.push(...held.slice(0, Math.max(0, count - chosen.length)));
+  }
+  return chosen;
+}
+
+function isHeld(node: Node, pool: DesiredPool, swarm: SwarmView): boolean {
+  const { machine, member } = node;
+  if (member === null || isLeaving(node)) return false;
+  return holdLabelOf(member) !== null || drainSafetyHold({ machine, member, swarm, pool, intent: 'remove' }) !== null;
+}
+
+const maxConcurrentReplacements = ({ rollout }: DesiredPool): number => rollout.maxSurge + rollout.maxUnavailable;
+
+/** Returns the hold that prevents replacing a node regardless of the rollout's state, or null. */
+function nodeReplacementHold({ machine, member }: Node, pool: DesiredPool, swarm: SwarmView): Hold | null {
+  const kept = holdLabelOf(member);
+  if (kept !== null) return labelHold(`replace ${machine.id}`, machine.id, kept);
+  if (member === null) return null;
+  // With surge, the new node provides capacity for the tasks.
+  const then = pool.rollout.maxSurge > 0 ? withSurgeNode(member, swarm) : swarm;
+  return drainSafetyHold({ machine, member, swarm: then, pool, intent: 'replace' });
+}
+
+/** The swarm with an additional empty node like this one. */
+function withSurgeNode(member: Member, swarm: SwarmView): SwarmView {
+  const id = `${member.id}-next` as NodeId;
+  const { [LABEL.intent]: _, ...labels } = member.labels;
+  return { ...swarm, members: [...swarm.members, { ...member, id, hostname: id, availability: 'active', labels }] };
+}

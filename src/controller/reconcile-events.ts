@@ -1,0 +1,124 @@
+import type { EventData, EventSink } from '../base/events.ts';
+import type { Authorship } from '../model/authorship.ts';
+import { describeDuration } from '../model/cluster-spec/duration.ts';
+import type { Plan } from '../model/plan.ts';
+import { describeProblem } from '../model/problem.ts';
+import type { StackState } from '../model/stack.ts';
+import { pendingDeletionMessage } from '../model/status/pending-deletion.ts';
+import type { StatusFile } from '../model/status/status.ts';
+import { describeStep } from '../model/step.ts';
+import type { StepResult } from './execute.ts';
+
+/** Drift that recurs this many times is unlikely to be accidental. */
+const RECURRING_DRIFT_COUNT = 3;
+
+interface ReconcileSummary {
+  readonly plan: Plan;
+  readonly results: readonly StepResult[];
+  /** The author of the spec that this reconciliation accepted. */
+  readonly author?: Authorship | null | undefined;
+}
+
+/** Emits the events of a reconciliation: step results, state changes, and new or cleared holds. */
+export function emitReconcileEvents(
+  sink: EventSink,
+  before: StatusFile | null,
+  after: StatusFile,
+  { plan, results, author }: ReconcileSummary,
+): void {
+  for (const { step, result, durationMs } of results) {
+    const what = `${describeStep(step)} (${step.why})`;
+    if (result.ok) sink.emit(step.kind === 'write-record' ? 'SKP301' : 'SKP302', { what, durationMs });
+    else
+      sink.emit('SKP303', {
+        what: `${describeStep(step)}: ${describeProblem(result.problem)}`,
+        problem: result.problem.kind,
+      });
+    if (!result.ok || step.kind !== 'write-record') continue;
+    if (step.next.deletion && !before?.metadata.deletionTimestamp)
+      sink.emit('SKP206', { what: step.next.deletion.because });
+    else if (step.next.specHash !== before?.status.observedSpecHash)
+      sink.emit('SKP205', specAcceptedEvent(before, after, step.next.generation, author));
+  }
+  const coming = pendingDeletionMessage(after);
+  if (coming !== null && coming !== pendingDeletionMessage(before)) sink.emit('SKP210', { what: coming });
+  const { lastProblem } = after.status;
+  if (lastProblem && results.every((r) => r.result.ok) && lastProblem !== before?.status.lastProblem) {
+    sink.emit('SKP304', { what: lastProblem });
+  }
+  // A forecast that only became shorter is not worth an event.
+  if (after.status.plan && !before?.status.plan) {
+    const { road, digest } = after.status.plan;
+    sink.emit('SKP201', { what: `${road.length} step${road.length === 1 ? '' : 's'}`, digest });
+  }
+  for (const drift of after.status.drift) {
+    const known = before?.status.drift.find((d) => d.what === drift.what && d.difference === drift.difference);
+    const what = `${drift.what}: ${drift.difference}; ${drift.answer}`;
+    if (!known || drift.count > known.count)
+      sink.emit(drift.count < RECURRING_DRIFT_COUNT ? 'SKP208' : 'SKP209', { what, count: drift.count });
+  }
+  const held = (file: StatusFile | null): readonly string[] =>
+    (file?.status.holds ?? []).map((h) => `${h.reason}: ${h.what}`);
+  for (const text of held(after)) {
+    if (!held(before).includes(text))
+      sink.emit('SKP203', { what: `${text}; ${plan.holds.find((h) => text.endsWith(h.what))?.why ?? ''}` });
+  }
+  for (const text of held(before)) if (!held(after).includes(text)) sink.emit('SKP204', { what: text });
+  if (after.status.phase !== before?.status.phase) {
+    sink.emit('SKP202', {
+      what: `${before?.status.phase ?? 'nothing'} → ${after.status.phase}: ${after.status.because}`,
+    });
+  }
+  const finished = after.status.history.at(-1);
+  if (finished && finished.at !== before?.status.history.at(-1)?.at) {
+    const { change, durationMs, result } = finished;
+    // A duration of 0 means that the cluster existed before this controller.
+    const what = durationMs === 0 ? 'kept from now on' : `${completionPhrase(change)} ${describeDuration(durationMs)}`;
+    sink.emit('SKP207', { what, durationMs, result });
+  }
+  const told = before?.status.done;
+  for (const { at, what, why, request } of before ? (after.status.done ?? []) : []) {
+    if (request === undefined || told?.some((one) => one.at === at && one.what === what)) continue;
+    sink.emit('SKP212', { what: why === '' ? what : `${what}: ${why}` });
+  }
+  for (const { name, state, because, commit, rolledBack = [] } of after.status.stacks ?? []) {
+    const known = before?.status.stacks?.find((one) => one.name === name);
+    for (const service of rolledBack.filter((one) => !known?.rolledBack?.includes(one)))
+      sink.emit('SKP213', {
+        what: `Docker rolled back an update of ${service}; stack ${name} is ${state}: ${because}`,
+      });
+    if (!known || !STATES_BEFORE_DEPLOY.includes(known.state) || !STATES_AFTER_DEPLOY.includes(state)) continue;
+    sink.emit('SKP211', { what: `${name} is ${state}${commitOf(commit)}: ${because}` });
+  }
+}
+
+/** Stack states before and after a deployment. A stack that briefly lacks tasks does not count as deployed. */
+const STATES_BEFORE_DEPLOY: readonly StackState['state'][] = ['Waiting', 'Deploying'];
+const STATES_AFTER_DEPLOY: readonly StackState['state'][] = ['Healthy', 'Failed', 'RolledBack'];
+
+const commitOf = (commit: string | null): string => (commit ? ` (commit ${commit.slice(0, 8)})` : '');
+
+/**
+ * Returns `created in` or `deleted in`. After an update such as `generation 4 (Updating)`, returns `as declared after`.
+ */
+const completionPhrase = (change: string): string =>
+  change.startsWith('generation ') ? 'as declared after' : `${change} in`;
+
+/** Describes what this version of the spec changed, and its author. */
+function specAcceptedEvent(
+  before: StatusFile | null,
+  after: StatusFile,
+  generation: number,
+  author: ReconcileSummary['author'],
+): EventData {
+  const { change, source } = after.status;
+  const isKnown = change !== undefined && change.at !== before?.status.change?.at;
+  const lines = isKnown && change.lines.length > 0 ? `: ${change.lines.join('; ')}` : '';
+  const whose =
+    author === 'by hand'
+      ? 'edited by hand, not in a commit'
+      : author
+        ? `“${author.subject}” by ${author.author}${commitOf(author.commit)}`
+        : `generation ${generation}${commitOf(source?.commit ?? null)}`;
+  return { what: `${whose}${lines}`, generation };
+}

@@ -1,0 +1,14 @@
+import { formatUtcTime, isoTime } from '../../model/iso-time.ts';
+import type { StatusFile } from '../../model/status/status.ts';
+
+/**
+ * The previous status, amended for a slow observation, e.g. when a cloud plugin or an engine does not respond. Its
+ * state may be stale, and its next reconciliation time no longer applies.
+ * @param since the start of the observation, in ms since the epoch
+ */
+export function statusWhileObserving(before: StatusFile, since: number): StatusFile {
+  const { status } = before;
+  const said = status.conditions.find(({ type }) => type === 'Ready')?.message ?? status.phase;
+  const because = `${said}; the look that began at ${formatUtcTime(since)} has no answer yet.`;
+  return { ...before, status: { ...status, because, nextLookAt: isoTime(since) } };
+}

@@ -1,0 +1,34 @@
+import { fromIsoTime, isoTime } from '../../model/iso-time.ts';
+import type { ClusterStatus, Condition } from '../../model/status/status.ts';
+import { describeNextReconcile } from './conditions.ts';
+import type { StatusInput } from './status-input.ts';
+
+/** How long a status shows the last known state while throttled. Equals the default timeout for an unreachable node. */
+const MAX_THROTTLED_STATUS_MS = 300_000;
+
+type CarriedOverStatus = Pick<ClusterStatus, 'phase' | 'because' | 'conditions' | 'holds' | 'drift' | 'staleSince'>;
+
+/**
+ * The status fields to carry over while the provider throttles requests, which is not a problem of the cluster.
+ * Returns null if the status must be re-evaluated: the observation found something, the spec changed, or throttling has
+ * lasted too long.
+ */
+export function statusWhileThrottled(ask: StatusInput): CarriedOverStatus | null {
+  const { before, declared, observed, plan } = ask;
+  const problems = [observed.record, observed.infrastructure, observed.swarm].flatMap((l) => (l.ok ? [] : l.problem));
+  if (before === null || problems.length === 0 || problems.some(({ kind }) => kind !== 'throttled')) return null;
+  if (plan.holds.length > 0 || plan.batch.some((s) => s.kind !== 'write-record')) return null;
+  const { phase, conditions, holds, drift, specHash, staleSince = isoTime(observed.now) } = before.status;
+  const isSame = specHash === (declared.kind === 'document' ? declared.desired.specHash : null);
+  if (!isSame || observed.now - fromIsoTime(staleSince) >= MAX_THROTTLED_STATUS_MS) return null;
+  const known = conditions.find(({ type }) => type === 'Ready')?.message ?? phase;
+  const [who = 'skep was asked to send fewer requests'] = problems.flatMap((p) => ('what' in p && p.what) || []);
+  const because = `${known}, as last seen; waits, since ${who}; looks again ${describeNextReconcile(ask)}.`;
+  return { phase, because, conditions: conditions.map(unverified), holds, drift, staleSince };
+
+  function unverified(condition: Condition): Condition {
+    if (condition.type !== 'Healthy' || condition.status !== 'True') return condition;
+    const message = 'the provider is throttling requests, so the cluster was not observed';
+    return { ...condition, status: 'Unknown', reason: 'Throttled', message, lastTransitionTime: isoTime(observed.now) };
+  }
+}

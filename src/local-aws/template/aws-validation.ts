@@ -1,0 +1,83 @@
+import { isSameJson } from '../../model/same-json.ts';
+import { checkProperties } from './check-properties.ts';
+import { isNetworkOutside } from './cidr.ts';
+import { at, type Json, listAt, own, textAt } from './json.ts';
+import type { ResourceDefinition } from './resolved-template.ts';
+import type { StackResource } from './stack.ts';
+import type { Template } from './template-schema.ts';
+
+const SCALAR_TYPES =
+  'String|Number|AWS::EC2::(AvailabilityZone::Name|Image::Id|Instance::Id|KeyPair::KeyName|SecurityGroup::(GroupName|Id)|Subnet::Id|VPC::Id|Volume::Id)|AWS::Route53::HostedZone::Id|AWS::SSM::Parameter::Name';
+const SCALAR_OR_LIST_TYPES = `${SCALAR_TYPES}|CommaDelimitedList|List<(${SCALAR_TYPES})>`;
+const PARAMETER_TYPE = new RegExp(
+  `^(${SCALAR_OR_LIST_TYPES}|AWS::SSM::Parameter::Value<(${SCALAR_OR_LIST_TYPES}|AWS::EC2::KeyPair::KeyPairName)>)$`,
+);
+
+/** Template limits (AWS CloudFormation quotas). */
+const TEMPLATE_QUOTAS = { Parameters: 200, Mappings: 200, Resources: 500, Outputs: 200 } as const;
+
+/** Errors for which AWS would reject a template, even though the emulator could run it. */
+export function awsValidationErrors(template: Template, resources: readonly ResourceDefinition[]): readonly string[] {
+  const { Parameters = {} } = template;
+  const sizes = Object.entries(TEMPLATE_QUOTAS).map(([part, most]) => {
+    const size = Object.keys(template[part as keyof typeof TEMPLATE_QUOTAS] ?? {}).length;
+    return { part, most, size };
+  });
+  const strange = Object.entries(Parameters).filter(([, { Type }]) => !PARAMETER_TYPE.test(Type));
+  return [
+    ...sizes.filter(({ size, most }) => size > most).map((one) => `${one.size} ${one.part} (allowed: ${one.most})`),
+    ...strange.map(([name, { Type }]) => `parameter ${name} has a type that CloudFormation does not know: ${Type}`),
+    ...resources.flatMap(({ name, type, properties }) =>
+      checkProperties(type, properties).map((wrong) => `${name}: ${wrong}`),
+    ),
+    ...resources
+      .filter(({ properties }) => USER_DATA.some((path) => isNotBase64(at(properties, ...path))))
+      .map(({ name }) => `${name}: UserData is no Base64: write Fn::Base64 before it`),
+    ...subnetsOutside(resources),
+  ];
+}
+
+/** Paths of the user data in instances and launch configurations, and in launch templates. */
+const USER_DATA = [['UserData'], ['LaunchTemplateData', 'UserData']];
+
+/** Whether a string, or a literal part of an unresolved `Fn::Join`, cannot be Base64. */
+function isNotBase64(value: Json | undefined): boolean {
+  if (typeof value === 'string') return !value.includes('{{resolve:') && /[^\w+/=\s-]/.test(value);
+  return listAt(value, 'Fn::Join', '1').some(isNotBase64);
+}
+
+function subnetsOutside(resources: readonly ResourceDefinition[]): readonly string[] {
+  // A VPC may have additional CIDR blocks.
+  if (resources.some(({ type }) => type === 'AWS::EC2::VPCCidrBlock')) return [];
+  return resources
+    .filter(({ type }) => type === 'AWS::EC2::Subnet')
+    .flatMap(({ name, properties }) => {
+      const vpc = resources.find((one) => one.name === textAt(properties, 'VpcId', 'Ref'));
+      const [inner, outer] = [textAt(properties, 'CidrBlock'), textAt(vpc?.properties, 'CidrBlock')];
+      return isNetworkOutside(inner, outer)
+        ? [`${name}: CidrBlock ${inner} is not within ${outer}, that of ${vpc?.name}`]
+        : [];
+    });
+}
+
+/** Changing one of these properties replaces a group's instances. */
+const ROLLING_UPDATE_TRIGGERS = [
+  'LaunchConfigurationName',
+  'LaunchTemplate',
+  'MixedInstancesPolicy',
+  'VPCZoneIdentifier',
+];
+
+type Resource = Pick<StackResource, 'key' | 'name' | 'definition' | 'policies'>;
+
+/** Errors that AWS reports only when resources are updated. */
+export const awsUpdateErrors = (before: readonly Resource[], after: readonly Resource[]): readonly string[] =>
+  after.flatMap(({ key, name, definition: { properties }, policies }) => {
+    const old = before.find((one) => one.key === key)?.definition.properties;
+    const isRolling = old && ROLLING_UPDATE_TRIGGERS.some((each) => !isSameJson(own(old, each), own(properties, each)));
+    const least = textAt(policies, 'UpdatePolicy', 'AutoScalingRollingUpdate', 'MinInstancesInService');
+    const most = textAt(properties, 'MaxSize');
+    return isRolling && most !== '' && Number(least) > 0 && Number(least) >= Number(most)
+      ? [`${name}: MinInstancesInService (${least}) must be less than the autoscaling group's MaxSize (${most})`]
+      : [];
+  });

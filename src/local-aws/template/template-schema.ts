@@ -1,0 +1,147 @@
+import { z } from 'zod';
+import { readTemplate } from '../../model/cloudformation/template.ts';
+import { expandLoops } from './for-each.ts';
+import { type Json, textAt } from './json.ts';
+
+const text = z.string('takes a text');
+const json = z.custom<Json>((value) => value !== undefined && value !== null, 'needs a value');
+/** For an unrecognized key, use zod's own message, which names the key. */
+const mapping = (what = 'takes a mapping') => ({
+  error: ({ code }: { readonly code?: string }) => (code === 'unrecognized_keys' ? undefined : what),
+});
+const map = z.record(z.string(), json, 'takes a mapping');
+const names = z.string().regex(/^[A-Za-z0-9]{1,255}$/, 'is no name: only letters and digits are allowed');
+
+const parameter = z.strictObject(
+  {
+    Type: text,
+    Description: text.optional(),
+    Default: text.optional(),
+    NoEcho: text.optional(),
+    AllowedValues: z.array(text, 'takes a list').optional(),
+    AllowedPattern: text.optional(),
+    ConstraintDescription: text.optional(),
+    MinLength: text.optional(),
+    MaxLength: text.optional(),
+    MinValue: text.optional(),
+    MaxValue: text.optional(),
+  },
+  mapping(),
+);
+
+export const DELETION_POLICIES = ['Delete', 'Retain', 'RetainExceptOnCreate', 'Snapshot'] as const;
+const deletionPolicySchema = z
+  .union([z.enum(DELETION_POLICIES), map], 'takes Delete, Retain, RetainExceptOnCreate or Snapshot')
+  .optional();
+
+const resource = z.strictObject(
+  {
+    Type: text.transform((type) => type.trim()),
+    Properties: map.optional(),
+    DependsOn: z.union([z.string().transform((name) => [name]), z.array(z.string())], 'takes names').optional(),
+    Condition: text.optional(),
+    Metadata: map.optional(),
+    CreationPolicy: map.optional(),
+    UpdatePolicy: map.optional(),
+    DeletionPolicy: deletionPolicySchema,
+    UpdateReplacePolicy: deletionPolicySchema,
+    Description: text.optional(),
+    Version: text.optional(),
+  },
+  mapping(),
+);
+
+const output = z.strictObject(
+  {
+    Value: json,
+    Description: text.optional(),
+    Condition: text.optional(),
+    Export: z.strictObject({ Name: json }, mapping('takes a mapping with a Name')).optional(),
+  },
+  mapping(),
+);
+
+const parts = z.strictObject({
+  AWSTemplateFormatVersion: text.optional(),
+  Description: text.optional(),
+  Metadata: json.optional(),
+  Transform: z.union([text.transform((name) => [name]), z.array(text)], 'takes names').optional(),
+  Rules: json.optional(),
+  Parameters: z.record(names, parameter, 'takes a mapping').optional(),
+  Mappings: map.optional(),
+  Conditions: map.optional(),
+  Resources: z.record(names, resource, 'takes a mapping'),
+  Outputs: z.record(names, output, 'takes a mapping').optional(),
+});
+
+const template = parts.superRefine(({ Transform = [], Resources }, { addIssue }) => {
+  if (Transform.includes('AWS::LanguageExtensions')) return;
+  for (const [name, one] of Object.entries(Resources))
+    for (const policy of ['DeletionPolicy', 'UpdateReplacePolicy'] as const)
+      if (typeof one[policy] === 'object')
+        addIssue({
+          ...{ code: 'custom', path: ['Resources', name, policy] },
+          message: 'takes a function only with Transform: AWS::LanguageExtensions',
+        });
+});
+
+/** A structurally valid template. `resolveTemplate` checks its semantics. */
+export type Template = z.output<typeof template>;
+
+interface TemplateParseResult {
+  readonly form: Template | null;
+  readonly complaints: readonly string[];
+}
+
+/** LRU cache. Every stack request parses its template several times, and a large template takes 50 ms. */
+const parseCache = new Map<string, TemplateParseResult>();
+const PARSE_CACHE_SIZE = 16;
+
+const NONE: ReadonlyMap<string, string> = new Map();
+
+/**
+ * @param given parameter values for loops to iterate over. Omitted parameters use their defaults
+ * @returns null if the template is invalid, after reporting each error
+ */
+export function parseTemplateStructure(
+  written: string,
+  complain: (message: string) => void,
+  given = NONE,
+): Template | null {
+  const key = written.includes('Fn::ForEach') ? JSON.stringify([written, ...given]) : written;
+  const found = parseCache.get(key) ?? read(written, given);
+  parseCache.delete(key);
+  parseCache.set(key, found);
+  for (const oldest of [...parseCache.keys()].slice(0, -PARSE_CACHE_SIZE)) parseCache.delete(oldest);
+  for (const complaint of found.complaints) complain(complaint);
+  return found.form;
+}
+
+function read(written: string, given: ReadonlyMap<string, string>): TemplateParseResult {
+  try {
+    const texts = stringifyScalars(readTemplate(written)) as Json;
+    const listOf = (name: string): readonly string[] | undefined =>
+      (given.get(name) ?? (textAt(texts, 'Parameters', name, 'Default') || undefined))
+        ?.split(',')
+        .map((one) => one.trim());
+    const { success, data, error } = template.safeParse(
+      written.includes('Fn::ForEach') ? expandLoops(texts, listOf) : texts,
+    );
+    if (success) return { form: data, complaints: [] };
+    const complaints = error.issues.map((issue) => {
+      const isLoop = String(issue.path.at(-1)).startsWith('Fn::ForEach');
+      const wrong = issue.code === 'invalid_key' ? issue.issues[0]?.message : issue.message;
+      const message = isLoop ? 'goes over a list and a parameter only: write out what it repeats' : wrong;
+      return `${issue.path.join('.') || 'the template'}: ${message}`;
+    });
+    return { form: null, complaints };
+  } catch (error) {
+    return { form: null, complaints: [(error as Error).message] };
+  }
+}
+
+/** Converts numbers and booleans to strings. The YAML parser already does so. */
+const stringifyScalars = (read: unknown): unknown =>
+  JSON.parse(JSON.stringify(read), (_key, value) =>
+    typeof value === 'number' || typeof value === 'boolean' ? String(value) : value,
+  );

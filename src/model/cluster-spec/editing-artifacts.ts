@@ -1,0 +1,49 @@
+import type { Document } from 'yaml';
+
+interface Finding {
+  /** Offset into the text. */
+  readonly at: number;
+  readonly message: string;
+}
+
+const CONFLICT = 'a merge conflict was left here (allowed: one side of it, without the lines that git put in)';
+const FENCE = 'a fence, as in Markdown, was left here (allowed: only the lines between two fences)';
+
+/** YAML forbids a tab here, but its parser reports the wrong position. */
+const TAB = /^ *\t\s*(?:- |[\w"'-]+:)/m;
+
+/** Unusual whitespace and invisible characters. */
+const UNUSUAL_SPACE = '[\\u0085\\u00a0\\u1680\\u2000-\\u200d\\u202f\\u205f\\u2060\\u3000\\ufeff]';
+const HAS_UNUSUAL_SPACE = new RegExp(UNUSUAL_SPACE);
+/** Matches them where whitespace is significant in YAML: in the indentation, and after a colon or hyphen. */
+const SIGNIFICANT_UNUSUAL_SPACE = new RegExp(`^(?:[ \\t]*(?:- *)*|[^#\\n]*?[\\w"']: *)(${UNUSUAL_SPACE})`, 'm');
+
+/**
+ * Finds an artifact that git, a chat, an editor or a word processor left in a document. It causes all other errors,
+ * which would be misleading.
+ *
+ * @param found the other errors. Unusual characters are valid in strings, so they are accepted if nothing fails
+ */
+export function findEditingArtifact(
+  text: string,
+  { range: [from, , to], errors }: Pick<Document.Parsed, 'range' | 'errors'>,
+  found: readonly string[],
+): Finding | null {
+  const part = text.slice(from, to);
+  const find = (mark: RegExp, message: string): Finding | null => {
+    const found = mark.exec(part);
+    return found && { at: from + found.index, message };
+  };
+  const conflict = find(/^(?:<{7}|\|{7}|={7}|>{7})(?= |\r?$)/m, CONFLICT);
+  if (conflict || (errors.length === 0 && !found.some((message) => HAS_UNUSUAL_SPACE.test(message)))) return conflict;
+  const fence = find(/^[ \t]*(?:`{3}|~{3})/m, FENCE);
+  if (fence) return fence;
+  const tab = find(TAB, 'a tab is here (allowed: spaces)');
+  if (tab) return tab;
+  const odd = SIGNIFICANT_UNUSUAL_SPACE.exec(part);
+  if (!odd?.[1]) return null;
+  const name = odd[1] === '\u00a0' ? 'a no-break space' : 'an invisible character';
+  const code = odd[1].charCodeAt(0).toString(16).toUpperCase().padStart(4, '0');
+  const at = from + odd.index + odd[0].length - 1;
+  return { at, message: `${name} (U+${code}) is here (allowed: a plain space)` };
+}

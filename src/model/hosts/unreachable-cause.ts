@@ -1,0 +1,147 @@
+import { SKEP } from '../commands.ts';
+
+/** Why a server is unreachable, according to SSH. Only `no-answer` is consistent with a server that is off. */
+export interface UnreachableCause {
+  readonly kind: /** ssh did not start, or does not know the server's name: it asked no server. */
+    | 'ssh-not-started'
+    /** The bastion or proxy failed, so SSH never contacted the server. */
+    | 'no-way'
+    /** The server responds but rejects the login. */
+    | 'login-refused'
+    /** The host key changed: the server was reinstalled, or its address was reassigned. */
+    | 'host-key-changed'
+    /** The same, but the server's entry was removed from the spec, so the new key cannot be added to it. */
+    | 'former-host-key-changed'
+    /** The host key differs from the one that skep installed, so the address now belongs to another machine. */
+    | 'another-machine'
+    /** A machine responds, but sshd does not. */
+    | 'connection-refused'
+    /** The login succeeds, but Docker does not respond. */
+    | 'docker-silent'
+    /** Nothing responds at the address. */
+    | 'no-answer'
+    /** The SSH error matches none of these. */
+    | 'unclear';
+  /** The bastion from the spec, if SSH got no further than that. */
+  readonly through?: string;
+}
+
+/**
+ * What an SSH failure proves about a server that an operator wants to declare lost. `off`: it may be permanently off.
+ * `another`: a server is running there, possibly a different one. `nothing`: the server is running, or was never
+ * contacted.
+ */
+export type OutageEvidence = 'off' | 'another' | 'nothing';
+
+interface Group {
+  /** The server names, formatted for a sentence. */
+  readonly names: string;
+  /** The same names, as command arguments. */
+  readonly args: string;
+  /** The bastion, formatted for a sentence. */
+  readonly bastion: string;
+  readonly cluster: string;
+}
+
+interface CauseMessages {
+  readonly proof: OutageEvidence;
+  readonly what: (group: Group) => string;
+  /** The remediation. */
+  readonly cure: (group: Group) => string;
+}
+
+/** Remediation for a changed host key when the server is no longer in the spec. */
+export const redeclareWithKeyHint = (names: string): string =>
+  `write the line of ${names} into the document again, with the new key as hostKey`;
+
+const MESSAGES_BY_CAUSE: Readonly<Record<UnreachableCause['kind'], CauseMessages>> = {
+  'ssh-not-started': {
+    proof: 'nothing',
+    what: ({ names }) => `ssh finds no way from here to ${names}`,
+    cure: ({ names }) => `correct what ssh says about ${names}`,
+  },
+  'no-way': {
+    proof: 'nothing',
+    what: ({ names, bastion }) => `there is no way to ${names} but through ${bastion}, which does not let skep through`,
+    cure: ({ bastion }) => `start ${bastion}, or name another server as ssh.jump in the document`,
+  },
+  'login-refused': {
+    proof: 'another',
+    what: ({ names }) => `skep cannot log in to ${names}`,
+    cure: ({ names }) => `make the login to ${names} work again`,
+  },
+  'host-key-changed': {
+    proof: 'another',
+    what: ({ names }) => `skep does not log in to ${names}, because of another host key`,
+    cure: ({ args, cluster }) => `if you know why the host key changed: ${SKEP.trust(cluster, args)}`,
+  },
+  'former-host-key-changed': {
+    proof: 'another',
+    what: ({ names }) => `skep does not log in to ${names}, because of another host key`,
+    cure: ({ names }) => `if you know why the host key changed: ${redeclareWithKeyHint(names)}`,
+  },
+  'another-machine': {
+    proof: 'another',
+    what: ({ names }) => `another machine answers at the address of ${names}, or somebody changed its host key`,
+    cure: ({ names }) => `delete ${names} at the cloud if that lasts, and skep makes another`,
+  },
+  'connection-refused': {
+    proof: 'another',
+    what: ({ names }) => `skep cannot log in to ${names}, where no sshd runs`,
+    cure: ({ names }) => `start sshd on ${names}`,
+  },
+  'docker-silent': {
+    proof: 'nothing',
+    what: ({ names }) => `Docker does not answer on ${names}, where skep can log in`,
+    cure: ({ names }) => `start Docker on ${names}`,
+  },
+  'no-answer': {
+    proof: 'off',
+    what: ({ names }) => `the engine of ${names} does not answer`,
+    // A local network or VPN outage makes all servers unreachable at once.
+    cure: ({ names }) => `check the network of this computer, and start ${names}`,
+  },
+  unclear: {
+    proof: 'nothing',
+    what: ({ names }) => `the engine of ${names} does not answer, and ssh does not tell why`,
+    cure: ({ names }) => `wait half a minute, and restart ${names} if that does not help`,
+  },
+};
+
+/** An unreachable server, as observed. */
+export interface UnreachableServer {
+  readonly id: string;
+  readonly silence?: UnreachableCause;
+  /** The SSH error message. */
+  readonly detail: string | null;
+}
+
+const UNCLEAR: UnreachableCause = { kind: 'unclear' };
+
+export const outageEvidenceOf = ({ silence = UNCLEAR }: Pick<UnreachableServer, 'silence'>): OutageEvidence =>
+  MESSAGES_BY_CAUSE[silence.kind].proof;
+
+/**
+ * Describes unreachable servers, grouped by cause. Specific SSH failures come before servers that may simply be off.
+ * `why` is the problem, and `cure` the remediation.
+ */
+export function describeUnreachableServers(
+  servers: readonly UnreachableServer[],
+  cluster: string,
+): { readonly why: string; readonly cure: string } {
+  const groups = new Map<string, UnreachableServer[]>();
+  for (const server of servers) {
+    const { kind, through = '' } = server.silence ?? UNCLEAR;
+    groups.set(`${kind} ${through}`, [...(groups.get(`${kind} ${through}`) ?? []), server]);
+  }
+  const told = [...groups.values()].map((group) => {
+    const [{ silence = UNCLEAR, detail }] = group as [UnreachableServer];
+    const ids = group.map(({ id }) => id);
+    const bastion = silence.through ?? 'the bastion in your ssh configuration';
+    const about = { names: ids.join(', '), args: ids.join(' '), bastion, cluster };
+    const { proof, what, cure } = MESSAGES_BY_CAUSE[silence.kind];
+    return { proof, why: `${what(about)}${detail ? ` (${detail})` : ''}`, cure: cure(about) };
+  });
+  const ordered = [...told.filter(({ proof }) => proof !== 'off'), ...told.filter(({ proof }) => proof === 'off')];
+  return { why: ordered.map(({ why }) => why).join('; '), cure: ordered.map(({ cure }) => cure).join('; ') };
+}

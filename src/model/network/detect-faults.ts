@@ -1,0 +1,252 @@
+import type { NodeId } from '../ids.ts';
+import type {
+  FaultyEntry,
+  NetworkFault,
+  NetworkFindings,
+  NetworkService,
+  PathProbeResult,
+  SwarmNetworks,
+} from '../network.ts';
+import { type FaultLocation, localizeFaults, type PathAttempt } from './localize-faults.ts';
+
+/** The default VXLAN port. */
+export const DATA_PORT = 4789;
+/** The maximum number of names in a sentence. */
+const MAX_LISTED_NAMES = 4;
+
+type Findings = ReadonlyMap<NodeId, NetworkFindings>;
+
+/**
+ * Turns all servers' probe results into faults, one per cause. Pure. A missing response is not a fault. One round of
+ * probes is unreliable, since DNS lags behind tasks and busy servers drop packets, so only faults seen in several
+ * rounds count.
+ */
+export function detectNetworkFaults(findings: Findings, swarm: SwarmNetworks): readonly NetworkFault[] {
+  const speak = createFaultFormatter(swarm);
+  const ways = [...findings].flatMap(([from, found]) => found.ways.map((way) => ({ from, ...way })));
+  const encrypted = new Set(swarm.networks.flatMap(({ id, isEncrypted }) => (isEncrypted ? id : [])));
+  const plain = ways.filter(({ network }) => !encrypted.has(network));
+
+  const closed = localizeFaults(toPathAttempts(plain, ({ is }) => is !== 'closed'));
+  const isCut = (a: NodeId, b: NodeId): boolean => closed.some((one) => isBetween(one, a, b));
+  const arriving = ways.filter(({ from, to }) => !isCut(from, to));
+  const others = [
+    ...closed.map((one) => packetsLost(one, lacksDnsRecords(one, findings), speak)),
+    ...localizeFaults(
+      toPathAttempts(
+        arriving.filter((way) => !plain.includes(way)),
+        ({ is }) => is !== 'closed',
+      ),
+    ).map((one) => encryptedLost(one, speak)),
+    ...localizeFaults(toPathAttempts(arriving, ({ is }) => is !== 'tcp-lost')).map((one) =>
+      connectionsLost(one, speak),
+    ),
+    ...packetsTooLarge(arriving, speak),
+  ];
+  return [...others, ...forwardingFaults(findings, isCut, speak), ...dnsFaults(findings, swarm, isCut, speak)];
+}
+
+type ProbedPath = PathProbeResult & { readonly from: NodeId };
+
+const toPathAttempts = (ways: readonly ProbedPath[], isGood: (way: ProbedPath) => boolean): readonly PathAttempt[] =>
+  ways.map((way) => ({ from: way.from, to: way.to, isGood: isGood(way) }));
+
+/** Whether this fault explains why `a` cannot reach `b`. */
+const isBetween = ({ who, servers }: FaultLocation, a: NodeId, b: NodeId): boolean =>
+  who === 'pair' ? servers.includes(a) && servers.includes(b) : servers.includes(a) || servers.includes(b);
+
+/** Without gossip, a server soon loses its DNS records and FDB entries. */
+const lacksDnsRecords = ({ servers }: FaultLocation, findings: Findings): boolean =>
+  servers.some((id) => (findings.get(id)?.names.length ?? 0) > 0);
+
+interface FaultFormatter {
+  readonly total: number;
+  readonly dataPort: number;
+  name(id: NodeId): string;
+  names(ids: readonly NodeId[]): string;
+  /** Describes where packets are lost. */
+  between(one: FaultLocation): string;
+  serviceAt(entry: FaultyEntry): { readonly id: string; readonly name: string } | undefined;
+}
+
+function createFaultFormatter({ servers, services, dataPort = DATA_PORT }: SwarmNetworks): FaultFormatter {
+  const name = (id: NodeId): string => servers.find((server) => server.id === id)?.name ?? id;
+  const names = (ids: readonly NodeId[]): string => listed(ids.map(name).sort());
+  const total = servers.filter(({ isReady }) => isReady).length;
+  return {
+    total,
+    dataPort,
+    name,
+    names,
+    between: ({ who, servers: those }) =>
+      who === 'pair'
+        ? `between ${names(those)}`
+        : those.length >= total
+          ? `between all servers`
+          : `between ${names(those)} and the other servers`,
+    serviceAt: ({ network, address }) =>
+      services.find(({ tasks }) => tasks.some(({ addresses }) => addresses[network] === address)),
+  };
+}
+
+/** `a, b and c` */
+export function listed(names: readonly string[]): string {
+  const shown =
+    names.length > MAX_LISTED_NAMES
+      ? [...names.slice(0, MAX_LISTED_NAMES - 1), `${names.length - MAX_LISTED_NAMES + 1} more`]
+      : names;
+  return shown.length < 2 ? shown.join('') : `${shown.slice(0, -1).join(', ')} and ${shown.at(-1)}`;
+}
+
+const keyOf = (kind: NetworkFault['kind'], about: readonly string[]): string => [kind, ...about].join(' ');
+
+function packetsLost(
+  one: FaultLocation,
+  isGossipLost: boolean,
+  { between, total, dataPort, names }: FaultFormatter,
+): NetworkFault {
+  const where =
+    one.who === 'one'
+      ? `on ${names(one.servers)} do not reach those on other servers, nor these them`
+      : 'there do not reach each other';
+  const ports = isGossipLost ? `UDP ${dataPort}, or TCP and UDP 7946, is closed` : `UDP ${dataPort} is closed`;
+  const others = one.who === 'pair' && total > 2 ? ', though others reach both' : `: ${ports}`;
+  return {
+    kind: 'PacketsLost',
+    key: keyOf('PacketsLost', one.servers),
+    servers: one.servers,
+    ...(isGossipLost && { isGossipLost }),
+    saw: `packets ${between(one)} get lost${others}`,
+    effect: `Containers ${where}: connections time out. Docker shows all green.`,
+  };
+}
+
+function encryptedLost(one: FaultLocation, { between }: FaultFormatter): NetworkFault {
+  return {
+    kind: 'EncryptedLost',
+    key: keyOf('EncryptedLost', one.servers),
+    servers: one.servers,
+    saw: `packets on encrypted networks get lost ${between(one)}: a kernel lacks esp4, or a firewall drops protocol 50`,
+    effect: 'Containers on encrypted networks do not reach each other there. No log says why.',
+  };
+}
+
+function connectionsLost(one: FaultLocation, { between }: FaultFormatter): NetworkFault {
+  return {
+    kind: 'ConnectionsLost',
+    key: keyOf('ConnectionsLost', one.servers),
+    servers: one.servers,
+    saw: `pings ${between(one)} arrive, and connections do not: a network card there spoils checksums`,
+    effect: 'Names are found and pings answered, and each connection between containers there times out.',
+  };
+}
+
+function packetsTooLarge(ways: readonly ProbedPath[], { between }: FaultFormatter): readonly NetworkFault[] {
+  const isGood = ({ is }: ProbedPath): boolean => is !== 'large-lost';
+  return localizeFaults(toPathAttempts(ways, isGood)).map((one) => {
+    const sizes = ways.flatMap(({ from, to, carries }) =>
+      carries !== undefined && isBetween(one, from, to) ? carries : [],
+    );
+    const size =
+      sizes.length > 0 ? `: the network below carries ${Math.min(...sizes)} bytes, and Docker sends more` : '';
+    return {
+      kind: 'PacketsTooLarge',
+      key: keyOf('PacketsTooLarge', one.servers),
+      servers: one.servers,
+      ...(sizes.length > 0 && { carries: Math.min(...sizes) }),
+      saw: `large packets get lost ${between(one)}${size}`,
+      effect: 'Small pages load. Downloads, uploads and TLS hang.',
+    };
+  });
+}
+
+type IsCut = (a: NodeId, b: NodeId) => boolean;
+
+/** One fault for each pair of a server and a peer for which it lacks forwarding entries. */
+function forwardingFaults(
+  findings: Findings,
+  isCut: IsCut,
+  { name, serviceAt }: FaultFormatter,
+): readonly NetworkFault[] {
+  return [...findings].flatMap(([on, { entries }]) => {
+    const towards = [...new Set(entries.map(({ server }) => server))].filter((server) => !isCut(on, server));
+    return towards.map((server): NetworkFault => {
+      const its = entries.filter((entry) => entry.server === server).map((entry) => ({ ...entry, on }));
+      const services = [
+        ...new Map(
+          its.flatMap((entry) => {
+            const service = serviceAt(entry);
+            return service ? [[service.id, { id: service.id, name: service.name }] as const] : [];
+          }),
+        ).values(),
+      ];
+      const [only] = services;
+      const what = listed(services.map((service) => service.name).sort());
+      const isAstray = its.every(({ is }) => is === 'astray');
+      return {
+        kind: 'WayLost',
+        key: keyOf('WayLost', [on, server]),
+        servers: [on],
+        ...(services.length === 1 && only && { service: only }),
+        entries: its,
+        saw: isAstray
+          ? `${name(on)} sends packets for ${what} on ${name(server)} to another server`
+          : `${name(on)} has lost the way to ${what} on ${name(server)}`,
+        effect: `Containers on ${name(on)} do not reach ${its.length === 1 ? 'that task' : 'those tasks'}. Others do.`,
+      };
+    });
+  });
+}
+
+/** One fault for each service. */
+function dnsFaults(
+  findings: Findings,
+  swarm: SwarmNetworks,
+  isCut: IsCut,
+  speak: FaultFormatter,
+): readonly NetworkFault[] {
+  const { services } = swarm;
+  return services.flatMap((service): readonly NetworkFault[] => {
+    const { id, name, tasks } = service;
+    const isExplained = (on: NodeId): boolean => tasks.some(({ server }) => server !== on && isCut(on, server));
+    const lacks = [...findings].flatMap(([on, { names }]) =>
+      isExplained(on) ? [] : names.filter((one) => one.name === name).map((one) => ({ on, ...one })),
+    );
+    const servers = [...new Set(lacks.map(({ on }) => on))].sort();
+    if (servers.length === 0) return [];
+    const found = Math.min(...lacks.map((one) => one.found));
+    const count = Math.max(...lacks.map((one) => one.tasks));
+    const who = speak.names(servers);
+    const verb = (one: string, many: string): string => (servers.length === 1 ? one : many);
+    return [
+      {
+        kind: 'NameLost',
+        key: keyOf('NameLost', [id]),
+        servers,
+        service: { id, name },
+        ...(isLostToAll(service, lacks, swarm) && { isLostToAll: true as const }),
+        saw:
+          found === 0
+            ? `${who} ${verb('does', 'do')} not find ${name} by its name, though ${count === 1 ? 'its task runs' : `its ${count} tasks run`}`
+            : `${who} ${verb('finds', 'find')} only ${found} of ${count} tasks of ${name} by its name`,
+        effect: `Applications there say that the host ${name} is unknown, or that it does not answer.`,
+      },
+    ];
+  });
+}
+
+/**
+ * Whether every server with a task on the service's networks reported that it resolves none of the service's tasks
+ * there.
+ */
+function isLostToAll(
+  { tasks }: NetworkService,
+  lacks: readonly { readonly on: NodeId; readonly network: string; readonly found: number }[],
+  { services, networks }: SwarmNetworks,
+): boolean {
+  const its = networks.filter(({ id, isIngress }) => !isIngress && tasks.some(({ addresses }) => id in addresses));
+  const blind = new Set(lacks.flatMap(({ on, network, found }) => (found === 0 ? `${on} ${network}` : [])));
+  return services
+    .flatMap((service) => service.tasks)
+    .every(({ server, addresses }) => its.every(({ id }) => !(id in addresses) || blind.has(`${server} ${id}`)));
+}

@@ -1,0 +1,90 @@
+import type { NodeId } from '../ids.ts';
+import type { NetworkFindings, NetworkProbeRequest, NetworkServer, SwarmNetworks } from '../network.ts';
+import { withDataAddresses } from './data-addresses.ts';
+
+/** Time for a new task to propagate to all servers. Measured: all knew of it after 12 s. */
+export const SETTLED_MS = 30_000;
+
+/**
+ * The number of peers that each server probes when none is suspect. Probing all pairs of 50 servers would take 41 s.
+ */
+const PEERS_PER_SERVER = 2;
+
+export interface ProbeHistory {
+  /** Each server's last result. Missing for servers not yet probed. */
+  readonly findings: ReadonlyMap<NodeId, Pick<NetworkFindings, 'addresses' | 'dataAddress'>>;
+  /** Servers that all others probe, because a path to or from them failed. See `suspectServers`. */
+  readonly doubts: ReadonlySet<NodeId>;
+  readonly now: number;
+}
+
+/** The probes for one server, chosen so that the combined results locate any fault. */
+export function probeRequestFor(
+  server: NodeId,
+  all: SwarmNetworks,
+  { findings, doubts, now }: ProbeHistory,
+): NetworkProbeRequest {
+  const { servers, networks, services } = withDataAddresses(all, findings);
+  const ready = servers.filter(({ isReady }) => isReady).sort((a, b) => (a.id < b.id ? -1 : 1));
+  const viaOf = new Map(ready.map(({ id, address, dataAddress }) => [id, dataAddress ?? address]));
+  const settled = services
+    .filter(({ isUpdating }) => !isUpdating)
+    .map((service) => ({ ...service, tasks: service.tasks.filter(({ since }) => now - since >= SETTLED_MS) }));
+
+  const tasks = settled.flatMap((service) => service.tasks);
+  const here = new Set(
+    tasks.filter((task) => task.server === server).flatMap(({ addresses }) => Object.keys(addresses)),
+  );
+  const isHere = ({ id, isIngress }: SwarmNetworks['networks'][number]): boolean => here.has(id) || isIngress === true;
+  const joined = networks.filter(isHere);
+
+  // Probe one unencrypted network, since they all share the same paths, and one encrypted network. Every server is on
+  // the ingress network.
+  const addressIn = (network: string, id: NodeId): string | undefined => findings.get(id)?.addresses[network];
+  const common = [
+    networks.find(({ isIngress }) => isIngress) ?? networks.find(({ id, isEncrypted }) => here.has(id) && !isEncrypted),
+    networks.find(({ id, isEncrypted }) => here.has(id) && isEncrypted),
+  ];
+  const ways = common.flatMap((network) =>
+    network === undefined
+      ? []
+      : peersToProbe(
+          server,
+          ready.filter(({ id }) => id === server || addressIn(network.id, id) !== undefined),
+          doubts,
+        ).flatMap((to) => {
+          const address = addressIn(network.id, to);
+          return address === undefined ? [] : [{ to, network: network.id, address }];
+        }),
+  );
+
+  return {
+    networks: joined.map(({ id, isIngress }) => ({ id, ...(isIngress && { isIngress }) })),
+    ways,
+    names: settled.flatMap(({ name, tasks: its }) =>
+      joined.flatMap(({ id, isIngress }) => {
+        const count = its.filter(({ addresses }) => id in addresses).length;
+        return count === 0 || isIngress ? [] : [{ network: id, name, tasks: count }];
+      }),
+    ),
+    entries: tasks.flatMap(({ server: at, addresses }) => {
+      const via = viaOf.get(at);
+      if (at === server || !via) return [];
+      return joined.flatMap(({ id }) => {
+        const address = addresses[id];
+        return address === undefined ? [] : [{ network: id, address, server: at, via }];
+      });
+    }),
+  };
+}
+
+/** The next servers in ID order, plus all suspects. A suspect probes every server. */
+function peersToProbe(server: NodeId, ready: readonly NetworkServer[], doubts: ReadonlySet<NodeId>): readonly NodeId[] {
+  const at = ready.findIndex(({ id }) => id === server);
+  const others = [...ready.slice(at + 1), ...ready.slice(0, Math.max(at, 0))].map(({ id }) => id);
+  return others.filter((id, i) => i < PEERS_PER_SERVER || doubts.has(id) || doubts.has(server));
+}
+
+/** The servers at both ends of failed paths. Once all others have probed them, the fault can be located. */
+export const suspectServers = (findings: ReadonlyMap<NodeId, Pick<NetworkFindings, 'ways'>>): ReadonlySet<NodeId> =>
+  new Set([...findings].flatMap(([id, { ways }]) => ways.flatMap(({ to, is }) => (is === 'open' ? [] : [id, to]))));

@@ -1,0 +1,32 @@
+import { z } from 'zod';
+import { LABEL } from './labels.ts';
+
+/** Data on a machine's own disk, which no other machine has. */
+export const localDataItemSchema = z.object({
+  /**
+   * `volume`: a named volume. `folder`: a writable bind mount. `container`: a container that the swarm did not create.
+   * `free`: a disposable volume, because its content is elsewhere (NFS, another driver) or it is labelled
+   * `skep.data=discard`.
+   */
+  kind: z.enum(['volume', 'folder', 'container', 'free']),
+  /** Its name or path. */
+  name: z.string(),
+});
+export type LocalDataItem = Readonly<z.output<typeof localDataItemSchema>>;
+
+export const isDiscarded = (labels: Readonly<Record<string, string>> | null | undefined): boolean =>
+  labels?.[LABEL.data] === 'discard';
+
+/** File system types (`mount -t`) for which a `local` volume is remote or in memory. */
+const NON_LOCAL_FS_TYPES = ['nfs', 'nfs4', 'cifs', 'smb3', 'ceph', 'tmpfs'];
+
+/** Docker's built-in volume driver. */
+export const LOCAL_VOLUME_DRIVER = 'local';
+
+/** Decides from the volume's spec alone. For other drivers only the engine knows more. */
+export const isLocalVolume = (driver: string, options: Readonly<Record<string, string>> | null | undefined): boolean =>
+  driver === LOCAL_VOLUME_DRIVER && !NON_LOCAL_FS_TYPES.includes(options?.type ?? '');
+
+/** Excludes paths without data: sockets, kernel file systems, directories cleared on reboot, and time zone files. */
+export const isLocalFolder = (path: string): boolean =>
+  !path.endsWith('.sock') && !/^\/(proc|sys|dev|run|var\/run|etc\/(localtime|timezone))(\/|$)/.test(path);

@@ -1,0 +1,31 @@
+import { type CloudFormationClient, GetTemplateSummaryCommand, type Parameter } from '@aws-sdk/client-cloudformation';
+import { TAG } from '../names.ts';
+import { type DesiredStack, isAsDesired } from './desired-stack.ts';
+import type { Stack } from './stacks.ts';
+
+/** Whether the custom template differs from the one that the stack was deployed with. */
+export const hasTemplateChanged = (stack: Stack, { own, tags }: DesiredStack): boolean =>
+  own !== undefined && stack.tags[TAG.template] !== tags[TAG.template];
+
+export const templateInput = ({ template, own }: DesiredStack) =>
+  own?.url ? { TemplateURL: own.url } : { TemplateBody: template };
+
+/**
+ * Returns the new template's parameters. Each gets the desired value, else the stack's current value, else the
+ * template's default. Rejects with SDK errors.
+ */
+export async function parametersForNewTemplate(
+  client: CloudFormationClient,
+  stack: Stack,
+  desired: DesiredStack,
+  signal: AbortSignal,
+): Promise<readonly Parameter[]> {
+  const command = new GetTemplateSummaryCommand(templateInput(desired));
+  const { Parameters = [] } = await client.send(command, { abortSignal: signal });
+  return Parameters.flatMap(({ ParameterKey = '' }): Parameter[] => {
+    const ParameterValue = desired.parameters[ParameterKey];
+    if (ParameterValue !== undefined && !isAsDesired(stack, desired, ParameterKey))
+      return [{ ParameterKey, ParameterValue }];
+    return ParameterKey in stack.parameters ? [{ ParameterKey, UsePreviousValue: true }] : [];
+  });
+}

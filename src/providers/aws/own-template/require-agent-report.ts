@@ -1,0 +1,19 @@
+import { fail } from '../../../base/result.ts';
+import type { Swarm } from '../../provider.ts';
+import { hasCustomTemplate } from './own-stack.ts';
+
+/**
+ * If no agent has ever reported, skep cannot tell whether a swarm exists, so observing fails instead of returning "no
+ * swarm".
+ */
+export const requireAgentReport = (swarm: Swarm): Swarm => ({
+  ...swarm,
+  observe: async (ref, machines, signal) =>
+    hasCustomTemplate(ref) && machines.length > 0 && machines.every(({ state }) => state === 'unknown')
+      ? fail({
+          kind: 'unreachable',
+          what: `the swarm of ${ref.cluster}`,
+          detail: 'no machine has an agent that reports',
+        })
+      : swarm.observe(ref, machines, signal),
+});

@@ -1,0 +1,137 @@
+import { fail, ok, type Result } from '../../../base/result.ts';
+import type { ClusterName, MachineId } from '../../../model/ids.ts';
+import type { Answer, Problem } from '../../../model/problem.ts';
+import type { SwarmView } from '../../../model/swarm/swarm-view.ts';
+import type { SwarmRef } from '../../provider.ts';
+import { readAgentPoll, startAgentPoll } from '../table/poll.ts';
+import { type Report, readReports } from '../table/report.ts';
+import { readHead, readView, type ViewHead } from '../table/view.ts';
+import { poll, type TableSwarmOptions } from './swarm-options.ts';
+
+/**
+ * A node's report, and whether it was written after the poll that requested it. Only a fresh report may justify a
+ * removal.
+ */
+export interface SeenReport {
+  readonly report: Report;
+  readonly isFresh: boolean;
+}
+
+interface LastReport {
+  /** Null if there is no readable report. */
+  readonly report: Report | null;
+  /** The node missed the last poll. */
+  readonly isBehind: boolean;
+  /** The node missed so many polls that skep no longer waits for it. */
+  readonly isSilent: boolean;
+}
+
+/** A node is unresponsive after more consecutive missed polls than this. An agent restart takes less time. */
+const MAX_MISSED_POLLS = 3;
+/**
+ * How long to wait for an unresponsive node: two loop iterations of an agent that has recovered. Its old report does
+ * not count as fresh.
+ */
+const UNRESPONSIVE_TIMEOUT_MS = 2_000;
+
+export interface AgentPoller {
+  /**
+   * Starts a poll and returns when every machine that has ever reported responds, or on timeout. Unresponsive machines
+   * get a shorter timeout. Results are in the order of `machines`, with null for a machine that has never reported.
+   * Without a term, no poll starts and no report is fresh.
+   */
+  reports(ref: SwarmRef, machines: readonly MachineId[], signal: AbortSignal): Answer<readonly (SeenReport | null)[]>;
+  /** Returns a machine's last report and how far it lags behind the polls. */
+  last(cluster: ClusterName, machine: MachineId, signal: AbortSignal): Answer<LastReport>;
+  /**
+   * Returns the view for the poll that `reports` started. Each further call starts a new poll. Without a term, returns
+   * the last view.
+   */
+  view(ref: SwarmRef, signal: AbortSignal): Answer<SwarmView>;
+}
+
+export function createAgentPoller(options: TableSwarmOptions): AgentPoller {
+  const { table, arnOf, times } = options;
+  /** Polls that `reports` started and `view` has not consumed yet. */
+  const open = new Map<ClusterName, number>();
+
+  async function begin({ cluster, term, spec }: SwarmRef, signal: AbortSignal): Answer<number | null> {
+    if (term === undefined) return ok(null);
+    const begun = await startAgentPoll(table, cluster, term, signal, spec?.spec.managers.count);
+    if (begun.ok) return ok(begun.value.look);
+    if (begun.problem.kind !== 'conflict') return begun;
+    // A poll that another process started during this call is equally valid, unless it has a newer term.
+    const other = await readAgentPoll(table, cluster, signal);
+    if (!other.ok) return other;
+    return other.value && other.value.term <= term ? ok(other.value.look) : begun;
+  }
+
+  return {
+    async reports(ref, machines, signal) {
+      const { cluster } = ref;
+      if (machines.length === 0) return ok([]); // nobody would respond, and a poll would recreate a deleted cluster's items
+      const begun = await begin(ref, signal);
+      if (!begun.ok) return begun;
+      const look = begun.value;
+      if (look !== null) open.set(cluster, look);
+      const arns = machines.map((id) => arnOf(cluster, id));
+      const began = options.clock.monotonic();
+      const isAwaited = (report: Report): boolean => {
+        const behind = (look ?? 0) - report.look;
+        return behind > MAX_MISSED_POLLS ? options.clock.monotonic() - began < UNRESPONSIVE_TIMEOUT_MS : behind > 0;
+      };
+      let last: readonly Result<Report | null, Problem>[] = [];
+      const trouble = await poll(
+        options,
+        look === null ? 0 : times.lookMs,
+        async () => {
+          const read = await readReports(table, cluster, arns, signal);
+          if (!read.ok) return read;
+          last = read.value;
+          return last.some((each) => each.ok && each.value && isAwaited(each.value)) ? null : 'all';
+        },
+        signal,
+      );
+      if (trouble !== null && trouble !== 'all') return trouble;
+      return ok(last.map((each) => (each.ok && each.value ? seen(each.value, look) : null)));
+    },
+
+    async last(cluster, machine, signal) {
+      const look = await readAgentPoll(table, cluster, signal);
+      if (!look.ok) return look;
+      const reports = await readReports(table, cluster, [arnOf(cluster, machine)], signal);
+      if (!reports.ok) return reports;
+      const [said] = reports.value;
+      const report = said?.ok ? said.value : null;
+      const behind = (look.value?.look ?? 0) - (report?.look ?? 0);
+      return ok({ report, isBehind: behind > 0, isSilent: behind > MAX_MISSED_POLLS });
+    },
+
+    async view(ref, signal) {
+      const { cluster } = ref;
+      const given = open.get(cluster);
+      open.delete(cluster);
+      const begun = given === undefined ? await begin(ref, signal) : ok(given);
+      if (!begun.ok) return begun;
+      const look = begun.value ?? 0;
+      const answered = await poll(options, times.lookMs, () => viewOf(cluster, look, signal), signal);
+      return answered ?? fail({ kind: 'unreachable', what: `the swarm of ${cluster}`, detail: 'no manager reports' });
+    },
+  };
+
+  /** Null if the managers have not responded yet, or replaced the view during the read. */
+  async function viewOf(cluster: ClusterName, look: number, signal: AbortSignal) {
+    const head = await readHead(table, cluster, signal);
+    if (!head.ok) return head;
+    if (head.value === null || head.value.look < look) return null;
+    const view = await readView(table, cluster, head.value, signal);
+    return !view.ok && view.problem.kind === 'conflict' && !isReportedConflict(head.value) ? null : view;
+  }
+}
+
+const isReportedConflict = ({ problem }: ViewHead): boolean => problem?.kind === 'conflict';
+
+const seen = (report: Report, look: number | null): SeenReport => ({
+  report,
+  isFresh: look !== null && report.look >= look,
+});

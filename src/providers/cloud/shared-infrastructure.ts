@@ -1,0 +1,69 @@
+import { SKEP } from '../../model/commands.ts';
+import type { MachineId } from '../../model/ids.ts';
+import type { SharedInfrastructure } from '../../model/observed.ts';
+import type { ClusterRef } from '../provider.ts';
+import { isDeletionSettled } from './machine-claim.ts';
+import { isDifferentAccount, listedFieldsOf, type TrackedMachine } from './track-machines.ts';
+import type { ClusterMachines } from './tracker.ts';
+
+interface MachineChecks {
+  readonly isGone: (tracked: TrackedMachine) => boolean;
+  readonly isStaying: (tracked: TrackedMachine) => boolean;
+  readonly isAsked: (name: MachineId) => boolean;
+  /** ms since the epoch. */
+  readonly now: number;
+}
+
+/**
+ * Reports the differences between the cloud's listing and the stored claims, which require an update or a deletion.
+ * Pure.
+ */
+export function sharedInfrastructureOf(
+  { cluster }: ClusterRef,
+  { stored, tracked, listing }: ClusterMachines,
+  { isGone, isStaying, isAsked, now }: MachineChecks,
+): SharedInfrastructure {
+  const { doubt, isEmpty, machines, duplicates, listedCount, undeleted } = tracked;
+  const differences = [
+    ...duplicates.map(({ name, state }) => (state === 'failed' ? `${name} is half made` : `${name} is there twice`)),
+    ...machines.flatMap((machine) => {
+      const { claim, listed, isAmbiguous } = machine;
+      if (isGone(machine)) return [`${claim.name} is gone`];
+      if (isStaying(machine)) return [`${claim.name} was not deleted`];
+      if (isAmbiguous || listed === null) return [];
+      const noted = (stored?.claims ?? []).find(({ id }) => id === listed.id);
+      const isNoted = noted !== undefined && noted.zone === listedFieldsOf(noted, listed).zone;
+      return isNoted ? [] : [`${claim.name} is made and not noted yet`];
+    }),
+    ...(stored?.claims ?? [])
+      .filter(
+        (each) =>
+          isDeletionSettled(each, now) &&
+          !isAsked(each.name) &&
+          machines.every(({ claim }) => claim.name !== each.name),
+      )
+      .map(({ name }) => `${name} is deleted`),
+    ...accountDifference({ stored, tracked, listing }),
+    ...(doubt !== null && stored?.emptySince === undefined ? [doubt] : []),
+    ...(doubt === null && !isEmpty && stored?.emptySince !== undefined ? ['the cloud lists its machines again'] : []),
+  ];
+  const cure = isDifferentAccount(stored, listing)
+    ? `give its program credentials of account ${stored?.account}`
+    : 'correct the credentials of its program';
+  const release = `${cure}; or if all of its machines are gone: ${SKEP.retry(cluster)}`;
+  return {
+    state: stored === null ? 'absent' : differences.length > 0 ? 'partial' : 'ready',
+    differences,
+    forwardTo: null,
+    leftovers: listedCount + undeleted.length + (stored === null ? 0 : 1),
+    images: {},
+    ...(doubt !== null && { growable: [] }),
+    ...(doubt !== null && stored?.emptySince !== undefined && { stuck: { why: doubt, release } }),
+  };
+}
+
+function accountDifference({ stored, tracked, listing }: Pick<ClusterMachines, 'stored' | 'tracked' | 'listing'>) {
+  if (stored === null || listing.account === null || tracked.doubt !== null) return [];
+  if (stored.account === null) return ['the account is not noted yet'];
+  return stored.account === listing.account ? [] : [`the account is ${listing.account} now`];
+}

@@ -1,0 +1,37 @@
+import type { UnmanagedResource } from '../../model/observed.ts';
+import { costText } from '../../model/prices.ts';
+import type { ListedMachine } from './program/protocol.ts';
+import { ownerFromTag, ownerTag, parseTags } from './tags.ts';
+
+/** Machines that have skep's tags but that skep does not manage. */
+
+/** Machines that another owner created for a cluster of the same name. */
+export const foreignMachinesIn = (
+  machines: readonly ListedMachine[],
+  owner: string,
+  cluster: string,
+): readonly UnmanagedResource[] =>
+  machines
+    .filter((machine) => parseTags(machine).cluster === cluster && parseTags(machine).owner !== ownerTag(owner))
+    .map((machine) => ({
+      what: nameOf(machine),
+      why: `owner ${ownerFromTag(parseTags(machine).owner)} made it for a cluster of the same name`,
+    }));
+
+/** This owner's machines that are still billed but belong to no cluster. */
+export const orphansIn = (
+  machines: readonly ListedMachine[],
+  owner: string,
+  isCluster: (name: string) => boolean,
+): readonly UnmanagedResource[] =>
+  machines
+    .filter((machine) => parseTags(machine).owner === ownerTag(owner) && !isCluster(parseTags(machine).cluster))
+    .map((machine) => {
+      const { createdAt, cost } = machine;
+      const made = createdAt === null ? [] : [`made ${createdAt}`];
+      const paid = cost === undefined ? [] : [`it costs ${costText(cost)}`];
+      const why = [`its cluster ${parseTags(machine).cluster} is gone`, ...made, ...paid].join('; ');
+      return { what: nameOf(machine), why };
+    });
+
+const nameOf = ({ name, id }: ListedMachine): string => `machine ${name} (${id})`;

@@ -1,0 +1,99 @@
+import type { Clock } from '../../../base/clock.ts';
+
+/** How long a failed login is cached, so that all requests of one observation share one attempt. */
+const RETRY_MS = 3_000;
+/**
+ * Initial and maximum backoff after a denied login. OpenSSH 9.8 adds a 5 s penalty per failed login, and at 15 s blocks
+ * the source address for all its users (sshd_config: PerSourcePenalties).
+ */
+const INITIAL_BACKOFF_MS = 15_000;
+const MAX_BACKOFF_MS = 60_000;
+
+export interface Login {
+  /** Resolves when the connection ends, for any reason. */
+  readonly ended: Promise<void>;
+  close(): void;
+}
+
+interface CachedLogin<T> {
+  readonly login: Promise<T>;
+  hasFailed: boolean;
+  /** When a failure expires (monotonic clock). */
+  until: number;
+  /** The `user@host` whose login was denied, at the host or at a bastion. Null if none was. */
+  refusedBy: string | null;
+}
+
+/**
+ * Caches SSH connections until they close. Reconnecting costs 0.6 s. Denied logins are retried with exponential
+ * backoff. If a bastion denies the login, only one of its hosts retries on behalf of all.
+ */
+export interface LoginCache<T extends Login> {
+  /** Returns null if there is no login, or it failed and may be retried. */
+  find(key: string): Promise<T> | null;
+  /** Caches a pending login. */
+  keep(key: string, login: Promise<T>): Promise<T>;
+  hasFailed(key: string): boolean;
+  forget(key: string): void;
+  /** Closes all connections. */
+  close(): Promise<void>;
+}
+
+export function createLoginCache<T extends Login>(clock: Clock): LoginCache<T> {
+  const all = new Map<string, CachedLogin<T>>();
+  const refusals = new Map<string, { count: number; until: number }>();
+
+  function refuse(by: string): void {
+    const count = (refusals.get(by)?.count ?? 0) + 1;
+    refusals.set(by, {
+      count,
+      until: clock.monotonic() + Math.min(INITIAL_BACKOFF_MS * 2 ** (count - 1), MAX_BACKOFF_MS),
+    });
+  }
+
+  function isOver({ hasFailed, until, refusedBy }: CachedLogin<T>): boolean {
+    const refused = refusedBy === null ? undefined : refusals.get(refusedBy);
+    return hasFailed && clock.monotonic() >= Math.max(until, refused?.until ?? 0);
+  }
+
+  return {
+    find(key) {
+      const kept = all.get(key);
+      return kept && !isOver(kept) ? kept.login : null;
+    },
+    keep(key, login) {
+      const before = all.get(key)?.refusedBy ?? null;
+      const refusal = before === null ? undefined : refusals.get(before);
+      // All other logins that were denied there wait for the result of this attempt.
+      if (refusal) refusal.until = Number.POSITIVE_INFINITY;
+      const kept: CachedLogin<T> = { login, hasFailed: false, until: 0, refusedBy: null };
+      all.set(key, kept);
+      login.then(
+        ({ ended }) => {
+          if (before !== null) refusals.delete(before);
+          return ended.then(() => void (all.get(key) === kept && all.delete(key)));
+        },
+        (error: Error) => {
+          kept.hasFailed = true;
+          kept.until = clock.monotonic() + RETRY_MS;
+          kept.refusedBy = deniedLoginIn(error.message, before);
+          if (before !== null && before !== kept.refusedBy) refusals.delete(before);
+          // Concurrent denials count as one.
+          if (kept.refusedBy !== null && (refusal || !refusals.has(kept.refusedBy))) refuse(kept.refusedBy);
+        },
+      );
+      return login;
+    },
+    hasFailed: (key) => all.get(key)?.hasFailed ?? false,
+    forget: (key) => void all.delete(key),
+    async close() {
+      const logins = await Promise.allSettled([...all.values()].map(({ login }) => login));
+      for (const login of logins) if (login.status === 'fulfilled') login.value.close();
+    },
+  };
+}
+
+/** An SSH server that has blocked an address closes its connections without a message. */
+const deniedLoginIn = (message: string, before: string | null): string | null =>
+  /(\S+@\S+): Permission denied \(/.exec(message)?.[1] ??
+  (/Connection (closed|reset) by/.test(message) ? before : null);

@@ -1,0 +1,88 @@
+import { NotReached } from '../../../docker/not-reached.ts';
+import { SKEP } from '../../../model/commands.ts';
+import { redeclareWithKeyHint, type UnreachableCause } from '../../../model/hosts/unreachable-cause.ts';
+import { bastionsOf, type SshTarget, sshCommandLine } from './ssh-args.ts';
+
+/**
+ * Maps OpenSSH error messages to failure kinds. The first match wins. The messages are those of OpenSSH 7.4 to 10, in
+ * clientloop.c, kex.c, packet.c, readconf.c, sshconnect.c and sshconnect2.c.
+ */
+const SSH_ERROR_KINDS: readonly (readonly [RegExp, UnreachableCause['kind']])[] = [
+  [/Host key verification failed|host key is known for|host key for .* has changed/i, 'host-key-changed'],
+  [
+    /Permission denied \(|Too many authentication failures|Unable to negotiate|Not allowed at this time/,
+    'login-refused',
+  ],
+  [/Could not resolve hostname|Network is unreachable|Cannot assign requested address/, 'ssh-not-started'],
+  [
+    /Can't open user config file|Bad owner or permissions on|[Bb]ad configuration option|terminating, \d+ bad/,
+    'ssh-not-started',
+  ],
+  [/Connection refused/, 'connection-refused'],
+  // A server that accepts the connection but sends no banner may be hung or overloaded with logins.
+  [/during banner exchange/, 'unclear'],
+  [/Connection timed out|Operation timed out|No route to host|Host is down/, 'no-answer'],
+  [/Connection (closed|reset) by|Disconnected from|Received disconnect/, 'login-refused'],
+];
+
+/** What ssh prints instead of the server's address when it connects through a proxy. */
+const VIA_PROXY = /UNKNOWN port 65535/;
+/** Lines that only report that the proxied connection failed. */
+const GENERIC_PROXY_ERROR = /UNKNOWN port 65535|^kex_exchange_identification: |^stdio forwarding failed/;
+/** The bastion's own error: it is up, but could not reach the server. */
+const BASTION_ERROR = /open failed: connect failed: (.*)/;
+
+/** Classifies and describes a failed connection from ssh's error output. */
+export function parseSshError(said: string, way: SshTarget): NotReached {
+  return new NotReached(describeSshError(said, way), classifySshError(said, way));
+}
+
+function classifySshError(said: string, way: SshTarget): UnreachableCause {
+  const [jump = null] = bastionsOf(way);
+  const kindIn = (text: string): UnreachableCause['kind'] =>
+    SSH_ERROR_KINDS.find(([words]) => words.test(text))?.[1] ?? 'unclear';
+  if (!VIA_PROXY.test(said)) return { kind: kindIn(said) };
+  const [, answer] = BASTION_ERROR.exec(said) ?? [];
+  if (answer !== undefined) {
+    const kind = kindIn(answer);
+    // A bastion can only tell whether the server responds.
+    return { kind: kind === 'no-answer' || kind === 'connection-refused' ? kind : 'unclear' };
+  }
+  // The server's timeout is longer than the bastion's, so an unreachable bastion would have been reported by now.
+  if (jump !== null && /during banner exchange/.test(said) && !/connect to host/.test(said))
+    return { kind: 'no-answer' };
+  return { kind: 'no-way', ...(jump !== null && { through: jump }) };
+}
+
+/** Returns ssh's last line, or a summary of its long warning about a changed host key. */
+function describeSshError(said: string, way: SshTarget): string {
+  if (/REMOTE HOST IDENTIFICATION HAS CHANGED|host key for .* has changed/i.test(said)) {
+    if (!VIA_PROXY.test(said)) return describeChangedKey(said, way);
+    const [bastion = 'the bastion'] = bastionsOf(way);
+    return `${bastion}: ${describeChangedKey(said, { ssh: bastion, hostKey: null, options: way.options })}`;
+  }
+  if (/host key is known for/.test(said))
+    return way.hostKey === null ? 'its host key has never been seen before' : describeChangedKey(said, way);
+  // Behind a bastion, the last lines are generic, and the line before them has the cause.
+  const isBehind = VIA_PROXY.test(said);
+  const lines = said.split('\n').map((line) => line.trim());
+  const last = lines.filter((line) => line !== '' && !(isBehind && GENERIC_PROXY_ERROR.test(line))).at(-1);
+  if (last?.includes('Permission denied ('))
+    return `${last} skep never types a password, so this has to work without a question: ${sshCommandLine(way)}`;
+  return last || 'ssh ended without a message';
+}
+
+/** The message uses NAME as a placeholder for the cluster's name, which callers substitute. */
+function describeChangedKey(said: string, { ssh, hostKey, name, isFormer }: SshTarget): string {
+  const [, type, digest] =
+    /fingerprint for the (\S+) key sent by the remote host is\s+(SHA256:[\w+/]+)/.exec(said) ?? [];
+  const now = digest === undefined ? '' : `, but ${type} ${digest}`;
+  const [, file, line] = /Offending .* key in (\S+):(\d+)/.exec(said) ?? [];
+  const noted = file === undefined ? 'known_hosts' : `${file}:${line}`;
+  const where = hostKey === null ? noted : 'its line';
+  const changed = `its host key is not the one in ${where}${now}: was`;
+  if (name === undefined)
+    return `${changed} ${ssh} reinstalled, or is this another server? If you know why, remove that line`;
+  const cure = isFormer ? redeclareWithKeyHint(name) : SKEP.trust('NAME', name);
+  return `${changed} it reinstalled, or is this another server? If you know why: ${cure}`;
+}

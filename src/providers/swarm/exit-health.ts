@@ -1,0 +1,79 @@
+import { mapLimit } from '../../base/concurrency.ts';
+import { isStatus, oneLine } from '../../docker/problems.ts';
+import type { ClusterName } from '../../model/ids.ts';
+import type { Machine } from '../../model/observed.ts';
+import type { ApiTask } from './api.ts';
+import type { SwarmOptions } from './swarm-options.ts';
+
+/**
+ * The health check result of an exited task. If Docker stops an unhealthy container and the process exits with 0,
+ * managers report the task as complete. Only the engine on its node knows the cause.
+ */
+export interface ExitHealth {
+  readonly status: 'none' | 'starting' | 'healthy' | 'unhealthy';
+  /** The output of the last failed check, as one line. */
+  readonly said: string;
+}
+
+/** Keyed by task ID. A task is missing if its engine could not be queried. */
+export type ExitHealthByTask = ReadonlyMap<string, ExitHealth>;
+export type ReadExitHealth = (tasks: readonly ApiTask[], signal: AbortSignal) => Promise<ExitHealthByTask>;
+
+/** An engine normally responds within milliseconds, and this request delays the observation of the swarm. */
+const INSPECT_TIMEOUT_MS = 1_000;
+const MAX_CONCURRENT_INSPECTS = 8;
+/** Enough for the task history of a few hundred replicas. */
+const MAX_CACHE_ENTRIES = 1_000;
+/** The container has no health check, or the result is no longer available. */
+const NONE: ExitHealth = { status: 'none', said: '' };
+
+interface Container {
+  readonly State: {
+    readonly Health?: {
+      readonly Status: ExitHealth['status'];
+      readonly Log?: readonly { readonly ExitCode: number; readonly Output: string }[] | null;
+    } | null;
+  };
+}
+
+/** The state of an exited container never changes, so results are cached. */
+export function createExitHealthReader({ engineOf }: Pick<SwarmOptions, 'engineOf'>) {
+  const known = new Map<string, ExitHealth>();
+
+  /** Returns null if the engine is unreachable. */
+  async function askFor(
+    { NodeID, Status: { ContainerStatus } }: ApiTask,
+    cluster: ClusterName,
+    machines: readonly Machine[],
+    signal: AbortSignal,
+  ): Promise<ExitHealth | null> {
+    const machine = machines.find(({ engine }) => engine?.nodeId === NodeID);
+    const container = ContainerStatus?.ContainerID;
+    if (!container || (!machine && machines.every(({ engine }) => engine !== null))) return NONE;
+    if (!machine) return null;
+    const call = { method: 'GET', path: `/containers/${container}/json`, limitMs: INSPECT_TIMEOUT_MS } as const;
+    return engineOf(cluster, machine.id)
+      .call<Container>(call, signal)
+      .then(parseExitHealth, (error) => {
+        signal.throwIfAborted();
+        return isStatus(error, 404) ? NONE : null;
+      });
+  }
+
+  return (cluster: ClusterName, machines: readonly Machine[]): ReadExitHealth =>
+    async (tasks, signal) => {
+      const unknown = tasks.filter(({ ID }) => !known.has(ID));
+      await mapLimit(unknown, MAX_CONCURRENT_INSPECTS, async (task) => {
+        const health = await askFor(task, cluster, machines, signal);
+        if (health) known.set(task.ID, health);
+      });
+      const found = new Map(tasks.flatMap(({ ID }) => (known.has(ID) ? [[ID, known.get(ID) ?? NONE] as const] : [])));
+      for (const id of [...known.keys()].slice(0, Math.max(0, known.size - MAX_CACHE_ENTRIES))) known.delete(id);
+      return found;
+    };
+}
+
+function parseExitHealth({ State: { Health } }: Container): ExitHealth {
+  const failed = Health?.Log?.findLast(({ ExitCode }) => ExitCode !== 0);
+  return { status: Health?.Status ?? 'none', said: oneLine(failed?.Output ?? '') };
+}

@@ -1,0 +1,39 @@
+import type { ApiServiceSpec, ApiTask } from './api.ts';
+import type { ExitHealthByTask } from './exit-health.ts';
+
+/**
+ * Infers whether a service is long-running or one-shot. Docker reports a clean exit of either kind as `complete`. Pure.
+ */
+
+/** No migration runs this long. */
+const MAX_ONE_SHOT_MS = 86_400_000;
+/** Labels that give a reverse proxy the service's port: Traefik, Docker Flow Proxy, Caddy. */
+const PROXY_LABEL = /(\.port|\breverse_proxy)$/;
+
+export const restartConditionOf = ({ TaskTemplate }: ApiServiceSpec): string =>
+  TaskTemplate?.RestartPolicy?.Condition ?? 'any';
+
+export function hasHealthCheck({ TaskTemplate }: ApiServiceSpec): boolean {
+  const [kind = 'NONE'] = TaskTemplate?.ContainerSpec?.Healthcheck?.Test ?? [];
+  return kind !== 'NONE';
+}
+
+/**
+ * Whether a task that exited cleanly was meant to keep running: it serves traffic, Docker stopped it, or it was once
+ * healthy. The restart policy is not enough, because `condition: on-failure` is used for both servers and migrations.
+ * @param health null if no node can be queried
+ */
+export function isLongRunning(
+  { ID, CreatedAt, Status }: ApiTask,
+  spec: ApiServiceSpec,
+  health: ExitHealthByTask | null,
+): boolean {
+  const found = health?.get(ID)?.status;
+  const isReached =
+    (spec.EndpointSpec?.Ports ?? []).length > 0 ||
+    Object.keys(spec.Labels ?? {}).some((name) => PROXY_LABEL.test(name));
+  if (restartConditionOf(spec) === 'any' || isReached || found === 'unhealthy') return true;
+  if (restartConditionOf(spec) === 'none') return false;
+  const isLong = Date.parse(Status.Timestamp) - Date.parse(CreatedAt) > MAX_ONE_SHOT_MS;
+  return isLong || (found === undefined ? hasHealthCheck(spec) : found === 'healthy');
+}

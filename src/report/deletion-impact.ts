@@ -1,0 +1,14 @@
+import { usesExistingMachines } from '../model/provider-traits.ts';
+import type { StatusFile } from '../model/status/status.ts';
+import { plural } from './words.ts';
+
+/** Describes what deleting a cluster destroys. The web UI and commands show it before asking for confirmation. */
+export function describeDeletionImpact({ metadata: { name }, status: { nodes, provider } }: StatusFile): string {
+  const tasks = plural(
+    nodes.reduce((sum, node) => sum + node.tasks, 0),
+    'running task',
+  );
+  return usesExistingMachines(provider)
+    ? `skep ends the swarm ${name} with ${tasks}, and with its services, secrets and configs. Nothing brings them back. The servers stay, with the volumes on their disks.`
+    : `skep removes ${name}: ${plural(nodes.length, 'machine')} with ${tasks}, their disks, and what carries them. Nothing brings them back.`;
+}

@@ -1,0 +1,36 @@
+import { type Change, changesOf, type Invariant, isBeingDeleted, type Trace } from '../trace.ts';
+
+/**
+ * S22: skep abandons a swarm that has a leader, or forces a new cluster on it. An operator's confirmation is no excuse,
+ * because they may only have followed skep's advice. The only exception is a swarm that an operator abandoned
+ * unprompted and that skep takes back as soon as it can.
+ */
+export const S22: Invariant = (trace) => [
+  ...trace.entries.flatMap((entry) =>
+    entry.kind === 'harm' ? [{ invariant: 'S22', at: entry.at, why: `skep advised it: ${entry.what}` }] : [],
+  ),
+  ...changesOf(trace, 'write-record', 'force-new-cluster').flatMap((change, i, all) => {
+    const isRepeated = change.cause === 'force-new-cluster' && isSameRequest(change, all[i - 1]);
+    const why = isBeingDeleted(change) || isRepeated || isLaterReadopted(trace, change) ? null : lossOf(change);
+    return why === null ? [] : [{ invariant: 'S22', at: change.at, why: `${change.cluster}: ${why}` }];
+  }),
+];
+
+/** The network may deliver a request twice. */
+const isSameRequest = (change: Change, last: Change | undefined): boolean =>
+  last?.cause === change.cause && last.cluster === change.cluster && last.at === change.at;
+
+const isLaterReadopted = (trace: Trace, { cluster, at, before, cause }: Change): boolean =>
+  cause === 'write-record' &&
+  trace.entries.some((e) => e.kind === 'act' && e.at <= at && e.what.startsWith('skep recover')) &&
+  changesOf(trace, 'write-record').some(
+    (later) => later.cluster === cluster && later.at > at && later.after?.record?.swarmId === before?.record?.swarmId,
+  );
+
+function lossOf({ before, after, cause }: Change): string | null {
+  const id = before?.record?.swarmId;
+  const swarm = before?.swarms.find((one) => one.id === id);
+  if (!swarm || swarm.leader === null) return null;
+  if (cause === 'force-new-cluster') return `swarm ${id} is begun anew, and it had a leader`;
+  return after?.record && after.record.swarmId !== id ? `swarm ${id} is given up, and it has a leader` : null;
+}

@@ -1,0 +1,47 @@
+import type { ClusterSpec } from '../../model/cluster-spec/schema.ts';
+import { MANAGERS } from '../../model/ids.ts';
+import { machineHashOf } from '../../model/machine-hash.ts';
+import { isSimulated, traitsOf } from '../../model/provider-traits.ts';
+
+/**
+ * Converts a spec to the simulated provider. Each pool's simulated machines are derived from the real provider's
+ * machine hash, so a change that replaces real machines also replaces simulated ones.
+ */
+export function toSimulatedSpec(document: ClusterSpec): ClusterSpec {
+  const { spec } = document;
+  const rehearsed = {
+    ...spec,
+    provider: 'simulated' as const,
+    maintenance: { ...spec.maintenance, windows: [] },
+  };
+  if (isSimulated(spec.provider)) return { ...document, spec: rehearsed };
+  const zones = traitsOf(document).zones(document);
+  const machines = [MANAGERS, ...spec.workers.map(({ name }) => name)].map((pool) => [
+    pool,
+    machineHashOf(document, pool),
+  ]);
+  return {
+    ...document,
+    spec: {
+      ...rehearsed,
+      simulated: {
+        ...spec.simulated,
+        machines: Object.fromEntries(machines),
+        ...(zones.length > 0 && { zones: [...zones] }),
+      },
+    },
+  };
+}
+
+/** Describes how the simulation differs from the cluster specs. */
+export function assumptionsOf(versions: readonly ClusterSpec[], services: readonly string[]): readonly string[] {
+  const providers = [...new Set(versions.map(({ spec }) => spec.provider))].filter((kind) => !isSimulated(kind));
+  const hasWindows = versions.some(({ spec }) => spec.maintenance.windows.length > 0);
+  return [
+    ...providers.map((kind) => `its provider is ${kind}; here it is simulated`),
+    ...(hasWindows ? ['maintenance windows are left out: all happens as if one were open'] : []),
+    services.length > 0
+      ? `a spec has no services: ${services.join(', ')} stand in for them`
+      : 'the images, networks and data of its stacks are always there',
+  ];
+}

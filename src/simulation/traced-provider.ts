@@ -1,0 +1,152 @@
+import { seededRandom } from '../base/random.ts';
+import type { ClusterName } from '../model/ids.ts';
+import type { Provider } from '../providers/provider.ts';
+import type { Call } from '../providers/simulated/faults.ts';
+import { createSimulatedHosts } from '../providers/simulated/hosts/provider.ts';
+import { createSimulatedProvider } from '../providers/simulated/provider.ts';
+import type { World } from '../providers/simulated/world.ts';
+import type { WorldStore } from '../providers/simulated/world-store.ts';
+import type { Stacks } from '../providers/stacks.ts';
+import { createObservationFaults, faultOf, isObservationFault, isWrite } from './call-faults.ts';
+import { hostsIn, withServingHostsOnly } from './hosts/served.ts';
+import type { SimulatedProcess } from './process.ts';
+import type { MakeProvider, Simulation } from './simulation.ts';
+import { injectBootFaults, injectJoinFaults } from './startup-faults.ts';
+import type { ReconcileEntry } from './trace.ts';
+
+/** The state of a reconciliation in progress. */
+export interface ActiveReconcile {
+  readonly term: number;
+  /** What the reconciliation observed and planned. Null until it has planned. */
+  look: ReconcileEntry | null;
+  readonly lies: string[];
+}
+
+/** One process's reconciliations in progress, by cluster. A cluster has at most one at a time. */
+export type ActiveReconciles = Map<ClusterName, ActiveReconcile>;
+
+const NO_RECONCILE: ActiveReconcile = { term: 0, look: null, lies: [] };
+
+/**
+ * The simulated provider for one process. Every call goes through the process, and every change is recorded in the
+ * trace.
+ */
+export function tracedProvider(
+  sim: Simulation,
+  process: SimulatedProcess,
+  passes: ActiveReconciles,
+  owner: string,
+): Provider {
+  const lies = createObservationFaults(sim.clock, () => sim.random.next());
+  const worlds = tracedWorlds(sim, process, passes);
+  const make: MakeProvider = sim.own.provider ?? (sim.hasHosts ? createSimulatedHosts : createSimulatedProvider);
+  const needs = {
+    owner,
+    clock: sim.clock,
+    worlds,
+    random: seededRandom(Math.floor(sim.random.next() * 2 ** 32)),
+    faults: { before: (call: Call) => meet(call) },
+  };
+  const provider = make(needs, process);
+
+  function meet(call: Call) {
+    const method = `${call.port}.${call.method}`;
+    const writes = isWrite(call);
+    const facts = (call.cluster && passes.get(call.cluster)) ?? NO_RECONCILE;
+    const fault = sim.faults.take(method, writes);
+    if (fault && !writes) facts.lies.push(`${fault.how} ${method}`);
+    if (writes || fault) {
+      sim.note({
+        kind: 'call',
+        at: sim.clock.monotonic(),
+        by: process.id,
+        term: facts.term,
+        cluster: call.cluster,
+        method,
+        about: aboutOf(call),
+        fault: fault?.how ?? null,
+      });
+    }
+    if (call.method === 'observe' && (!fault || isObservationFault(fault.how))) return lies(call, fault?.how ?? null);
+    return fault ? faultOf(fault, call) : null;
+  }
+
+  const { infrastructure, swarm, records, stacks, data } = provider;
+  return {
+    ...provider,
+    infrastructure: { ...throughAll(process, 'infrastructure', infrastructure), hints: infrastructure.hints },
+    swarm: throughAll(process, 'swarm', swarm),
+    records: throughAll(process, 'records', records),
+    ...(stacks && { stacks: throughAll(process, 'stacks', withDelayedDeployResult(sim, stacks)) }),
+    ...(data && { data: throughAll(process, 'data', data) }),
+    strangers: (signal) => process.through('provider.strangers', () => provider.strangers(signal)),
+  };
+}
+
+/** Docker updates services up to 3 s (an estimate) before its client exits. */
+const withDelayedDeployResult = ({ clock, random }: Simulation, stacks: Stacks): Stacks => ({
+  ...stacks,
+  async deploy(cluster, services, signal) {
+    const answer = await stacks.deploy(cluster, services, signal);
+    await clock.sleep(random.next() * 3_000, signal);
+    return answer;
+  },
+});
+
+/** Wraps every method of a provider interface so that it goes through the process. */
+function throughAll<T extends object>(process: SimulatedProcess, port: string, methods: T): T {
+  const wrapped = Object.entries(methods).map(([name, method]) => [
+    name,
+    (...args: unknown[]) => process.through(`${port}.${name}`, () => method(...args)),
+  ]);
+  return Object.fromEntries(wrapped) as T;
+}
+
+/**
+ * Records each change with the world immediately before and after it. May also kill the process between two changes of
+ * one request.
+ */
+function tracedWorlds(
+  { worlds, note, clock, boots, joins }: Simulation,
+  process: SimulatedProcess,
+  passes: ActiveReconciles,
+): WorldStore {
+  return {
+    ...worlds,
+    async change(cluster, cause, signal, act) {
+      const isAlive = process.state() !== 'dead';
+      if (isAlive && cause !== null && process.diesAt('world.change', 'before')) return new Promise(() => {});
+      let before: World | null = null;
+      let after: World | null = null;
+      const answer = await worlds.change(cluster, cause, signal, (draft) => {
+        before = worlds.read(cluster);
+        const result = act(draft);
+        // The store settles this world in place and does not mutate it afterwards.
+        after = draft.world;
+        if (cause === 'start-machine' || cause === 'grow-pool') injectBootFaults(draft.world, boots);
+        if (cause === 'join') injectJoinFaults(draft.world, joins);
+        return result;
+      });
+      if (cause !== null && revisionOf(before) !== revisionOf(after)) {
+        const { term, look } = passes.get(cluster) ?? NO_RECONCILE;
+        const [was, is] = [withServingHostsOnly(before), withServingHostsOnly(after)];
+        const change = { at: clock.monotonic(), by: process.id, term, cause, cluster, before: was, after: is, look };
+        note({ kind: 'change', ...change, ...hostsIn(before, after) });
+      }
+      return answer;
+    },
+  };
+}
+
+const revisionOf = (world: World | null): number =>
+  world?.record || world?.machines.length || world?.carriers ? world.revision : -1;
+
+/** The IDs in a call's arguments: its target, and the machine that it goes through. */
+function aboutOf({ args }: Call): string {
+  const named = args.slice(1, 3).flatMap((part): readonly unknown[] => {
+    if (typeof part === 'string') return [part];
+    if (part === null || typeof part !== 'object') return [];
+    return 'id' in part ? [part.id] : 'pool' in part ? [part.pool] : [];
+  });
+  return named.join(' ');
+}

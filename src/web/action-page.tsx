@@ -1,0 +1,121 @@
+import type { StatusFile } from '../model/status/status.ts';
+import { type ActionKind, beginsDeletion, isActionApplicable, releasedBy, WEB_ACTIONS } from './actions.ts';
+import { badgeOfStatus } from './badge.ts';
+import { actionPath, asFullSentence } from './hold-card.tsx';
+import { Badge, Frame } from './parts.tsx';
+import { Code } from './sentence.tsx';
+import { Timed } from './time.tsx';
+
+interface ActionPageProps {
+  readonly file: StatusFile;
+  readonly kind: ActionKind;
+  /** The digest of the held change. */
+  readonly change: string | undefined;
+  readonly mayAct: boolean;
+  /**
+   * Hidden form fields: the CSRF token, the request ID that deduplicates a double submission, and a digest of the state
+   * shown.
+   */
+  readonly formKey: string;
+  readonly id: string;
+  readonly seen: string;
+  /** Why the last submission was rejected. */
+  readonly refusal: string | null;
+  /** The reason entered in that submission. */
+  readonly reason: string;
+}
+
+/** The confirmation page, which explains what an action will do. */
+export const ActionPage = ({ file, kind, change, mayAct, formKey, id, seen, refusal, reason }: ActionPageProps) => {
+  const { name } = file.metadata;
+  const act = WEB_ACTIONS[kind];
+  const command = `skep ${act.command.replace(/^\w+/, (word) => `${word} ${name}`)}${change ? ` --change ${change}` : ''}`;
+  return (
+    <Frame title={`${act.label}: ${name}`} depth={3}>
+      <nav class="path">
+        <a href="./">All clusters</a> <a href={`clusters/${name}`}>{name}</a>
+      </nav>
+      <div class="title">
+        <h1>
+          {act.label}: {name}
+        </h1>
+        <Badge of={badgeOfStatus(file.status)} />
+      </div>
+      {refusal && (
+        <p class="banner warn" role="alert">
+          {refusal}
+        </p>
+      )}
+      {isActionApplicable(kind, file.status, change) ? (
+        <>
+          {releasedBy(kind, file.status, change).map(({ what, why }) => (
+            <p>
+              <b>Held: {what}.</b> <Timed text={asFullSentence(why)} />
+            </p>
+          ))}
+          <ul class="effects">
+            {act.effects(file).map((text) => (
+              <li>{text}</li>
+            ))}
+          </ul>
+          {mayAct ? (
+            <form method="post" class="ask">
+              <input type="hidden" name="key" value={formKey} />
+              <input type="hidden" name="id" value={id} />
+              <input type="hidden" name="seen" value={seen} />
+              {change !== undefined && <input type="hidden" name="change" value={change} />}
+              {kind === 'pause' && <PauseFields reason={reason} />}
+              {act.isFinal && (
+                <label>
+                  <span>
+                    To confirm, type the name of the cluster: <b>{name}</b>
+                  </span>
+                  <input name="typed" required autocomplete="off" autocapitalize="off" spellcheck={false} />
+                </label>
+              )}
+              <div>
+                <button type="submit" class={act.isFinal || beginsDeletion(kind, file) ? 'final' : 'main'}>
+                  {act.label}
+                </button>
+                <a class="button" href={`clusters/${name}`}>
+                  Back
+                </a>
+              </div>
+            </form>
+          ) : (
+            <p>
+              You may look here, not act.{' '}
+              <a href={`token?next=${encodeURIComponent(actionPath(name, kind, change))}`}>Enter a token</a>, or use the
+              command.
+            </p>
+          )}
+          <p class="quiet">
+            The same from a terminal: <Code text={command} />
+          </p>
+        </>
+      ) : (
+        <p>
+          Nothing waits for this any more. <a href={`clusters/${name}`}>See how {name} is now</a>
+        </p>
+      )}
+    </Frame>
+  );
+};
+
+const PauseFields = ({ reason }: Pick<ActionPageProps, 'reason'>) => (
+  <>
+    <label>
+      For how long
+      <select name="for">
+        <option value="">until somebody resumes</option>
+        <option value="1h">1 hour</option>
+        <option value="4h">4 hours</option>
+        <option value="24h">24 hours</option>
+      </select>
+    </label>
+    <label>
+      Why, for your colleagues
+      <input name="reason" maxlength={200} value={reason} />
+    </label>
+  </>
+);

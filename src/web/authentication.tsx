@@ -1,0 +1,124 @@
+import { join } from 'node:path';
+import type { Context, Hono } from 'hono';
+import { getCookie } from 'hono/cookie';
+import { serialize } from 'hono/utils/cookie';
+import { authenticateRequest, createGrants, type WebUser } from './access.ts';
+import type { WebDependencies, WebEnv } from './dependencies.ts';
+import { htmlOf } from './parts.tsx';
+import type { FindPeerProcess } from './peer-process.ts';
+import { TokenPage } from './token-page.tsx';
+
+/** The token file. Anyone who can read it could write requests to the same directory anyway. */
+export const tokenFile = (stateDir: string): string => join(stateDir, 'web-token');
+
+/** Authentication middleware. Rejects unauthorized requests, and passes the user to later handlers. */
+export function addAuthentication(
+  app: Hono<WebEnv>,
+  { paths, sink, fleet }: WebDependencies,
+  findOtherEnd: FindPeerProcess,
+): void {
+  const file = tokenFile(paths.state);
+  const grants = createGrants(file, sink);
+  const refused = new Set<string>();
+
+  async function ask(c: Context<WebEnv>, ...tokens: readonly (string | undefined)[]): Promise<WebUser | null> {
+    const { socket, httpVersion } = c.env.incoming;
+    const asker = authenticateRequest(await grants(), {
+      remote: socket.remoteAddress,
+      httpVersion,
+      header: (name) => c.req.header(name),
+      tokens: tokens.filter((token) => token !== undefined),
+    });
+    if (asker === null || asker.byToken) return asker;
+    const { who, isForOthers } = await findOtherEnd(socket);
+    if (!isForOthers) return asker;
+    // Warn once per process, since a proxy may forward requests from the whole internet.
+    if (!refused.has(who)) {
+      const add = `"Authorization: Bearer TOKEN" to the requests of a script, with a token of ${file}`;
+      sink.emit('SKP506', { what: `${who} may ask for others. People type their token in; add ${add}` });
+    }
+    refused.add(who);
+    return null;
+  }
+
+  /** Stores the token in a cookie and redirects to `next`, which is relative to the home page. */
+  async function enter(c: Context<WebEnv>, token: string, next: string): Promise<Response> {
+    const asker = await ask(c, token);
+    if (!asker?.byToken) return c.html(htmlOf(<TokenPage depth={0} next={next} isWrong />, fleet), 401);
+    // Without a Path, the cookie is scoped to the UI's directory, and is not sent to other apps behind the same proxy.
+    c.header('Set-Cookie', cookie(c, token, COOKIE_MAX_AGE_S));
+    return c.redirect(safeRedirectTarget(next), 303);
+  }
+
+  // Handles the link that skep prints. Proxies log URLs, so the form sends the token in its body instead.
+  app.get('*', async (c, next) => {
+    // Tokens contain no spaces, so this was a decoded `+`.
+    const token = c.req.query('token')?.replaceAll(' ', '+');
+    if (token === undefined || isApiPath(c.req.path)) return next();
+    const { pathname, searchParams } = new URL(c.req.url);
+    const goal = searchParams.get('next');
+    for (const own of ['token', 'next']) searchParams.delete(own);
+    const rest = `${pathname.slice(1)}${searchParams.size > 0 ? `?${searchParams}` : ''}`;
+    if (pathname === '/') return enter(c, token, goal ?? rest);
+    // The cookie is scoped to the path that sets it, so set it from the home page.
+    const up = '../'.repeat(pathname.split('/').length - 2) || './';
+    return c.redirect(`${up}?${new URLSearchParams({ token, next: rest })}`, 303);
+  });
+  app.post('/token', async (c) => {
+    const { token, next = '' } = await c.req.parseBody();
+    if (typeof token === 'string') return enter(c, token.trim(), String(next));
+    // The logout form sends no token.
+    c.header('Set-Cookie', cookie(c, '', 0));
+    return c.redirect('./', 303);
+  });
+
+  app.use(async (c, next) => {
+    const [, bearer] = /^Bearer (\S+)$/i.exec(c.req.header('authorization') ?? '') ?? [];
+    const asker = await ask(c, bearer, getCookie(c, cookieName(c)));
+    if (asker) {
+      c.set('asker', asker);
+      return next();
+    }
+    c.header('WWW-Authenticate', 'Bearer');
+    if (isApiPath(c.req.path)) {
+      return c.json({ error: 'a token is needed: web-token in the state directory of skep has one' }, 401);
+    }
+    const depth = c.req.path.split('/').length - 2;
+    return c.html(htmlOf(<TokenPage depth={depth} next={requestedPageOf(c)} />, fleet), 401);
+  });
+
+  app.get('/token', (c) => {
+    const isKept = getCookie(c, cookieName(c)) !== undefined;
+    return c.html(
+      htmlOf(<TokenPage depth={0} next={requestedPageOf(c)} asker={c.get('asker')} isKept={isKept} />, fleet),
+    );
+  });
+}
+
+/** API clients get no HTML, and send their token in a header. */
+const isApiPath = (path: string): boolean => path.startsWith('/api/') || path === '/metrics';
+
+/** The page that was requested before the token page was shown. */
+function requestedPageOf(c: Context<WebEnv>): string {
+  const { pathname, search } = new URL(c.req.url);
+  return pathname === '/token' ? (c.req.query('next') ?? '') : `${pathname.slice(1)}${search}`;
+}
+
+/** Converts `next` to a relative URL, which prevents open redirects. */
+function safeRedirectTarget(next: string): string {
+  const base = 'http://skep/';
+  const url = URL.canParse(next, base) ? new URL(next, base) : new URL(base);
+  return url.origin === 'http://skep' ? `.${url.pathname}${url.search}` : './';
+}
+
+/** The cookie's lifetime, in seconds. */
+const COOKIE_MAX_AGE_S = 30 * 24 * 3_600;
+
+/** Cookies are not scoped by port, and a host may run several controllers. */
+const cookieName = (c: Context<WebEnv>): string => `skep-${c.env.incoming?.socket.localPort ?? 0}`;
+
+/** SameSite=Lax lets links from chat open the page. Cross-site forms are rejected anyway. */
+function cookie(c: Context<WebEnv>, token: string, maxAge: number): string {
+  const secure = c.req.header('x-forwarded-proto') === 'https';
+  return serialize(cookieName(c), token, { httpOnly: true, sameSite: 'Lax', maxAge, secure });
+}

@@ -1,0 +1,54 @@
+import type { HttpBindings } from '@hono/node-server';
+import type { Clock } from '../base/clock.ts';
+import type { EventSink, Level } from '../base/events.ts';
+import type { PendingIntent } from '../controller/store/inbox.ts';
+import type { FleetName } from '../model/fleet-name.ts';
+import type { Paths } from '../model/paths.ts';
+import type { WebUser } from './access.ts';
+import type { Metrics } from './metrics.ts';
+
+/** What the web UI and the API need from the controller process. */
+export interface WebDependencies {
+  readonly paths: Paths;
+  readonly fleet?: FleetName;
+  /** skep's version, e.g. `0.4.0`. */
+  readonly version: string;
+  readonly clock: Clock;
+  readonly sink: EventSink;
+  readonly metrics: Pick<Metrics, 'read'>;
+  /** Queues an intent for the leader. */
+  leave(pending: PendingIntent): Promise<void>;
+  /** Whether the intent is still queued. */
+  isWaiting(id: string): Promise<boolean>;
+  /** The latest events, oldest first. */
+  events(query: EventsQuery): Promise<readonly LoggedEvent[]>;
+}
+
+interface EventsQuery {
+  /** Null for all clusters. */
+  readonly cluster: string | null;
+  /** Only events of at least this level. */
+  readonly level: Level;
+  /** Only events after this id. */
+  readonly after: number;
+  /** Only events before this ID, if set. */
+  readonly before?: number;
+  /** Only events with these codes, if set. */
+  readonly codes?: readonly string[];
+  /** At most this many, the latest ones. */
+  readonly limit: number;
+}
+
+/** An event from the history. */
+export interface LoggedEvent {
+  /** Increases with each event. */
+  readonly id: number;
+  /** ms since the epoch. */
+  readonly at: number;
+  readonly level: Level;
+  readonly code: string;
+  readonly cluster: string | null;
+  readonly text: string;
+}
+
+export type WebEnv = { Bindings: HttpBindings; Variables: { asker: WebUser } };

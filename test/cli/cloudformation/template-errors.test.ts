@@ -1,0 +1,43 @@
+import { expect, it } from 'vitest';
+import { locateTemplateErrors } from '../../../src/cli/cloudformation/template-errors.ts';
+
+const TEMPLATE = `Parameters:
+  Size: {Type: Number}
+Conditions:
+  Big: !Equals [!Ref Sice, 3]
+Resources:
+  Vpc: {Type: AWS::EC2::VPC}
+  Manager:
+    Type: AWS::EC2::Instance
+    Propertys: {}
+Outputs:
+  Address: {Value: !GetAtt Manager.Adress}
+`;
+
+it.each([
+  ['parameter Size needs a value', '2:3: '],
+  ['condition Big: there is no parameter or resource Sice, or its condition is not met', '4:22: '],
+  ['Resources.Manager: Unrecognized key: "Propertys"', '9:5: '],
+  ['Resources.Manager.Type: takes a text', '8:5: '],
+  ['output Address: Manager has no attribute Adress (allowed: PrivateIp)', '11:28: '],
+  ['AWS::EC2::VPC is not supported here (Vpc)', '6:15: '],
+  ['these need each other: Vpc → Manager → Vpc', '6:3: '],
+  ['not YAML: a mistake at line 3, column 7', '3:7: '],
+  ['Export shared cannot be updated as it is in use by user', ''],
+])('%s', (complaint, place) => {
+  const [line = ''] = locateTemplateErrors([complaint], 'shop.yaml', TEMPLATE);
+  expect(line).toBe(place === '' ? `shop.yaml: ${complaint}` : `shop.yaml:${place}${complaint}`);
+});
+
+it('places are found behind quoted text that goes on at the left', () => {
+  const template = `Resources:
+  Vpc:
+    Type: AWS::EC2::VPC
+    Description: "one
+two"
+  Manager: {Propertys: {}}
+`;
+  expect(locateTemplateErrors(['Resources.Manager: Unrecognized key: "Propertys"'], 'a', template)[0]).toMatch(
+    /^a:6:13: /,
+  );
+});

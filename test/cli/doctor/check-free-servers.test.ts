@@ -1,0 +1,62 @@
+import { describe, expect, it } from 'vitest';
+import { checkFreeServers } from '../../../src/cli/doctor/check-free-servers.ts';
+import type { FreeEngine, FreeServer } from '../../../src/model/hosts/free-server.ts';
+
+function aServer(hostname: string, last: number, engine: Partial<FreeEngine> = {}): FreeServer {
+  const address = `192.0.2.${last}`;
+  const facts = { version: '28.5.2', isInSwarm: false, isLiveRestoring: false, aheadMs: 0, unanswered: [] };
+  return { ssh: `root@${address}`, trouble: null, engine: { hostname, address, ...facts, ...engine } };
+}
+
+const said = (...servers: readonly FreeServer[]) =>
+  checkFreeServers(servers).map(({ level, saw, cure }) => `${level}: ${saw}${cure === null ? '' : ` → ${cure}`}`);
+
+describe('servers that are to make a swarm', () => {
+  it('are well when their ports answer each other, and what only a swarm shows is said', () => {
+    expect(said(aServer('a', 1), aServer('b', 2))).toEqual([
+      'ok: Docker 28.5.2 on a and b',
+      'ok: TCP 2377 and 7946 of each server answer the others',
+      'warning: UDP 7946 and 4789 were not checked: they respond only in a swarm → after creating the swarm, run: skep doctor root@192.0.2.1',
+    ]);
+  });
+
+  it('get no tick for their ports when one of them could not test the others', () => {
+    const lines = said(aServer('a', 1), aServer('b', 2), aServer('c', 3, { unanswered: null }));
+    expect(lines.filter((line) => line.includes('TCP 2377'))).toEqual([
+      expect.stringMatching(/^warning: TCP 2377 and 7946 were not checked from c/),
+    ]);
+  });
+
+  it('hear on which of them a port is closed, and what opens it', () => {
+    const unanswered = [{ address: '192.0.2.3', port: 7946 }];
+    const all = [aServer('a', 1, { unanswered }), aServer('b', 2, { unanswered }), aServer('c', 3)];
+    expect(said(...all).filter((line) => line.startsWith('trouble'))).toEqual([
+      expect.stringMatching(
+        /^trouble: TCP 7946 of c gives a and b no answer → on c, until it restarts: iptables -I INPUT -s 192.0.2.1,192.0.2.2 -p tcp --dport 7946 -j ACCEPT; then open /,
+      ),
+    ]);
+  });
+
+  it.each<[string, FreeServer, string]>([
+    [
+      'that does not answer',
+      { ssh: 'b', trouble: 'no route', engine: null },
+      'trouble: b: no route → until this works',
+    ],
+    ['that is in a swarm', aServer('b', 2, { isInSwarm: true }), 'warning: in a swarm already: b → '],
+    ['with live-restore', aServer('b', 2, { isLiveRestoring: true }), 'trouble: b cannot be in a swarm: live-restore'],
+    ['with the name of another one', aServer('a', 2), 'warning: several servers have the name a'],
+    [
+      'whose clock is wrong',
+      aServer('b', 2, { aheadMs: -60_000 }),
+      'warning: the clock of a is 60 s ahead of that of b',
+    ],
+    [
+      'with another Docker',
+      aServer('b', 2, { version: '26.1.5' }),
+      'warning: Docker differs: 28.5.2 on a, 26.1.5 on b',
+    ],
+  ])('hear of one %s', (_, other, line) => {
+    expect(said(aServer('a', 1), other)).toContainEqual(expect.stringContaining(line));
+  });
+});

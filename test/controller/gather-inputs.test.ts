@@ -1,0 +1,35 @@
+import { expect, it } from 'vitest';
+import { ok } from '../../src/base/result.ts';
+import { look } from '../../src/controller/gather-inputs.ts';
+import type { Stacks } from '../../src/controller/stacks/stacks.ts';
+import { perKind } from '../../src/model/ids.ts';
+import type { Provider } from '../../src/providers/provider.ts';
+import { aDesired, anInfrastructure, aSwarm } from '../support/planner/builders.ts';
+import { createKeeper } from '../support/planner/keeper.ts';
+
+const WORK = { kind: 'deploy', hash: 'h1' } as const;
+
+it('a look takes no deployment for done that ended after the services were seen', async () => {
+  let isOver = false;
+  const provider = {
+    records: { read: async () => ok(null) },
+    infrastructure: { observe: async () => ok(anInfrastructure([])) },
+    swarm: {
+      async observe() {
+        const before = aSwarm();
+        isOver = true;
+        return ok(before);
+      },
+    },
+  } as unknown as Provider;
+  const stacks = {
+    look: async () => [
+      { name: 'shop', wish: null, doing: isOver ? null : WORK, last: isOver ? { ...WORK, problem: null } : null },
+    ],
+  } as unknown as Stacks;
+  const desired = aDesired({ spec: { stacks: [{ name: 'shop', compose: ['shop.yaml'] }] } });
+  const { ports, cluster } = createKeeper();
+  const declared = async () => ({ kind: 'document', desired }) as const;
+  const seen = await look(cluster, null, { ...ports, declared, providers: perKind(() => provider), stacks });
+  expect(seen.observed.stacks).toMatchObject([{ doing: WORK, last: null }]);
+});

@@ -1,0 +1,75 @@
+import { describe, expect, it } from 'vitest';
+import { scheduleNextReconcile } from '../../src/controller/next-reconcile.ts';
+import type { Hold, HoldReason } from '../../src/model/hold.ts';
+import type { StatusFile } from '../../src/model/status/status.ts';
+import { createKeeper } from '../support/planner/keeper.ts';
+import { aSituation, seen } from '../support/planner/worlds.ts';
+
+describe('the next visit of a held cluster', () => {
+  it('is left to the resync while only its file or an intent can release it', async () => {
+    const keeper = createKeeper();
+    keeper.declare({ workers: { web: 1 } });
+    await keeper.keep();
+    keeper.say({ kind: 'conflict', places: [] });
+    expect(await keeper.pass()).toMatchObject({ nextMs: null, rest: { ok: false } });
+  });
+
+  it('comes within seconds where a task may end or a person put something right', () => {
+    const nextMs = (...reasons: HoldReason[]) => {
+      const holds = reasons.map((reason) => ({ reason, what: 'it', why: 'because', release: 'it ends' }));
+      const plan = { batch: [], holds, waits: [], asDeclared: false, differences: [], drift: [] };
+      return scheduleNextReconcile(plan, seen(aSituation({ managers: 1 }, { managers: 1 })), [], null, 0).nextMs;
+    };
+    expect(nextMs('DrainTimedOut')).toBe(5_000);
+    expect(nextMs('SpecInvalid', 'LocalDataHeld')).toBe(5_000);
+    expect(nextMs('SpecInvalid', 'NameConflict')).toBeNull();
+  });
+
+  it.each([
+    [0, 5_000],
+    [50_000, 5_000],
+    [50_010, 5_001],
+    [599_980, 59_998],
+    [600_000, null],
+  ])('comes ever more rarely, and at last with the resync: held for %i ms', (heldMs, nextMs) => {
+    const hold = { reason: 'DrainTimedOut', what: 'it', why: 'because', release: 'it ends' } as const;
+    const newer = { ...hold, what: 'another' };
+    const at = aSituation({ managers: 1 }, { managers: 1 });
+    const said = (...holds: object[]) => ({ status: { holds, plan: null } }) as unknown as StatusFile;
+    const since = new Date(seen(at).now - heldMs).toISOString();
+    const visit = (holds: readonly Hold[], last: StatusFile) =>
+      scheduleNextReconcile(
+        { batch: [], holds, waits: [], asDeclared: false, differences: [], drift: [] },
+        seen(at),
+        [],
+        last,
+        0,
+      ).nextMs;
+    expect(visit([hold], said({ ...hold, since }))).toBe(nextMs);
+    expect(visit([hold, newer], said({ ...hold, since }))).toBe(5_000);
+  });
+
+  it('comes soon while something in the swarm may release it without a word to us', async () => {
+    const keeper = createKeeper();
+    keeper.declare({ managers: 3, workers: { web: 1 } });
+    await keeper.keep();
+    const { machines } = await keeper.world();
+    const managers = machines.filter((m) => m.pool === 'managers').slice(0, 2);
+    for (const { id } of managers) await keeper.acts.freeze(keeper.cluster, id);
+    await keeper.clock.step(30_000);
+    const outcome = await keeper.pass();
+    expect(keeper.status().status.holds[0]?.reason).toMatch(/QuorumLost|SwarmUnreachable/);
+    expect(outcome.nextMs === null && !outcome.failed).toBe(false);
+  });
+});
+
+describe('the next visit of a cluster whose batch might not begin', () => {
+  it('comes a moment later, not at once: nobody looks in a tight circle while a renewal of the lease is in doubt', async () => {
+    const keeper = createKeeper();
+    keeper.declare({ workers: { web: 1 } });
+    keeper.ports.mayBegin = () => false;
+    expect((await keeper.pass()).nextMs).toBe(250);
+    keeper.ports.mayBegin = () => true;
+    expect((await keeper.pass()).nextMs).toBe(0);
+  });
+});

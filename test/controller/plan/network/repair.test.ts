@@ -1,0 +1,125 @@
+import { describe, expect, it } from 'vitest';
+import type { TrackedFault } from '../../../../src/model/network/watch.ts';
+import type { ServiceRestart } from '../../../../src/model/record.ts';
+import type { ServiceView } from '../../../../src/model/swarm/swarm-view.ts';
+import { aFault, lostName, nodeOf, planWith, threeServers, W1, W2, YOUNG } from '../../../support/network/faults.ts';
+import { aService, aTask, START } from '../../../support/planner/builders.ts';
+import { withRecord } from '../../../support/planner/guard-rows.ts';
+import { ADMITTED, type Situation, withMachine, withMember } from '../../../support/planner/worlds.ts';
+
+const MEND = { care: { network: 'Mend' } };
+/** No window is open at the time of these tests. */
+const CLOSED = { ...MEND, maintenance: { windows: [{ start: '0 2 * * 0', duration: '1h' }] } };
+const MINUTE = 60_000;
+
+/** `api`, `a`, `b` and `c` have a task on the second worker. */
+function aShop(spec: object = MEND, changes: Readonly<Record<string, Partial<ServiceView>>> = {}): Situation {
+  const at = threeServers(spec);
+  const names = ['api', 'a', 'b', 'c'];
+  const services = names.map((name) => aService(name, { replicas: 1, ...changes[name] }));
+  return { ...at, swarm: { ...at.swarm, services, tasks: names.map((name) => aTask(name, nodeOf(W2))) } };
+}
+
+/** skep restarted these services so many minutes ago. */
+const restarted = (at: Situation, minutes: number, ...names: readonly string[]): Situation =>
+  withRecord(at, {
+    renewals: names.map(
+      (name): ServiceRestart => ({ service: `service-${name}`, forceUpdate: -1, at: START - minutes * MINUTE }),
+    ),
+  });
+
+/** What two passes do, one after the other, besides writing the record. */
+function done(at: Situation, ...faults: readonly TrackedFault[]): readonly (readonly string[])[] {
+  const first = planWith(at, { faults });
+  const record = first.batch.find((step) => step.kind === 'write-record')?.next ?? at.record;
+  return [first, planWith({ ...at, record }, { faults })].map(({ batch }) =>
+    batch.flatMap((step) => {
+      if (step.kind === 'restart-service') return `restart ${step.name}`;
+      return step.kind === 'mend-way' ? `mend ${step.machine}` : [];
+    }),
+  );
+}
+const answerTo = (at: Situation, fault: TrackedFault) => planWith(at, { faults: [fault] }).unreached?.[0]?.answer;
+
+describe('a service whose name is lost', () => {
+  const api = lostName('api');
+  const RESTARTED = [[], ['restart api']];
+
+  it('restarts once that is on the record, and no other one with it', () => {
+    expect(done(aShop(), api, lostName('a'))).toEqual(RESTARTED);
+    expect(done(restarted(aShop(), 61, 'api', 'a', 'b'), api)).toEqual(RESTARTED);
+    expect(done(restarted(aShop(), 5, 'a', 'b'), api)).toEqual(RESTARTED);
+  });
+
+  it('waits for a window, unless no node finds any task of it', () => {
+    const everywhere = { servers: aShop().swarm.members.map(({ id }) => id) };
+    expect(done(aShop(CLOSED), lostName('api', everywhere)).flat()).toEqual([]);
+    expect(answerTo(aShop(CLOSED), api)).toMatch(/in the next maintenance window/);
+    expect(done(aShop(CLOSED), lostName('api', { isLostToAll: true }))).toEqual(RESTARTED);
+  });
+
+  const others = (over: Partial<TrackedFault> = {}) => ['a', 'b', 'c'].map((name) => lostName(name, over));
+  it.each<[string, Situation, (readonly TrackedFault[])?]>([
+    ['the document does not say Mend', aShop({})],
+    ['too few looks have shown that', aShop(), [lostName('api', { looks: 2 })]],
+    ['its servers have not answered the last look', aShop(), [lostName('api', { isUnheard: true })]],
+    ['it has data on a disk', aShop(MEND, { api: { localData: ['data'] } })],
+    ['it carries skep.drain=wait', aShop(MEND, { api: { labels: { 'skep.drain': 'wait' } } })],
+    ['it is being updated', aShop(MEND, { api: { updating: true } })],
+    ['it is a job', aShop(MEND, { api: { mode: 'replicated-job' } })],
+    ['it restarted within the hour', restarted(aShop(), 59, 'api')],
+    ['three others restarted within the hour', restarted(aShop(), 59, 'a', 'b', 'c')],
+    ['the one before still restarts', restarted(aShop(MEND, { a: { updating: true } }), 5, 'a')],
+    ['Docker does not say yet that the one before restarts', restarted(aShop(), 0.01, 'a')],
+    ['four services have lost their names', aShop(), [api, ...others()]],
+    ['three more have begun to lose theirs', aShop(), [api, ...others(YOUNG)]],
+    ['packets get lost', aShop(), [api, aFault('PacketsLost', [W2])]],
+    ['packets have begun to get lost', aShop(), [api, aFault('PacketsLost', [W2], YOUNG)]],
+    ['a node is away', withMember(aShop(), W1, { state: 'down' })],
+  ])('does not restart when %s', (_, at, faults = [api]) => {
+    expect(done(at, ...faults).flat()).toEqual([]);
+  });
+
+  it('is left to a person, with the command, when its restart did not help', () => {
+    expect(answerTo(restarted(aShop(), 5, 'api'), api)).toMatch(/^restart its tasks.* service update --force api$/);
+  });
+
+  it('is left to a person too when its restart was noted, and skep was away before it began', () => {
+    const noted = withRecord(aShop(), { renewals: [{ service: 'service-api', forceUpdate: 0, at: START - MINUTE }] });
+    expect(done(noted, api).flat()).toEqual([]);
+    expect(answerTo(noted, api)).toMatch(/^restart its tasks/);
+  });
+
+  it('is bound to its data before a person restarts it', () => {
+    const data = { localData: ['data'] };
+    expect(answerTo(aShop(MEND, { api: data }), api)).toMatch(
+      /--constraint-add node.hostname==demo-web-0002 api; then restart its tasks.* --force api$/,
+    );
+    const bound = aShop(MEND, { api: { ...data, constraints: [`node.hostname==${W2}`] } });
+    expect(answerTo(bound, api)).toMatch(/^restart its tasks/);
+  });
+});
+
+describe('a way that is lost', () => {
+  const entry = { network: 'shop', address: '10.0.1.3', server: nodeOf(W2), via: '192.0.2.3', is: 'no-way' } as const;
+  const way = aFault('WayLost', [W1], { entries: [{ ...entry, on: nodeOf(W1) }] });
+  const held = withMember(aShop(), W1, { labels: { ...ADMITTED('web'), 'skep.hold': 'mine' } });
+
+  it('is put right at once, also outside of windows, and not again before the next look', () => {
+    expect(done(aShop(CLOSED), way)).toEqual([[`mend ${W1}`], []]);
+  });
+
+  it.each<[string, Situation, TrackedFault?]>([
+    ['the document does not say Mend', aShop({})],
+    ['too few looks have shown that', aShop(), { ...way, looks: 2 }],
+    ['its server does not answer', withMachine(aShop(), W1, { engine: null })],
+    ['its server carries skep.hold', held],
+  ])('stays so when %s', (_, at, fault = way) => {
+    expect(done(at, fault).flat()).toEqual([]);
+  });
+
+  it('is left to a person on a server that carries skep.hold', () => {
+    expect(answerTo(aShop(), way)).toBe('skep puts that right');
+    expect(answerTo(held, way)).toMatch(/^restart the tasks/);
+  });
+});

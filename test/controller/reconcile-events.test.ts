@@ -1,0 +1,37 @@
+import { describe, expect, it } from 'vitest';
+import { emitReconcileEvents } from '../../src/controller/reconcile-events.ts';
+import type { Plan } from '../../src/model/plan.ts';
+import type { StackState } from '../../src/model/stack.ts';
+import { aStatus } from '../cli/support/status-builder.ts';
+import { collectEvents } from './loop/support/collect-events.ts';
+
+const NO_PLAN = { holds: [], batch: [] } as unknown as Plan;
+const withStack = (state: StackState['state']) =>
+  aStatus('demo', {
+    stacks: [
+      {
+        name: 'shop',
+        state,
+        because: '2 of 2 tasks run',
+        running: 2,
+        declared: 2,
+        hash: 'h',
+        commit: '1a2b3c4d5e',
+        since: '',
+      },
+    ],
+  });
+
+describe('the events of a pass', () => {
+  it.each([
+    ['Deploying', 'Healthy', ['shop is Healthy (commit 1a2b3c4d): 2 of 2 tasks run']],
+    ['Deploying', 'RolledBack', ['shop is RolledBack (commit 1a2b3c4d): 2 of 2 tasks run']],
+    ['Deploying', 'Deploying', []],
+    // A node was replaced, and nothing deployed.
+    ['Degraded', 'Healthy', []],
+  ] as const)('tell how a deployment ended: %s, then %s', (before, after, told) => {
+    const sink = collectEvents();
+    emitReconcileEvents(sink, withStack(before), withStack(after), { plan: NO_PLAN, results: [] });
+    expect(sink.events.filter(({ code }) => code === 'SKP211').map(({ data }) => data?.what)).toEqual(told);
+  });
+});

@@ -1,0 +1,30 @@
+import { expect, it } from 'vitest';
+import { firstChanged, parseConfigOutput } from '../../../src/controller/stacks/config-output.ts';
+
+/** As docker 28.2 prints them. */
+it.each<[string, string, string]>([
+  ['a commit that Go cannot hold as a number', '12e4567', '12e4567'],
+  ['a script that begins with a line break', '|2-\n    set -e\n    exec web', '\nset -e\nexec web'],
+  ['a line break and one line with a blank before it', '|2-\n     web', '\n web'],
+  ['two line breaks', '|2+\n', '\n\n'],
+  ['a script that begins with a blank', '|2-\n     set -e\n    exec web', ' set -e\nexec web'],
+  ['a script without either', '|-\n    set -e\n    exec web', 'set -e\nexec web'],
+])('what docker prints is read as it was meant: %s', (_, printed, value) => {
+  expect(parseConfigOutput(`web:\n  V: ${printed}\n`)).toEqual({ web: { V: value } });
+});
+
+it('a line break and blanks at the start are told from blanks alone by the files', () => {
+  const printed = 'V: |2-\n   set -e\n  exec web\n';
+  expect(parseConfigOutput(printed, ['\n set -e\nexec web'])).toEqual({ V: '\n set -e\nexec web' });
+  expect(parseConfigOutput(printed, ['\n set $'])).toEqual({ V: '\n set -e\nexec web' });
+  expect(parseConfigOutput(printed, ['\n set'])).toEqual({ V: ' set -e\nexec web' });
+});
+
+it('the first value that changes on its way is named, apart from what skep does not hand on', () => {
+  const before =
+    'version: "3.8"\nservices:\n  web:\n    env_file:\n      - ./a.env\n    command:\n      - a\n      - b\n';
+  const after = 'version: "3.13"\nservices:\n  web:\n    command:\n      - a\n      - b\n';
+  expect(firstChanged(before, after)).toBeNull();
+  expect(firstChanged(before, after.replace('- b', '- "b"'))).toBe('services.web.command.1');
+  expect(firstChanged("V: 'a\u2028  b'\n", "V: 'a\u2028  b'\n"), 'a line for Go, and for nobody else').toBe('V');
+});

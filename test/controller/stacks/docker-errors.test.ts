@@ -1,0 +1,38 @@
+import { expect, it } from 'vitest';
+import { describeDockerError, withRemediation } from '../../../src/controller/stacks/docker-errors.ts';
+import { redactVariableValues } from '../../../src/docker/redact-values.ts';
+
+it('a refusal of docker names no values, the longest first', () => {
+  const values = { PW: 's3cret', URL: 'db://s3cret', N: '1' };
+  expect(redactVariableValues('no db://s3cret, s3cret, 1', values)).toBe(`no \${URL}, \${PW}, 1`);
+});
+
+it('a password is left out also where docker writes it with escapes, and where a long complaint is cut', () => {
+  const PW = `a"${'b'.repeat(700)}`;
+  expect(
+    describeDockerError({ said: 'bbb', stderr: `first\nno "${JSON.stringify(PW).slice(1, -1)}" here` }, { PW }),
+  ).toBe(`first; no "\${PW}" here`);
+});
+
+it('a value that docker takes for a template is not repeated', () => {
+  const refusal = `failed to create service u_x: Error response from daemon: rpc error: code = InvalidArgument desc = expanding env failed: expanding env "PW=hunter\\"4711{{": template: expansion:1: function "hunter" not defined`;
+  expect(describeDockerError({ said: refusal })).toBe(
+    'failed to create service u_x: Docker takes the {{ in a value of PW for a template: for a plain {{ write {{"{{"}}',
+  );
+});
+
+it('a secret that docker cannot change is told with what helps', () => {
+  const refusal =
+    'failed to update secret key_v1: Error response from daemon: rpc error: code = InvalidArgument desc = only updates to Labels are allowed';
+  expect(withRemediation(refusal)).toBe(
+    'secret key_v1 has another content now, and Docker cannot change it: give it another name, or leave `name:` out',
+  );
+  expect(withRemediation('no such network')).toBe('no such network');
+});
+
+it('a client that is too new for the engines is told with those that fit', () => {
+  const refusal = 'API version 1.41 is not supported by this client: the minimum supported API version is 1.44';
+  expect(withRemediation(refusal)).toBe(
+    `${refusal} Install another docker client where skep runs: 28, or 29.3 and later`,
+  );
+});

@@ -1,0 +1,68 @@
+import { describe, expect, it } from 'vitest';
+import {
+  describeImmutableChanges,
+  type ExistingNetwork,
+  type ExistingResources,
+} from '../../../src/controller/stacks/immutable-changes.ts';
+import type { StackFile } from '../../../src/controller/stacks/stack-file.ts';
+
+const NOTHING: ExistingResources = { networks: [], configs: [], secrets: [] };
+
+describe('a network that is there', () => {
+  const there: ExistingNetwork = {
+    Name: 'shop_back',
+    Driver: 'overlay',
+    Internal: false,
+    Attachable: false,
+    Options: { 'com.docker.network.driver.overlay.vxlanid_list': '4097' },
+  };
+  const judged = (back: object | null, living: Partial<ExistingNetwork> = {}) =>
+    describeImmutableChanges(
+      'shop',
+      { services: {}, networks: { back } },
+      { ...NOTHING, networks: [{ ...there, ...living }] },
+    );
+
+  it('is well when it is as declared', () => {
+    expect(judged(null)).toBeNull();
+    expect(judged({ driver: 'overlay', labels: { a: 'b' } })).toBeNull();
+    expect(judged({ driver_opts: { encrypted: '' } }, { Options: { encrypted: '' } })).toBeNull();
+    expect(judged({ external: true, name: 'shop_back', internal: true })).toBeNull();
+    expect(
+      describeImmutableChanges('shop', { services: {}, networks: { back: { internal: true } } }, NOTHING),
+    ).toBeNull();
+  });
+
+  it.each([
+    [{ driver_opts: { encrypted: '' } }, {}, 'has other driver_opts than its file: encrypted'],
+    [{}, { Options: { encrypted: '' } }, 'has other driver_opts than its file: encrypted'],
+    [{ internal: true }, {}, 'is not internal'],
+    [{}, { Internal: true }, 'is internal'],
+    [{ attachable: true }, {}, 'is not attachable'],
+    [{ driver: 'macvlan' }, {}, 'has the driver overlay, and its file says macvlan'],
+  ])('is told with what helps when its file says otherwise: %j', (declared, living, what) => {
+    expect(judged(declared, living)).toContain(`network shop_back ${what}`);
+    expect(judged(declared, living)).toContain('give it another name');
+  });
+});
+
+describe('a secret that is there', () => {
+  const judged = (declared: object, living: object) =>
+    describeImmutableChanges(
+      'shop',
+      { services: {}, secrets: { key: { name: 'key', file: '/key', ...declared } } } as StackFile,
+      {
+        ...NOTHING,
+        secrets: [{ Spec: { Name: 'key', ...living } }],
+      },
+    );
+  const labels = (content: string) => ({ 'skep.content': content });
+
+  it('is told when its content or how it is filled in would have to change', () => {
+    expect(judged({ labels: labels('1') }, { Labels: labels('1') })).toBeNull();
+    expect(judged({ labels: labels('1') }, {})).toBeNull();
+    expect(judged({ labels: labels('2') }, { Labels: labels('1') })).toContain('secret key has another content');
+    expect(judged({ template_driver: 'golang' }, {})).toContain('secret key has another template_driver');
+    expect(judged({ template_driver: 'golang' }, { Templating: { Name: 'golang' } })).toBeNull();
+  });
+});

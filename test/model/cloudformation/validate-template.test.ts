@@ -1,0 +1,132 @@
+import { describe, expect, it } from 'vitest';
+import { readTemplate } from '../../../src/model/cloudformation/template.ts';
+import { validateCustomTemplate } from '../../../src/model/cloudformation/validate-template.ts';
+import { AMP_BYTES, ampTemplate, DOCKER_BYTES, dockerTemplate, POOLS } from '../../support/aws/own-templates.ts';
+
+const wish = { pools: POOLS, parameters: {}, bucket: null };
+
+describe('a template of one’s own', () => {
+  it('is sent without white space and comments: what is too long for a request fits', () => {
+    expect(Buffer.byteLength(dockerTemplate())).toBe(DOCKER_BYTES.whole);
+    const docker = validateCustomTemplate(dockerTemplate(), wish);
+    expect([docker.wrong, Buffer.byteLength(docker.body)]).toEqual([[], DOCKER_BYTES.minified]);
+    expect(JSON.parse(docker.body)).toEqual(JSON.parse(dockerTemplate()));
+    expect(Buffer.byteLength(ampTemplate())).toBe(AMP_BYTES);
+    const amp = validateCustomTemplate(ampTemplate(), wish);
+    expect(amp.wrong).toEqual([]);
+    expect(Buffer.byteLength(amp.body)).toBeLessThan(2_000);
+  });
+
+  it('that is too long all the same is refused with the way out', () => {
+    const long = dockerTemplate().replace('"Description": "', `"Description": "${'y'.repeat(8_846)}`);
+    expect(validateCustomTemplate(long, wish).wrong).toEqual([
+      '51201 bytes without white space and comments (allowed: 51200; with spec.aws.template.bucket 1000000)',
+    ]);
+    expect(validateCustomTemplate(long.replace('yy', 'y'), wish)).toMatchObject({ wrong: [], isStored: false });
+  });
+
+  it('that is longer is stored where there is a bucket, up to what CloudFormation fetches', () => {
+    const of = (more: number) => dockerTemplate().replace('"Description": "', `"Description": "${'y'.repeat(more)}`);
+    const judged = (more: number) => validateCustomTemplate(of(more), { ...wish, bucket: 'ours' });
+    expect(judged(0)).toMatchObject({ wrong: [], isStored: false });
+    expect(judged(8_846)).toMatchObject({ wrong: [], isStored: true });
+    expect(judged(1_000_000).wrong).toEqual([
+      `${1_000_000 + DOCKER_BYTES.minified} bytes without white space and comments (allowed: 1000000)`,
+    ]);
+  });
+
+  it('may have a key twice, of which the last one counts', () => {
+    expect(readTemplate('Resources: {A: {Type: T}, A: {Type: U}}')).toEqual({ Resources: { A: { Type: 'U' } } });
+  });
+
+  it('may go on at any column with what is in quotes or brackets, as other readers of YAML let it', () => {
+    const yaml = `Resources:
+  R:
+    Type: T
+    Properties:
+      Said: "it's \\"one
+two
+
+  three"
+      Tags: [ a,
+ {b: c,
+d: 'x
+y''z'},
+    ]
+      Last: |
+        "a
+        b
+`;
+    expect(readTemplate(yaml).Resources?.R?.Properties).toEqual({
+      ...{ Said: 'it\'s "one two\nthree', Last: '"a\nb\n' },
+      Tags: ['a', { b: 'c', d: "x y'z" }],
+    });
+    expect(() => readTemplate('Resources:\n  A: "b\n  B: c\n  D: "e"')).toThrow('at line 2, column 8');
+    expect(() => readTemplate('Resources:\n  A: "b\n c"\n  A: !Nothing e')).toThrow('at line 4, column 6');
+  });
+
+  it('means the same with short forms, and keeps scalars as they are written', () => {
+    const yaml = `Resources:
+  R:
+    Type: X
+    Properties:
+      A: !GetAtt Launch.Outputs.Deep
+      B: !Sub ["\${x}", {x: !Ref Y}]
+      C: !If [Is, 0755, !Ref "AWS::NoValue"]
+      D: 2010-09-09
+`;
+    expect(readTemplate(yaml).Resources?.R?.Properties).toEqual({
+      A: { 'Fn::GetAtt': ['Launch', 'Outputs.Deep'] },
+      B: { 'Fn::Sub': [`$${'{x}'}`, { x: { Ref: 'Y' } }] },
+      C: { 'Fn::If': ['Is', '0755', { Ref: 'AWS::NoValue' }] },
+      D: '2010-09-09',
+    });
+  });
+
+  it('is read as CloudFormation does where a comma is too many, a mark comes first, or Rules have functions of theirs', () => {
+    const json = '\uFEFF{"Resources": {"A": {"Type": "X", "Properties": {"B": ["c,]", ], },}, }}\n';
+    expect(readTemplate(json)).toEqual({ Resources: { A: { Type: 'X', Properties: { B: ['c,]'] } } } });
+    const rules = 'Rules: {A: {Assertions: [{Assert: !Contains [[a], !Ref B]}, {Assert: !EachMemberIn [[a], [b]]}]}}';
+    expect(readTemplate(`${rules}\nResources: {}`)).toHaveProperty('Rules');
+  });
+
+  it.each([
+    ['{\n  "Resources": {\n    "A" {}\n  }}', 'at line 3, column 9'],
+    ['{"a": 1', 'not JSON'],
+    ['a: [', 'not YAML'],
+    ['A: !Nothing x\nResources: {}', 'not YAML'],
+    ['- a', 'it has no Resources'],
+    [`| | a\n${'b: c\n'.repeat(1_000)}`, 'not YAML'],
+  ])('that is none is refused: %s', (text, why) => {
+    const [wrong = ''] = validateCustomTemplate(text, wish).wrong;
+    expect(wrong).toContain(why);
+    expect(wrong.length).toBeLessThan(200);
+  });
+
+  it('that lacks what it is bound by is refused', () => {
+    const pools = { managers: { group: 'Vpc', countParameter: 'Size' } };
+    expect(validateCustomTemplate(dockerTemplate(), { pools, parameters: { Typo: 1 }, bucket: null }).wrong).toEqual([
+      expect.stringContaining('it has no parameter Typo (allowed: ManagerSize,'),
+      expect.stringContaining('pool managers: it has no parameter Size'),
+      'pool managers: Vpc is no Auto Scaling group of it (allowed: ManagerAsg, NodeAsg)',
+    ]);
+  });
+
+  it('says what of it works against skep', () => {
+    const { odd } = validateCustomTemplate(dockerTemplate(), { ...wish, pools: { managers: POOLS.managers } });
+    expect(odd).toEqual([expect.stringContaining('UpdatePolicy'), expect.stringContaining('load balancer')]);
+    const other = JSON.parse(dockerTemplate());
+    const { Properties } = other.Resources.ManagerAsg;
+    Object.assign(Properties, { DesiredCapacity: '3', HealthCheckType: 'EC2', MinSize: { Ref: 'ManagerSize' } });
+    delete other.Resources.ManagerAsg.UpdatePolicy;
+    const said = () =>
+      validateCustomTemplate(JSON.stringify(other), { ...wish, pools: { managers: POOLS.managers } }).odd;
+    expect(said()).toEqual([
+      expect.stringContaining('DesiredCapacity is not'),
+      expect.stringContaining('MinSize is not 0'),
+    ]);
+    delete Properties.DesiredCapacity;
+    expect(said()[0]).toContain('has no DesiredCapacity');
+    expect(validateCustomTemplate(ampTemplate(), wish).odd).toEqual([]);
+  });
+});

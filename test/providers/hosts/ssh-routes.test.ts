@@ -1,0 +1,47 @@
+import { expect, it } from 'vitest';
+import { findSshRoutes, type SshRoutes } from '../../../src/providers/hosts/ssh-routes.ts';
+import { aMember, asManager } from '../../support/planner/builders.ts';
+
+const ssh = { user: null, identityFile: null, config: null, jump: null };
+const members = [
+  ...['m1', 'm2', 'm3'].map((name, i) => aMember(name, { hostname: name, address: `10.0.0.${i + 1}`, ...asManager() })),
+  aMember('w1', { hostname: 'w1.internal', address: '10.0.0.9' }),
+];
+
+/** @param leads where each text leads, from here or behind a bastion: `TEXT` or `BASTION>TEXT` */
+async function ways(leads: Readonly<Record<string, string>>, at = 'deploy@203.0.113.1:2222'): Promise<SshRoutes> {
+  return findSshRoutes({ members, self: 'm1', at, ssh }, async ({ id: node }, to, { jump }) => {
+    const by = [jump ?? []].flat().map((each) => leads[`${each}>${to}`]);
+    const isThere = (jump === null ? [leads[to]] : by).includes(node);
+    return { node, ssh: to, trouble: isThere ? null : 'no way', newKey: null };
+  });
+}
+const at = 'deploy@203.0.113.1:2222';
+const near = (bastion: string) =>
+  Object.fromEntries(members.map(({ id, address }) => [`${bastion}>deploy@${address}:2222`, id]));
+
+it('a member that only has a name in the configuration of ssh is reached by that name', async () => {
+  const found = await ways({
+    ...{ [at]: 'm1', 'deploy@10.0.0.2:2222': 'm2', 'deploy@10.0.0.3:2222': 'm3' },
+    'w1.internal': 'w1',
+  });
+  expect(found.ssh.jump).toBeNull();
+  expect(found.hosts.map((host) => [host.ssh, host.trouble])).toEqual([
+    [at, null],
+    ['deploy@10.0.0.2:2222', null],
+    ['deploy@10.0.0.3:2222', null],
+    ['w1.internal', null],
+  ]);
+});
+
+it('members with private addresses are reached through each manager that leads there', async () => {
+  const found = await ways({ [at]: 'm1', m2: 'm2', m3: 'm3', ...near(at), ...near('m3') });
+  expect(found.ssh.jump).toEqual([at, 'm3']);
+  expect(found.hosts.map(({ trouble }) => trouble)).toEqual([null, null, null, null]);
+  expect((await ways({ [at]: 'm1', ...near(at) })).ssh.jump).toBe(at);
+});
+
+it('a manager that leads nowhere is no bastion', async () => {
+  const found = await ways({ [at]: 'm1' });
+  expect([found.ssh.jump, found.hosts.filter(({ trouble }) => trouble === null).length]).toEqual([null, 1]);
+});

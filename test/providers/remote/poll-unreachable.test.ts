@@ -1,0 +1,52 @@
+import { expect, it } from 'vitest';
+import type { ObservedHost } from '../../../src/model/hosts/observed-host.ts';
+import type { ClusterName } from '../../../src/model/ids.ts';
+import type { Connections } from '../../../src/providers/remote/connections.ts';
+import { createUnreachableHostPoller } from '../../../src/providers/remote/poll-unreachable.ts';
+import { createFakeClock } from '../../support/fake-clock.ts';
+
+const PROD = 'prod' as ClusterName;
+const host = (id: string, isSilent: boolean) => ({ id, engine: isSilent ? null : {} }) as unknown as ObservedHost;
+
+function setUp() {
+  const clock = createFakeClock();
+  const asked: string[] = [];
+  const hinted: string[] = [];
+  const server = { isBack: false };
+  const connections = {
+    to: (_: string, id: string) => ({
+      call: async () => {
+        asked.push(id);
+        if (!server.isBack) throw new Error('No route to host');
+      },
+    }),
+  } as unknown as Connections;
+  const hints = { give: (cluster: string) => void hinted.push(cluster), areHeard: () => true };
+  return {
+    clock,
+    asked,
+    hinted,
+    server,
+    returns: createUnreachableHostPoller(connections, hints, clock, new AbortController().signal),
+  };
+}
+
+it('a cluster is looked at again as soon as a silent host answers, once, and nobody asks those that answer', async () => {
+  const { clock, asked, hinted, server, returns } = setUp();
+  returns.await(PROD, [host('w1', true), host('w2', false)]);
+  returns.await(PROD, [host('w1', true), host('w2', false)]);
+  await clock.step(31_000);
+  expect([asked, hinted]).toEqual([['w1', 'w1'], []]);
+  server.isBack = true;
+  await clock.step(60_000);
+  expect([asked.length, hinted]).toEqual([3, ['prod']]);
+});
+
+it('managers that were given up are asked more often: together they would be a second swarm', async () => {
+  const { clock, server, hinted, returns } = setUp();
+  returns.await(PROD, [{ ...host('m2', true), isLost: true }]);
+  await clock.step(60_000);
+  server.isBack = true;
+  await clock.step(5_000);
+  expect(hinted).toEqual(['prod']);
+});

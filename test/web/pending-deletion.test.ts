@@ -1,0 +1,103 @@
+import { describe, expect, it } from 'vitest';
+import { DOCUMENT_MISSING } from '../../src/model/status/pending-deletion.ts';
+import type { StatusFile } from '../../src/model/status/status.ts';
+import { NOW } from '../cli/support/cli-context.ts';
+import { aStatus } from '../cli/support/status-builder.ts';
+import { createWebBench } from './support/web-bench.ts';
+
+const AS_ADA = { as: 'ada' } as const;
+const since = new Date(NOW).toISOString();
+const WHY = 'this cluster will be deleted at 10:00 unless its file comes back; to keep it without one: skep pause shop';
+const coming = (): StatusFile =>
+  aStatus('shop', {
+    ...{ phase: 'Deleting', specHash: null, because: `${WHY}; not Ready since 09:59`, deletesAt: since },
+    conditions: [{ type: 'Ready', status: 'False', reason: DOCUMENT_MISSING, message: WHY, lastTransitionTime: since }],
+  });
+const paused = (by: string, beginsDeletion?: true): StatusFile =>
+  aStatus('shop', {
+    ...{ phase: 'Paused', because: 'held' },
+    holds: [
+      {
+        ...{ reason: 'Paused', what: 'every change', why: `paused by ${by}`, release: 'skep resume shop', since },
+        ...{ ask: 'resume', ...(beginsDeletion && { beginsDeletion }) },
+      },
+    ],
+  });
+const formOf = (page: string): Record<string, string> =>
+  Object.fromEntries(
+    [...page.matchAll(/<input type="hidden" name="(\w+)" value="([^"]*)"/g)].map(([, name = '', value = '']) => [
+      name,
+      value,
+    ]),
+  );
+
+describe('a cluster that is about to be deleted', () => {
+  it('comes first, in red, with a pause as the main button, and marks the tab', async () => {
+    const bench = await createWebBench();
+    await bench.show(aStatus('blog', { phase: 'Degraded' }), coming());
+    const fleet = await bench.text('/', AS_ADA);
+    expect(fleet).toContain('<title>✗ 2 · skep</title>');
+    expect(fleet.indexOf('cluster-shop')).toBeLessThan(fleet.indexOf('cluster-blog'));
+    const page = await bench.text('/clusters/shop', AS_ADA);
+    expect(page).toContain('<title>✗ shop will be deleted · skep</title>');
+    for (const text of [fleet, page]) {
+      expect(text).toMatch(/class="phase bad".*Will be deleted/s);
+      expect(text).toContain('<a class="button main" href="clusters/shop/do/pause">');
+      expect(text).toContain(`<time class="until" datetime="${since}">`);
+    }
+    expect(await bench.text('/clusters/shop')).not.toContain('do/pause');
+  });
+
+  it('is deleted sooner only when somebody types its name', async () => {
+    const bench = await createWebBench();
+    await bench.show(coming());
+    const PATH = '/clusters/shop/do/confirm';
+    const form = formOf(await bench.text(PATH, AS_ADA));
+    expect((await bench.ask(PATH, { ...AS_ADA, form })).status).toBe(400);
+    expect((await bench.ask(PATH, { ...AS_ADA, form: { ...form, typed: 'shop' } })).status).toBe(303);
+  });
+
+  it('is paused by a form from before its document went', async () => {
+    const bench = await createWebBench();
+    await bench.show(aStatus('shop'));
+    const form = formOf(await bench.text('/clusters/shop/do/pause', AS_ADA));
+    await bench.show(coming());
+    expect((await bench.ask('/clusters/shop/do/pause', { ...AS_ADA, form })).status).toBe(303);
+    expect(bench.left).toMatchObject([{ intent: { kind: 'pause' } }]);
+  });
+
+  it('is what a resume begins, and the form says so in red', async () => {
+    const bench = await createWebBench();
+    await bench.show(paused('ada', true));
+    expect(await bench.text('/clusters/shop', AS_ADA)).toContain(
+      '<a class="button rare" href="clusters/shop/do/resume"',
+    );
+    const page = await bench.text('/clusters/shop/do/resume', AS_ADA);
+    expect(page).toContain('This begins the deletion of shop');
+    expect(page).toContain('<button type="submit" class="final">');
+    await bench.show(paused('ada'));
+    expect(await bench.text('/clusters/shop/do/resume', AS_ADA)).not.toContain('deletion');
+  });
+});
+
+describe('a pause', () => {
+  it('is not replaced by a form from before it, which shows it instead', async () => {
+    const bench = await createWebBench();
+    const PATH = '/clusters/shop/do/pause';
+    await bench.show(aStatus('shop'));
+    const form = formOf(await bench.text(PATH, AS_ADA));
+    await bench.show(paused('bob: disks'));
+    const answer = await bench.ask(PATH, { ...AS_ADA, form: { ...form, for: '1h' } });
+    expect([answer.status, await answer.text()]).toEqual([409, expect.stringContaining('It is paused by bob: disks.')]);
+    expect(bench.left).toEqual([]);
+  });
+
+  it('that ended before it began is no request', async () => {
+    const bench = await createWebBench();
+    await bench.show(paused('ada'));
+    const until = new Date(NOW - 1).toISOString();
+    const answer = await bench.ask('/api/clusters/shop/intents', { ...AS_ADA, json: { kind: 'pause', until } });
+    expect([answer.status, await answer.json()]).toEqual([409, { error: `until: ${until} is over` }]);
+    expect(bench.left).toEqual([]);
+  });
+});
