@@ -118,7 +118,7 @@ const MENTIONS = [
 ];
 /** Words of a trace, and scripts that run on servers: what those say is tried on real ones. */
 const NOT_ADVICE =
-  /^(simulation|local-aws\/services\/ec2\/(boot-script|cloud-config)|model\/commands|providers\/(aws\/shipped\/early-pools|cloud\/renew-key|remote\/(care|engine|ssh\/ssh-args))|web\/sentence)\b/;
+  /^(simulation|local-aws\/services\/ec2\/(boot-script|cloud-config)|model\/commands|providers\/(aws\/shipped\/legacy-pools|cloud\/renew-key|remote\/(care|engine|ssh\/ssh-args))|web\/sentence)\b/;
 
 it('no source but the list of commands has a command for people', async () => {
   const { context } = await createBench();

@@ -11,16 +11,16 @@ import { AWS_CLI, ON_CONTROLLER_HOST, ON_SERVER, REMEDIATION_COMMANDS, SKEP } fr
 
 /** Commands that no test can type. */
 const EXCEPTIONS: Readonly<Record<string, string>> = {
-  'HERE.loadModule': 'it changes the kernel of the machine on which tests run',
-  'HERE.keepModule': 'as above',
-  'HERE.setLimits': 'as above',
+  'ON_CONTROLLER_HOST.loadModule': 'it changes the kernel of the machine on which tests run',
+  'ON_CONTROLLER_HOST.keepModule': 'as above',
+  'ON_CONTROLLER_HOST.setLimits': 'as above',
   'ON_SERVER.setClock': 'as above',
   'ON_SERVER.installUpdates': 'it asks mirrors of the internet',
 };
 
 const tests = fileURLToPath(new URL('..', import.meta.url));
-const GROUPS = { SKEP, CURES: REMEDIATION_COMMANDS, ON_SERVER, HERE: ON_CONTROLLER_HOST, AWS_CLI };
-const CALL = /\bobey\w*\([^;]*?\b((?:SKEP|CURES|ON_SERVER|HERE|AWS_CLI)\.\w+)\(/g;
+const GROUPS = { SKEP, REMEDIATION_COMMANDS, ON_SERVER, ON_CONTROLLER_HOST, AWS_CLI };
+const CALL = /\bobey\w*\([^;]*?\b((?:SKEP|REMEDIATION_COMMANDS|ON_SERVER|ON_CONTROLLER_HOST|AWS_CLI)\.\w+)\(/g;
 
 const calls = readdirSync(tests, { recursive: true, encoding: 'utf8' })
   .filter((file) => file.endsWith('.test.ts'))
