@@ -49,6 +49,7 @@ for_each_area() {
     # An empty SKEP_AREAS still yields one line, whose empty paths would resolve to the node's root directory.
     if [ -z "$of" ] || [ "$of" != "$wanted" ]; then continue; fi
     case $staged:$replaced in /?*:/?*) [ -n "$live" ] ;; *) false ;; esac || fail "the journal has invalid paths for $source"
+    recorded=$live
     # A volume with a driver or with options has no path on the node, and is mounted by name.
     case $live in /*) live=$(host_path "$live") ;; *) live=$SKEP_VOLUMES/$live ;; esac &&
       staged=$(host_path "$staged") && replaced=$(host_path "$replaced") || return
@@ -57,6 +58,13 @@ for_each_area() {
   done 4<<END
 $SKEP_AREAS
 END
+}
+
+# expect_unmoved: the container has only the directories that the journal names. A link to any other directory would
+# lead into the container's own file system, where restored data is lost.
+expect_unmoved() {
+  case $recorded in /*) [ "$live" = "$SKEP_HOST$recorded" ] ;; esac ||
+    fail "$recorded has become a symbolic link since the restore was staged. Move the directory back, or restore again"
 }
 
 # open_journal JOURNAL: sets journal (its directory) and state.

@@ -98,6 +98,7 @@ expect_no_links() {
 
 prepare_area() {
   [ -n "$(area_directories)" ] || return 0
+  expect_unmoved
   [ -d "$staged" ] || fail "the data that should replace $source no longer exists"
   mkdir -p "$replaced" || return
   if [ "$type" = file ]; then
@@ -156,6 +157,7 @@ place_directory() {
 place_area() {
   local file="$staged/${live##*/}"
   [ -n "$(area_directories)" ] || return 0
+  expect_unmoved
   if [ "$type" = file ]; then
     # Written in place, because the file may be a mount point.
     [ ! -f "$file" ] || { cat "$file" >"$live" && copy_attributes "$file" "$live" && touch -r "$file" "$live" && sync_area; }

@@ -5,6 +5,7 @@ import {
   mkdtempSync,
   readdirSync,
   readFileSync,
+  renameSync,
   statSync,
   symlinkSync,
   writeFileSync,
@@ -161,6 +162,17 @@ describe('swap', () => {
     const node = aNode({ v: OLD });
     const result = node.swap(node.stage('_1', NEW), { fails: 'skep-staged-_1-v/_data/./d' });
     expect(result).toEqual({ problem: expect.any(String) });
+  });
+
+  it('keeps the replaced data when the live directory has become a link before an undo', () => {
+    const node = aNode({ v: OLD });
+    const restore = node.stage('_1', NEW);
+    node.swap(restore);
+    renameSync(join(node.root, 'v'), join(node.root, 'moved'));
+    symlinkSync('/not-mounted/v', join(node.root, 'v'));
+    const result = node.swap(node.undoOf(restore, '_2'));
+    expect(result).toEqual({ problem: expect.stringContaining('/v has become a symbolic link'), isUnchanged: true });
+    expect(node.replaced(restore)).toEqual([OLD]);
   });
 
   it('removes nothing on a node that has no journal', () => {
