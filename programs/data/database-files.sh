@@ -79,6 +79,8 @@ copy_configuration() {
 copy_included_directories() {
   local entry
   for entry in "$1"/*; do
+    # The service controls these links, and this container can reach other containers' files through /proc.
+    if [ -L "$entry" ] || [ -L "$2/${entry##*/}" ]; then continue; fi
     if [ -d "$entry" ] && ! is_server_file "$entry" && has_any "$entry"/*.conf; then copy_small_files "$entry" "$2/${entry##*/}" || return; fi
   done
 }

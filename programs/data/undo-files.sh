@@ -21,4 +21,6 @@ undo() {
 
 for_each "$SKEP_SOURCES" find_replaced
 [ -n "${is_found-}" ] || fail "no volume of the service has the directory .skep$SKEP_BEFORE. Nothing was changed"
+# From here on, a failure leaves some volumes undone and others not.
+trap '[ $? = 0 ] || report isCut true' EXIT
 for_each "$SKEP_SOURCES" undo

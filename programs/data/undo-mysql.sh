@@ -84,4 +84,7 @@ fi
 {
   sql "SELECT text FROM $journal.changed" >"$TMPDIR/definitions" && in_task query <"$TMPDIR/definitions" && execute drop_empty &&
     sql "DROP TABLE $journal.changed; DROP DATABASE IF EXISTS \`skep$SKEP_BEFORE\`"
-} || fail "all tables are back, but not all views, triggers, routines and events; $journal.changed has their definitions: $(client_error)"
+} || {
+  report isCut true
+  fail "all tables are back, but not all views, triggers, routines and events; $journal.changed has their definitions: $(client_error)"
+}

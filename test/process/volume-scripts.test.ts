@@ -161,6 +161,14 @@ describe('a restore of files that is taken back', () => {
     expect(files()).toEqual({ ...OLD, ...within('.skep_before_2', NEW) });
   });
 
+  it('does not claim that nothing changed when a rename fails halfway', async () => {
+    const { run } = aVolume();
+    await run(RESTORE);
+    // The wrapper fails every rename when the count is already past this number.
+    const failed = await run(UNDO, -1);
+    expect([failed.status, failed.stdout]).toEqual([1, expect.stringContaining('"isCut":true')]);
+  });
+
   it('takes nothing of a later one that did not come to its end', async () => {
     const { run, files } = aVolume();
     await run(RESTORE);

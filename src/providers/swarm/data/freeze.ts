@@ -52,8 +52,10 @@ export async function frozenBackupJob(mounts: readonly Mount[], tags: string, co
     mounts.flatMap(({ Source }) => Source ?? []),
     signal,
   );
+  if (users.length === 0) throw new Error(`the task of ${context.service} stopped before it could be paused`);
+  const writers = users.filter(({ isWriter }) => isWriter);
   let seconds = MAX_PAUSE_SECONDS;
-  for (const { id, name, service } of users) {
+  for (const { id, name, service } of writers) {
     const { Config } = await engine.call<{ Config: { Healthcheck?: Healthcheck | null } }>(
       { method: 'GET', path: `/containers/${id}/json` },
       signal,
@@ -82,7 +84,7 @@ export async function frozenBackupJob(mounts: readonly Mount[], tags: string, co
       ...variables,
       SKEP_KEEP_PRIORITY: '1',
       SKEP_TAGS: tags,
-      SKEP_CONTAINERS: asLines(users.map(({ id }) => id)),
+      SKEP_CONTAINERS: asLines(writers.map(({ id }) => id)),
       SKEP_TOO_SLOW: `the latest changes could not be copied within a pause of ${seconds}s, so the service was resumed without a backup. The repository is slow, or the changed files are large. ${remedy} skep.backup: stop`,
     },
   };

@@ -21,7 +21,7 @@ interface ListedContainer {
   readonly Id: string;
   readonly Names: readonly string[] | null;
   readonly Labels: Readonly<Record<string, string>> | null;
-  readonly Mounts: readonly { readonly Name?: string; readonly Source?: string }[] | null;
+  readonly Mounts: readonly { readonly Name?: string; readonly Source?: string; readonly RW?: boolean }[] | null;
 }
 
 export interface SourceUser {
@@ -29,6 +29,8 @@ export interface SourceUser {
   readonly name: string;
   readonly service: string | null;
   readonly source: string;
+  /** It has one of the sources mounted writable. */
+  readonly isWriter: boolean;
 }
 
 /** The running and paused containers that mount a source or a path below it, except skep's data containers. */
@@ -39,13 +41,16 @@ export async function usersOf(
 ): Promise<readonly SourceUser[]> {
   const running = await engine.call<readonly ListedContainer[]>({ method: 'GET', path: '/containers/json' }, signal);
   return running.flatMap(({ Id, Names, Labels, Mounts }) => {
-    const source = sources.find((one) =>
-      Mounts?.some(({ Name, Source }) =>
+    const mountsOf = (one: string) =>
+      (Mounts ?? []).filter(({ Name, Source }) =>
         isBind(one) ? `${Source}/`.startsWith(one.replace(/\/*$/, '/')) : Name === one,
-      ),
-    );
+      );
+    const source = sources.find((one) => mountsOf(one).length > 0);
     if (source === undefined || Labels?.[LABEL.kind] === 'data') return [];
-    return [{ id: Id, name: (Names?.[0] ?? Id).replace('/', ''), service: Labels?.[SERVICE] ?? null, source }];
+    const isWriter = sources.flatMap(mountsOf).some(({ RW }) => RW !== false);
+    return [
+      { id: Id, name: (Names?.[0] ?? Id).replace('/', ''), service: Labels?.[SERVICE] ?? null, source, isWriter },
+    ];
   });
 }
 

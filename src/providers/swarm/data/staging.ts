@@ -185,8 +185,11 @@ async function describeVolumes(context: JobContext, sources: readonly string[]):
     }
     const mount = (await readDataMounts(context))?.find(({ Source }) => Source === source);
     if (!mount) throw new Error(`the service ${context.service} does not mount the volume ${source}`);
-    const { Driver, DriverOpts } = volumeSpecOf(mount);
-    facts.set(source, { exists: false, isPlain: isPlain(Driver, DriverOpts) });
+    const spec = volumeSpecOf(mount);
+    const plain = isPlain(spec.Driver, spec.DriverOpts);
+    // A network volume has its data even on a node that has never mounted it, and the restore must examine that data.
+    if (!plain) await createVolume(context.engine, spec, context.signal);
+    facts.set(source, { exists: !plain, isPlain: plain });
   }
   return facts;
 }
