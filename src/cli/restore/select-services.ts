@@ -1,4 +1,5 @@
 import { SKEP } from '../../model/commands.ts';
+import { filledSourcesOf } from '../../model/data/sources.ts';
 import type { Observed } from '../../model/observed.ts';
 import type { NodeStatus } from '../../model/status/node-status.ts';
 import type { ClusterStatus, StatusFile } from '../../model/status/status.ts';
@@ -67,20 +68,23 @@ export function targetNode(
 /** Whether a restore of `one` also restores all the data of `other`. */
 export function covers(one: ServiceBackup, other: ServiceBackup, status: ClusterStatus): boolean {
   if (!one.sharedWith?.includes(other.service)) return false;
+  if (one.way === 'files' && other.way !== 'files') return false;
   const restored = sourcesOf(one, status);
   return sourcesOf(other, status).every((source) => restored.includes(source));
 }
 
-/** Sorts so that a service comes before those that it covers. For the same volumes, a dump beats a file copy, and then the newer backup wins. */
+/** Sorts so that a service comes before those that it covers: dumps first, then by number of sources, then the newest. */
 export const widestFirst = (services: readonly ServiceBackup[], status: ClusterStatus): readonly ServiceBackup[] =>
   services.toSorted(
     (a, b) =>
-      sourcesOf(b, status).length - sourcesOf(a, status).length ||
       Number(a.way === 'files') - Number(b.way === 'files') ||
+      sourcesOf(b, status).length - sourcesOf(a, status).length ||
       (b.snapshot?.at ?? '').localeCompare(a.snapshot?.at ?? ''),
   );
 
 function sourcesOf({ service }: ServiceBackup, { observation }: ClusterStatus): readonly string[] {
   const swarm = (observation as Partial<Observed> | null)?.swarm;
-  return (swarm?.ok && swarm.value?.services.find(({ name }) => name === service)?.localData) || [];
+  const services = (swarm?.ok && swarm.value?.services) || [];
+  const view = services.find(({ name }) => name === service);
+  return view ? filledSourcesOf(view, services) : [];
 }

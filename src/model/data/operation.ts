@@ -77,6 +77,8 @@ const restoreSchema = z.object({
   stopped: z.record(z.string(), stoppedSchema),
   /** `unknown`: a swap was interrupted, so no service may start on the data. */
   data: z.enum(['old', 'unknown', 'new']),
+  /** What the staged data lacks, as sentences. */
+  caveat: z.exactOptional(z.string()),
   /** In the `check` phase: the tasks that are running, and since when exactly these have been. */
   running: z.exactOptional(z.object({ tasks: z.string(), since: z.number() })),
 });

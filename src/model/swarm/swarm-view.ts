@@ -114,6 +114,14 @@ export interface ServiceView {
    * agents.
    */
   readonly pluginData?: readonly string[];
+  /** Anonymous volumes, which the lists above name by their mount paths. Omitted if empty, like the next three. */
+  readonly anonymousData?: readonly string[];
+  /** Named volumes and host directories that the service mounts only read-only. */
+  readonly readOnlyData?: readonly string[];
+  /** Named volumes of the `local` driver that are on a network file system. */
+  readonly networkData?: readonly string[];
+  /** Writable volumes and bind mounts at a path where database images keep their data. */
+  readonly databaseData?: readonly string[];
   /** As Docker writes them, e.g. `node.labels.tier==web`. */
   readonly constraints: readonly string[];
   /** What each task reserves. */

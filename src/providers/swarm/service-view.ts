@@ -3,6 +3,7 @@ import { isCronjobImage, isScheduled } from '../../model/jobs/schedule.ts';
 import { isLocalFolder, isLocalVolume } from '../../model/swarm/local-data-item.ts';
 import type { Resources, ServiceView } from '../../model/swarm/swarm-view.ts';
 import type { ApiMount, ApiResources, ApiService, ApiServiceSpec } from './api.ts';
+import { holdsDatabase } from './database-directory.ts';
 
 /**
  * The labels that skep reads. Others, such as proxy labels, may contain passwords, and views end up in status files and
@@ -36,6 +37,7 @@ export function parseService({ ID, Version, Spec, PreviousSpec, Endpoint, Update
     labels: Object.fromEntries(Object.entries(Spec.Labels ?? {}).filter(([name]) => READ_LABEL.test(name))),
     localData: mounts.filter(holdsLocalData).map((m) => m.Source || m.Target),
     ...(pluginData.length > 0 && { pluginData }),
+    ...describeMounts(mounts, task.ContainerSpec?.Env ?? []),
     constraints: task.Placement?.Constraints ?? [],
     reservations: parseResources(task.Resources?.Reservations),
     ...(platforms.length > 0 && { platforms }),
@@ -87,6 +89,38 @@ function portsOf({ EndpointSpec }: ApiServiceSpec, endpoint: ApiService['Endpoin
   const all = [...(EndpointSpec?.Ports ?? []), ...(endpoint?.Ports ?? [])];
   return [...new Set(all.flatMap((p) => (p.PublishedPort ? `${p.PublishedPort}/${p.Protocol ?? 'tcp'}` : [])))].sort();
 }
+
+/** What backups and restores need to know about the mounts. */
+function describeMounts(
+  mounts: readonly ApiMount[],
+  env: readonly string[],
+): Pick<ServiceView, 'anonymousData' | 'readOnlyData' | 'networkData' | 'databaseData'> {
+  const named = mounts.filter(
+    ({ Type, Source }) => Source && (Type === 'volume' || (Type === 'bind' && isLocalFolder(Source))),
+  );
+  const sources = (isWanted: (mount: ApiMount) => boolean) => [
+    ...new Set(named.filter(isWanted).flatMap(({ Source }) => Source ?? [])),
+  ];
+  const writable = sources(({ ReadOnly }) => !ReadOnly);
+  const anonymousData = mounts
+    .filter(({ Type, Source, Target }) => Type === 'volume' && !Source && !writable.includes(Target))
+    .map(({ Target }) => Target);
+  const readOnlyData = sources(({ Source = '' }) => !writable.includes(Source));
+  const networkData = sources(isNetworkVolume);
+  const databaseData = sources(({ ReadOnly, Target }) => !ReadOnly && holdsDatabase(Target, env));
+  return {
+    ...(anonymousData.length > 0 && { anonymousData }),
+    ...(readOnlyData.length > 0 && { readOnlyData }),
+    ...(networkData.length > 0 && { networkData }),
+    ...(databaseData.length > 0 && { databaseData }),
+  };
+}
+
+const isNetworkVolume = (mount: ApiMount): boolean =>
+  mount.Type === 'volume' &&
+  !isPluginVolume(mount) &&
+  !holdsLocalData(mount) &&
+  mount.VolumeOptions?.DriverConfig?.Options?.type !== 'tmpfs';
 
 const isPluginVolume = ({ Type, VolumeOptions }: ApiMount): boolean =>
   Type === 'volume' && (VolumeOptions?.DriverConfig?.Name || 'local') !== 'local';

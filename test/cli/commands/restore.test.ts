@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { SKEP } from '../../../src/model/commands.ts';
 import { obey } from '../../support/obey.ts';
+import { aService } from '../../support/planner/builders.ts';
 import { aBackup, aRequest, aSnapshot, backupPlace, JAN_2, JAN_3 } from '../support/backup-place.ts';
 import { aNode } from '../support/status-builder.ts';
 
@@ -108,7 +109,7 @@ describe('skep restore without a service', () => {
 
   it('restores shared volumes once, through the service that has them all', async () => {
     const volumes = { worker: ['uploads'], web: ['uploads', 'themes'], a: ['common', 'a'], b: ['common', 'b'] };
-    const services = Object.entries(volumes).map(([name, localData]) => ({ name, localData }));
+    const services = Object.entries(volumes).map(([name, localData]) => aService(name, { localData }));
     const pairs = [
       ['worker', 'web'],
       ['web', 'worker'],
@@ -121,6 +122,23 @@ describe('skep restore without a service', () => {
     });
     expect(await place.run('restore', 'demo')).toBe(0);
     expect(await restored(place)).toEqual(['a on w1', 'b on w1', 'web on w1']);
+  });
+
+  it.each([
+    ['a volume of the database that a dump does not restore', { localData: ['exports'] }, ['db on w1', 'web on w1']],
+    ['the data directory among others', { localData: ['pg', 'exports', 'uploads'] }, ['db on w1', 'web on w1']],
+    ['only the data directory', { localData: ['pg'] }, ['db on w1']],
+  ])('restores a database from its dump when a file backup has %s', async (_, mounts, expected) => {
+    const services = [
+      aService('db', { image: 'postgres:17', localData: ['pg', 'exports'], databaseData: ['pg'] }),
+      aService('web', { labels: { 'skep.backup': 'files' }, ...mounts }),
+    ];
+    const place = await backupPlace({
+      backups: [waiting('db', { sharedWith: ['web'] }), waiting('web', { way: 'files', sharedWith: ['db'] })],
+      observation: { swarm: { ok: true, value: { services } } },
+    });
+    expect(await place.run('restore', 'demo')).toBe(0);
+    expect(await restored(place)).toEqual(expected);
   });
 
   it('restores what it can, and fails for a service without a backup', async () => {

@@ -46,6 +46,32 @@ describe('parseService', () => {
     ).toMatchObject({ localData: ['db', 'own', '/scratch', '/srv'], pluginData: ['nfs'] });
   });
 
+  it('tells anonymous, read-only, network and database mounts apart', () => {
+    const driver = (type: string) => ({ DriverConfig: { Name: 'local', Options: { type } } });
+    expect(
+      mounting(
+        { Type: 'volume', Target: '/tmp' },
+        { Type: 'volume', Source: 'pg', Target: '/var/lib/postgresql/data' },
+        { Type: 'volume', Source: 'pg', Target: '/mirror', ReadOnly: true },
+        { Type: 'volume', Source: 'other', Target: '/var/lib/mysql', ReadOnly: true },
+        { Type: 'volume', Source: 'share', Target: '/share', VolumeOptions: driver('nfs') },
+        { Type: 'volume', Source: 'memory', Target: '/memory', VolumeOptions: driver('tmpfs') },
+        { Type: 'bind', Source: '/srv/static', Target: '/static', ReadOnly: true },
+      ),
+    ).toMatchObject({
+      anonymousData: ['/tmp'],
+      readOnlyData: ['other', '/srv/static'],
+      networkData: ['share'],
+      databaseData: ['pg'],
+    });
+  });
+
+  it('finds the data directory that PGDATA names', () => {
+    const Mounts = ['/pg', '/p'].map((Target) => ({ Type: 'volume', Source: Target.slice(1), Target }));
+    const view = parseService(service({ TaskTemplate: { ContainerSpec: { Env: ['PGDATA=/pg/17'], Mounts } } }));
+    expect(view.databaseData).toEqual(['pg']);
+  });
+
   it("has Docker's defaults where nothing is said", () => {
     expect(parseService(service({}))).toEqual(aService('web', { id: 's', version: 9, replicas: 3 }));
   });

@@ -3,6 +3,7 @@ import type { ServiceBackupRecord } from '../../../model/data/backups.ts';
 import type { BackupOperation, RequestRef } from '../../../model/data/operation.ts';
 import type { RecordedAction } from '../../../model/data/recorded-work.ts';
 import { TAG } from '../../../model/data/snapshot.ts';
+import { localSourcesOf } from '../../../model/data/sources.ts';
 import { pinnedNodeFromConstraints } from '../../../model/policy/pinned-node.ts';
 import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
 import type { LiveSituation } from '../situation.ts';
@@ -52,7 +53,7 @@ export function startBackup(start: BackupStart, { now, swarm }: LiveSituation): 
   const operation = { ...common, ...(request && { request }) };
   const tried = { ...note, triedAt: now };
   if (method.mode !== 'stop') return { next: { ...operation, phase: 'snapshot', act }, work: act, note: tried };
-  const sources = service.localData;
+  const sources = localSourcesOf(service);
   return {
     next: { ...operation, phase: 'precopy', act: { ...act, sources } },
     work: { kind: 'copy', sources, round: 'first' },

@@ -1,4 +1,5 @@
 import type { ServiceBackupRecord } from '../../../model/data/backups.ts';
+import { sourcesOf } from '../../../model/data/sources.ts';
 import type { MachineId } from '../../../model/ids.ts';
 import {
   isAwaitingRestore,
@@ -19,12 +20,6 @@ export interface DataNode {
   /** Its host name. */
   readonly node: string;
 }
-
-/** The volumes and bind mounts that a restore replaces. */
-export const sourcesOf = ({ localData, pluginData = [] }: ServiceView): readonly string[] => [
-  ...localData,
-  ...pluginData,
-];
 
 /** The other services that use one of this service's volumes or bind mounts. */
 export function sharersOf(service: ServiceView, { services }: SwarmView): readonly ServiceView[] {

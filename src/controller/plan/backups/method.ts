@@ -1,5 +1,6 @@
 import type { ClusterSpec } from '../../../model/cluster-spec/schema.ts';
 import { type BackupMethod, declaredMethod } from '../../../model/data/backup-method.ts';
+import { localSourcesOf } from '../../../model/data/sources.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import type { ServiceView, SwarmView } from '../../../model/swarm/swarm-view.ts';
 import { hasProtectedData } from '../drains/local-data.ts';
@@ -21,14 +22,14 @@ export const lacksMethod = (service: ServiceView): boolean =>
   (service.labels[LABEL.backup] !== undefined || (service.localData.length > 0 && hasProtectedData(service)));
 
 /** Why `skep.backup: stop` cannot work for this service. Null: it can. */
-export function reasonCannotStop(
-  { id, name, mode, replicas, localData }: ServiceView,
-  { services }: SwarmView,
-): string | null {
+export function reasonCannotStop(service: ServiceView, { services }: SwarmView): string | null {
+  const { id, name, mode, replicas } = service;
+  const sources = localSourcesOf(service);
   if (mode !== 'replicated' || (replicas ?? 0) > 1) return `${name} is not a replicated service with one replica`;
-  const sharer = services.find((one) => one.id !== id && one.localData.some((data) => localData.includes(data)));
+  if (sources.length === 0) return `${name} has no named local volume or writable bind mount`;
+  const sharer = services.find((one) => one.id !== id && localSourcesOf(one).some((data) => sources.includes(data)));
   if (sharer) return `${sharer.name} uses the same volume`;
-  return localData.some((data) => data.includes('{{')) ? `${name} has a separate volume for each task` : null;
+  return sources.some((data) => data.includes('{{')) ? `${name} has a separate volume for each task` : null;
 }
 
 /** The names of services with volumes, except those labelled `skep.backup: none`. */

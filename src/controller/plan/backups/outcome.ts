@@ -50,7 +50,7 @@ function backupOutcome(
 }
 
 function restoreOutcome(operation: RestoreOperation, { aside }: ServiceBackupRecord, cluster: string): Outcome {
-  const { service, node, from, problem, data, request } = operation;
+  const { service, node, from, problem, data, request, caveat } = operation;
   const isUndo = request?.kind === 'Undo';
   const undo = aside?.replaced?.length === 0 ? '' : `. To undo this, run ${SKEP.undoRestore(cluster, service)}`;
   const done = isUndo
@@ -58,7 +58,7 @@ function restoreOutcome(operation: RestoreOperation, { aside }: ServiceBackupRec
     : `restored ${service} on ${node} from the backup of ${formatUtcTime(from)}`;
   if (problem === undefined) {
     const kept = aside?.replaced?.length ? `. The replaced data is in ${aside.replaced.join(', ')}` : '';
-    return { hasSucceeded: true, message: `${done}${kept}${undo}` };
+    return { hasSucceeded: true, message: `${done}${kept}${undo}${caveat ? `. Warning: ${caveat}` : ''}` };
   }
   const failed = `the ${isUndo ? 'undo' : 'restore'} of ${service} failed: ${problem}`;
   const message = {

@@ -4,6 +4,7 @@ import type { RequestRef } from '../../../model/data/operation.ts';
 import type { RecordedAction } from '../../../model/data/recorded-work.ts';
 import { type DataRequest, pendingRequests } from '../../../model/data/requests.ts';
 import { type BackupWay, nodeOf } from '../../../model/data/snapshot.ts';
+import { replacedSourcesOf, sourcesOf } from '../../../model/data/sources.ts';
 import { isoTime } from '../../../model/iso-time.ts';
 import { isAwaitingRestore } from '../../../model/policy/pinned-node.ts';
 import type { Step } from '../../../model/step.ts';
@@ -11,7 +12,7 @@ import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
 import type { LiveSituation } from '../situation.ts';
 import { releaseStep } from './awaiting.ts';
 import { startBackup } from './backup.ts';
-import { reachableNode, restoreTarget, runningNode, sourcesOf } from './data-nodes.ts';
+import { reachableNode, restoreTarget, runningNode } from './data-nodes.ts';
 import { backupMethodOf, reasonCannotStop } from './method.ts';
 import { servicesToStop } from './restore-group.ts';
 import { serviceNamed, type Transition } from './transition.ts';
@@ -98,7 +99,7 @@ function restore(
     return refuse(`the backup was taken with the method ${chosen.way}, and ${service.name} uses ${way}`);
   const target = to ?? restoreTarget(service, nodeOf(chosen), at);
   if (target === null) return wait(`no reachable node meets the placement constraints of ${service.name}`);
-  const common = { sources: sourcesOf(service), mark: markOf(at.now) };
+  const common = { sources: replacedSourcesOf(service, at.swarm.services), mark: markOf(at.now) };
   const stage: RecordedAction = {
     kind: 'stage',
     way,
@@ -127,7 +128,9 @@ function undo(
   if (aside.node !== undefined && current !== aside.node)
     return wait(`the replaced data is on ${aside.node}, and ${service.name} is not running there`);
   if (current === null) return wait(`no task of ${service.name} is running on a reachable node`);
-  const [sources, mark] = [sourcesOf(service), markOf(at.now)];
+  // skep 0.6 restored every source.
+  const sources = aside.node === undefined ? sourcesOf(service) : replacedSourcesOf(service, at.swarm.services);
+  const mark = markOf(at.now);
   const legacy = { kind: 'undo', before: aside.mark, mark } as const;
   const byRenaming: RecordedAction = way === 'files' ? { ...legacy, way, sources } : { ...legacy, way };
   const swap: RecordedAction =
@@ -144,12 +147,13 @@ function begin(
 ): Decision {
   const on = reachableNode(target, at);
   if (!on) return wait(`${target} is unreachable`);
+  const sources = ('sources' in plan.swap && plan.swap.sources) || sourcesOf(service);
   // Checked again after staging, which may take hours.
-  const group = servicesToStop(service, target, at);
+  const group = servicesToStop(service, sources, target, at);
   if (!group.ok) return refuse(group.problem);
   const times = { startedAt: at.now, since: at.now };
   const state = { phase: 'stage', failures: 0, stopped: {}, data: 'old' } as const;
-  const about = { service: service.name, request, sources: sourcesOf(service), mark: markOf(at.now) };
+  const about = { service: service.name, request, sources, mark: markOf(at.now) };
   const next = { kind: 'restore', ...about, ...on, ...times, ...state, ...plan } as const;
   return { kind: 'start', transition: { next, work: plan.stage ?? null } };
 }

@@ -1,6 +1,7 @@
 import { fail, ok, type Result } from '../../../base/result.ts';
 import { SKEP } from '../../../model/commands.ts';
 import type { StoppedService } from '../../../model/data/operation.ts';
+import { filledSourcesOf, mountsInside, remoteSourcesOf, sourcesOf } from '../../../model/data/sources.ts';
 import {
   AWAITING_RESTORE,
   isAwaitingRestore,
@@ -11,48 +12,68 @@ import { meetsConstraints } from '../../../model/swarm/constraints.ts';
 import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
 import { acceptsTasks, isJob } from '../drains/placement.ts';
 import type { LiveSituation } from '../situation.ts';
-import { pinOf, reachableNode, runningOn, sharersOf, sourcesOf } from './data-nodes.ts';
+import { pinOf, reachableNode, runningOn } from './data-nodes.ts';
+import { backupMethodOf } from './method.ts';
 
 /**
- * The services that stop while the data of `service` is swapped on the node `target`, and where each one runs
- * afterwards. Fails with a message if one of them cannot run there.
+ * The services that stop while the sources `replaced` of `service` are swapped on the node `target`, and where each one
+ * runs afterwards. Fails with a message if one of them cannot run there.
  */
 export function servicesToStop(
   service: ServiceView,
+  replaced: readonly string[],
   target: string,
   at: LiveSituation,
 ): Result<Readonly<Record<string, StoppedService>>, string> {
   const { swarm, record } = at;
   const member = swarm.members.find(({ hostname, state }) => hostname === target && state !== 'down');
   if (!member || !acceptsTasks(member)) return fail(`${target} is down or drained, so it cannot run ${service.name}`);
-  const restored = sourcesOf(service);
-  if (restored.some((source) => source.includes('{{')))
+  if (replaced.some((source) => source.includes('{{')))
     return fail(`${service.name} has a separate volume for each task, which skep cannot restore`);
+  const filled = filledSourcesOf(service, swarm.services);
+  const remote = remoteSourcesOf(service, replaced);
   const locationsOf = (one: ServiceView) => [pinOf(one) ?? [], runningOn(one, swarm)].flat();
   const affected = [target, ...locationsOf(service)];
   const stopped: Record<string, StoppedService> = {};
-  for (const one of [service, ...sharersOf(service, swarm)]) {
+  for (const one of [service, ...swarm.services.filter(({ id }) => id !== service.id)]) {
+    const isOwn = one === service;
     const locations = locationsOf(one);
     const isAwaiting = isAwaitingRestore(one);
-    // A volume of the same name on another node has other data.
-    const isUnrelated = locations.length > 0 && !locations.some((hostname) => affected.includes(hostname));
     // Any update makes Docker run a job again. The swap itself waits while a container uses the data.
-    if (!isAwaiting && (isUnrelated || isJob(one))) continue;
+    if (!isAwaiting && isJob(one)) continue;
     const replicas = one.mode === 'replicated' ? one.replicas : null;
+    // A volume of the same name on another node has other data.
+    const isElsewhere = locations.length > 0 && !locations.some((hostname) => affected.includes(hostname));
+    const isSharer = (isAwaiting || !isElsewhere) && sourcesOf(one).some((source) => replaced.includes(source));
+    if (!isOwn && !isSharer) {
+      const usesRemote = [...(one.pluginData ?? []), ...(one.networkData ?? [])].some((name) => remote.includes(name));
+      const usesPart = locations.includes(target) && mountsInside(one, replaced);
+      // Such a service does not follow the data. It returns to where it was.
+      const pin =
+        pinOf(one) ??
+        (one.mode !== 'global' && new Set(locations).size === 1 && sourcesOf(one).length > 0
+          ? (locations[0] ?? null)
+          : null);
+      if (!isAwaiting && (usesRemote || usesPart)) stopped[one.name] = { replicas, home: pin, next: pin };
+      continue;
+    }
     if (one.mode === 'global') {
-      stopped[one.name] = { replicas, home: pinOf(one), next: pinOf(one) };
+      stopped[one.name] = { replicas, home: isAwaiting ? AWAITING_RESTORE : pinOf(one), next: pinOf(one) };
       continue;
     }
     if (!meetsConstraints(withPinnedNode(one, target).constraints, member))
       return fail(`${target} does not meet the placement constraints of ${one.name}`);
     const [location = null] = locations;
-    const others = sourcesOf(one).filter((source) => !restored.includes(source));
+    // Only a service with backups of its own can wait for a source that this restore leaves as it is.
+    const provided = isOwn || backupMethodOf(one) === null ? replaced : filled;
+    const others = sourcesOf(one).filter((source) => !provided.includes(source));
     const leavesData = others.length > 0 && location !== null && !locations.includes(target);
     if (leavesData && !isAwaiting && reachableNode(location, at))
       return fail(
-        `${one.name} shares a volume with ${service.name}, and would leave ${others.join(', ')} behind on ${location}. Restore on ${location}, or first run ${SKEP.move(record.cluster, one.name, target)}`,
+        `${one.name} ${isOwn ? '' : `shares a volume with ${service.name}, and `}would leave ${others.join(', ')} behind on ${location}. Restore on ${location}, or first run ${SKEP.move(record.cluster, one.name, target)}`,
       );
-    const lacksData = others.length > 0 && (isAwaiting || leavesData);
+    // The restored service always starts. Two services that read each other's volumes would otherwise both keep waiting.
+    const lacksData = !isOwn && others.length > 0 && (isAwaiting || leavesData);
     // Without a pin, a service with one replica could restart on a node that does not have its data.
     const home = pinnedNodeFromConstraints(one) ?? (new Set(locations).size === 1 ? location : null);
     stopped[one.name] = { replicas, home, next: lacksData ? AWAITING_RESTORE : target };

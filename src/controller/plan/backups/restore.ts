@@ -1,10 +1,10 @@
 import type { ServiceBackupRecord } from '../../../model/data/backups.ts';
 import type { DataResult } from '../../../model/data/data-work.ts';
 import type { RestoreOperation } from '../../../model/data/operation.ts';
+import { replacedSourcesOf, sourcesOf } from '../../../model/data/sources.ts';
 import { AWAITING_RESTORE, isAwaitingRestore, pinnedNodeFromConstraints } from '../../../model/policy/pinned-node.ts';
 import type { Step } from '../../../model/step.ts';
 import type { SwarmView } from '../../../model/swarm/swarm-view.ts';
-import { sourcesOf } from './data-nodes.ts';
 import { servicesToStop } from './restore-group.ts';
 import {
   BACKUPS_REMOVED,
@@ -64,13 +64,15 @@ function stage(operation: RestoreOperation, input: PhaseInput): Transition {
   }
   const service = serviceNamed(operation.service, at.swarm);
   if (!service) return fail(operation, `${operation.service} was removed`, input);
-  if (sourcesOf(service).join() !== operation.sources.join())
+  const current = [replacedSourcesOf(service, at.swarm.services), sourcesOf(service)];
+  if (!current.some((sources) => sources.join() === operation.sources.join()))
     return fail(operation, `the volumes of ${service.name} changed during the restore`, input);
   // skep 0.6 restored databases by renaming them in the running server, and its restores are undone the same way.
   if (!('sources' in operation.swap)) return { next: enter(operation, 'swap', input), work: operation.swap };
-  const stopped = servicesToStop(service, operation.node, at);
+  const stopped = servicesToStop(service, operation.sources, operation.node, at);
   if (!stopped.ok) return fail(operation, stopped.problem, input);
-  return { next: { ...enter(operation, 'stop', input), stopped: stopped.value }, work: null };
+  const caveat = result?.caveat && { caveat: result.caveat };
+  return { next: { ...enter(operation, 'stop', input), stopped: stopped.value, ...caveat }, work: null };
 }
 
 function stop(operation: RestoreOperation, input: PhaseInput): Transition {
@@ -163,10 +165,16 @@ function check(operation: RestoreOperation, input: PhaseInput): Transition {
   const services = Object.entries(operation.stopped)
     .filter(([, { replicas, next }]) => replicas !== 0 && next !== AWAITING_RESTORE)
     .flatMap(([name]) => serviceNamed(name, swarm) ?? []);
-  const tasks = services.map(({ id }) =>
+  // A service that the restore did not pin may run on any node.
+  const isPinned = (name: string): boolean =>
+    name === operation.service || operation.stopped[name]?.next === operation.node;
+  const tasks = services.map(({ id, name }) =>
     swarm.tasks.find(
       (task) =>
-        task.serviceId === id && task.nodeId === node?.id && task.desired === 'running' && task.state === 'running',
+        task.serviceId === id &&
+        (task.nodeId === node?.id || !isPinned(name)) &&
+        task.desired === 'running' &&
+        task.state === 'running',
     ),
   );
   const down = services.filter((_, index) => tasks[index] === undefined);

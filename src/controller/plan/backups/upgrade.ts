@@ -1,8 +1,8 @@
 import type { BackupsRecord, ServiceBackupRecord } from '../../../model/data/backups.ts';
 import type { Operation } from '../../../model/data/operation.ts';
 import type { RecordedWork } from '../../../model/data/recorded-work.ts';
+import { sourcesOf } from '../../../model/data/sources.ts';
 import type { LiveSituation } from '../situation.ts';
-import { sourcesOf } from './data-nodes.ts';
 import { serviceNamed } from './transition.ts';
 
 /** Migrates what skep 0.6 recorded, and what was recorded about an earlier swarm. */

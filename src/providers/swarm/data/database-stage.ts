@@ -1,5 +1,6 @@
 import type { DataAction, Stage } from '../../../model/data/data-work.ts';
 import type { DatabaseWay } from '../../../model/data/snapshot.ts';
+import { holdsDatabase } from '../database-directory.ts';
 import { loginVariables, TASK_ACCESS } from './database-login.ts';
 import { asLines, type Job, type JobContext, type Mount } from './job.ts';
 import { quoted } from './quoted.ts';
@@ -70,19 +71,14 @@ export async function loadDumpJob(
   };
 }
 
-/** Where the official images keep their data. */
-const DATA_DIRECTORIES = /^\/var\/lib\/(postgresql(\/data|\/\d+\/docker)?|mysql)\/?$/;
-
 /**
  * Stages the act's sources, and the volume with the data directory even if it is not local. Other remote volumes stay
  * out: the swap would wait for containers that use them, which the planner does not stop.
  */
 async function stagingSpace({ ContainerSpec }: TaskTemplate, act: Stage, context: JobContext): Promise<Space> {
-  const holdsData = (target: string): boolean =>
-    DATA_DIRECTORIES.test(target) ||
-    (ContainerSpec.Env ?? []).some((entry) => `${entry}/`.startsWith(`PGDATA=${target}/`));
   const staged = (ContainerSpec.Mounts ?? []).filter(
-    ({ Source, Target, ReadOnly }) => Source && !ReadOnly && (act.sources.includes(Source) || holdsData(Target)),
+    ({ Source, Target, ReadOnly }) =>
+      Source && !ReadOnly && (act.sources.includes(Source) || holdsDatabase(Target, ContainerSpec.Env ?? [])),
   );
   const partial = staged.find(({ VolumeOptions }) => VolumeOptions?.Subpath);
   if (partial) throw new Error(`cannot restore into ${partial.Source}: a mount with a volume subpath is not supported`);

@@ -68,8 +68,10 @@ export function aBackupWorld(services: readonly ServiceView[] = [DB], backups: o
     }
     if (step.kind !== 'begin-data-work') return;
     act = step.work.act;
-    const changesFiles = act.kind === 'swap' || (act.kind === 'backup' && act.sources);
-    if (changesFiles) expect(at.swarm.tasks.filter(({ nodeId }) => nodeId === `n-${step.machine}`)).toEqual([]);
+    const exclusive = ((act.kind === 'swap' || act.kind === 'backup') && act.sources) || [];
+    const users = at.swarm.services.filter(({ localData }) => localData.some((source) => exclusive.includes(source)));
+    const tasksThere = at.swarm.tasks.filter(({ nodeId }) => nodeId === `n-${step.machine}`);
+    expect(tasksThere.filter(({ serviceId }) => users.some(({ id }) => id === serviceId))).toEqual([]);
     helper = { id: step.work.id, result: null };
     world.begun.push({ ...act, on: step.machine });
   }
