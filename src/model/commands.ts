@@ -1,3 +1,5 @@
+import { shellQuote } from '../base/shell-quote.ts';
+
 import type { SshSettings } from './cluster-spec/ssh-schema.ts';
 import type { ProviderKind } from './ids.ts';
 import { TRAITS } from './provider-traits.ts';
@@ -12,8 +14,7 @@ import { LABEL } from './swarm/labels.ts';
  */
 
 /** Quotes a word for the shell, since paths may contain spaces. */
-const quoteShellWord = (word: string): string =>
-  /^[\w@%+=:,./…-]+$/.test(word) ? word : `'${word.replaceAll("'", String.raw`'\''`)}'`;
+const quoteShellWord = (word: string): string => (/^[\w@%+=:,./…-]+$/.test(word) ? word : shellQuote(word));
 
 const line = (...words: readonly (string | false | undefined)[]): string =>
   words.filter((word) => word !== false && word !== undefined && word !== '').join(' ');

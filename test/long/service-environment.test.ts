@@ -29,7 +29,7 @@ beforeAll(async () => {
     await mkdir(dirname(join(place, file)), { recursive: true });
     await writeFile(join(place, file), text, { mode: file.startsWith('/opt') ? 0o755 : 0o644 });
   }
-  for (const part of ['manifests/systemd', 'dist/main/systemd', 'package.json'])
+  for (const part of ['manifests/systemd', 'dist/main/systemd', 'dist/base', 'package.json'])
     await cp(path(part), join(place, 'opt/skep', part), { recursive: true });
   await cp(process.execPath, join(place, 'opt/skep/node'));
   engine = await startEngine('service-env');

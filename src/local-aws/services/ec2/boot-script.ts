@@ -1,6 +1,7 @@
 import { parse } from 'yaml';
+import { shellQuote } from '../../../base/shell-quote.ts';
 import { isMap, type Json } from '../../template/json.ts';
-import { configCommands, quoted } from './cloud-config.ts';
+import { configCommands } from './cloud-config.ts';
 import { type Part, readParts } from './user-data.ts';
 
 interface Boot {
@@ -24,7 +25,7 @@ export function bootScript(userData: string): Boot {
   const left = [...parts.filter(({ kind }) => kind === 'other').map(({ name }) => name), ...undone];
   const hooks = of('boothook').map((text) => text.replace(/^#cloud-boothook.*\n/, ''));
   const lines = [
-    ...left.map((name) => `echo ${quoted(`user data: ${name} does nothing here`)}`),
+    ...left.map((name) => `echo ${shellQuote(`user data: ${name} does nothing here`)}`),
     ...hooks.flatMap((text, i) => runFile(`boothook-${i + 1}`, text)),
     ...early,
     ...of('script').flatMap((text, i) => runFile(`part-${i + 1}`, text)),

@@ -1,3 +1,4 @@
+import { shellQuote } from '../../../base/shell-quote.ts';
 import { isList, isMap, type Json, type JsonMap, listAt, textAt } from '../../template/json.ts';
 
 interface Commands {
@@ -93,5 +94,5 @@ function install(packages: readonly Json[]): string {
   );
 }
 
-export const quoted = (word: Json): string => `'${String(word).replaceAll("'", "'\\''")}'`;
+const quoted = (word: Json): string => shellQuote(String(word));
 const words = (list: Json): string => listAt(list).map(quoted).join(' ');

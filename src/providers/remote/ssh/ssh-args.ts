@@ -1,3 +1,4 @@
+import { shellQuote } from '../../../base/shell-quote.ts';
 import { parseDestination } from '../../../model/cluster-spec/ssh-destination.ts';
 import type { SshSettings } from '../../../model/cluster-spec/ssh-schema.ts';
 import type { SshMachine } from '../../../model/hosts/ssh-machines.ts';
@@ -175,7 +176,7 @@ export function sshCommandLine(way: SshTarget): string {
     ...(jump === null ? [] : ['-J', jump]),
     ...(port === null ? [] : ['-p', port]),
     ...aliased(way).flatMap((option) => ['-o', option]),
-    ...(way.proxyCommand === undefined ? [] : ['-o', quoted(`ProxyCommand=${way.proxyCommand}`)]),
+    ...(way.proxyCommand === undefined ? [] : ['-o', shellQuote(`ProxyCommand=${way.proxyCommand}`)]),
   ];
   return ['ssh', ...flags, `${as === null ? '' : `${as}@`}${host}`].join(' ');
 }
@@ -199,10 +200,7 @@ function proxyViaBastion(jump: string, config: string | null): string {
 
 /** Quotes words for a ProxyCommand, which a shell reads after ssh has expanded its % tokens. */
 const quoteProxyArgs = (words: readonly string[]): string =>
-  words.map((word) => quoted(word).replaceAll('%', '%%')).join(' ');
+  words.map((word) => shellQuote(word).replaceAll('%', '%%')).join(' ');
 
 /** The target's bastions. They are alternatives, not a chain. */
 export const bastionsOf = ({ options: { jump } }: SshTarget): readonly string[] => (jump === null ? [] : [jump].flat());
-
-/** Quotes a text as one word for a shell. */
-const quoted = (text: string): string => `'${text.replaceAll("'", "'\\''")}'`;

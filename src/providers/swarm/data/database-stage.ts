@@ -1,9 +1,9 @@
+import { shellQuote } from '../../../base/shell-quote.ts';
 import type { DataAction, Stage } from '../../../model/data/data-work.ts';
 import type { DatabaseWay } from '../../../model/data/snapshot.ts';
 import { holdsDatabase } from '../database-directory.ts';
 import { loginVariables, TASK_ACCESS } from './database-login.ts';
 import { asLines, type Job, type JobContext, type Mount } from './job.ts';
-import { quoted } from './quoted.ts';
 import { runScript } from './script-container.ts';
 import { mountsFor, pathOf } from './sources.ts';
 import { createStaging, STAGED } from './staging.ts';
@@ -63,7 +63,7 @@ export async function loadDumpJob(
       SKEP_WAY: way,
       SKEP_SNAPSHOT: act.backup,
       SKEP_AREAS: asLines(areaLines),
-      SKEP_TWIN_COMMAND: command.map(quoted).join(' '),
+      SKEP_TWIN_COMMAND: command.map(shellQuote).join(' '),
       ...(act.kind === 'stage' && act.dropDatabases && { SKEP_DROP_DATABASES: '1' }),
     },
     mounts: [...space.mounts, EXCHANGE],

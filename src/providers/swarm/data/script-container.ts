@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { readdirSync, readFileSync } from 'node:fs';
 import type { Duplex } from 'node:stream';
+import { shellQuote } from '../../../base/shell-quote.ts';
 import {
   createContainer,
   ignoreStatus,
@@ -14,7 +15,6 @@ import { isStatus } from '../../../docker/problems.ts';
 import { pullImage } from '../../../docker/pull.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import type { Job, NodeContext } from './job.ts';
-import { quoted } from './quoted.ts';
 import { failureOf } from './result.ts';
 import { expectUnused } from './sources.ts';
 
@@ -202,6 +202,6 @@ function exportLines({ cluster, swarm, store }: NodeContext, job: Job): string {
     SKEP_SCRIPT: job.script,
   };
   return Object.entries(variables)
-    .map(([name, value]) => `export ${name}=${quoted(value)}\n`)
+    .map(([name, value]) => `export ${name}=${shellQuote(value)}\n`)
     .join('');
 }

@@ -1,2 +1,0 @@
-/** For a shell. */
-export const quoted = (text: string): string => `'${text.replaceAll("'", "'\\''")}'`;
