@@ -13,7 +13,7 @@ module.exports = {
     never(
       'docker-is-below',
       '^src/docker',
-      '^src/(?!base|docker|model/(commands|problem|hosts/silence|cluster-spec/network))',
+      '^src/(?!base|docker|model/(commands|problem|hosts/unreachable-cause|cluster-spec/network))',
       'it speaks to engines, whoever asks',
     ),
     never('reports-are-read', '^src/report', '^src/(?!base|model|report)', 'they are made of status files'),
