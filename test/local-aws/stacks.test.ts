@@ -26,7 +26,7 @@ import {
   UpdateTerminationProtectionCommand,
   ValidateTemplateCommand,
 } from '@aws-sdk/client-cloudformation';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { type Clock, systemClock } from '../../src/base/clock.ts';
 import { systemRandom } from '../../src/base/random.ts';
 import { fail, ok } from '../../src/base/result.ts';
@@ -85,8 +85,13 @@ describe('stacks', () => {
   };
   const isGone = async ({ key }: StackResource) => !there.has(key);
   const machine: ResourceHandler = { create: put, update: put, delete: remove, isGone };
+  let skippedMs = 0;
   /** Minutes pass in no time. */
-  const clock: Clock = { ...systemClock, sleep: (ms, signal) => systemClock.sleep(ms < 30_000 ? ms : 50, signal) };
+  const clock: Clock = {
+    ...systemClock,
+    now: () => systemClock.now() + skippedMs,
+    sleep: (ms, signal) => systemClock.sleep(ms < 30_000 ? ms : 50, signal),
+  };
 
   async function open(): Promise<void> {
     const opened = openStore(join(directory, 'region.db'));
@@ -255,6 +260,24 @@ describe('stacks', () => {
     await client.send(new DeleteStackCommand({ ...shop, RetainResources: ['Vpc'] }));
     await reach('DELETE_COMPLETE', StackId);
     expect(isThere()).toEqual(['Vpc']);
+  });
+
+  it('whose deletion failed are not forgotten with the deleted ones', async () => {
+    await create(SWARM);
+    await reach('CREATE_COMPLETE');
+    refused = ['remove Vpc'];
+    await client.send(new DeleteStackCommand(shop));
+    await reach('DELETE_FAILED');
+    skippedMs = 2 * 86_400_000;
+    onTestFinished(() => {
+      skippedMs = 0;
+    });
+    const TemplateBody = 'Resources: {Net: {Type: AWS::EC2::VPC, Properties: {CidrBlock: 10.1.0.0/16}}}';
+    const { StackId } = await client.send(new CreateStackCommand({ StackName: 'other', TemplateBody }));
+    await reach('CREATE_COMPLETE', StackId);
+    await client.send(new DeleteStackCommand({ StackName: 'other' }));
+    await reach('DELETE_COMPLETE', StackId);
+    expect((await look())?.StackStatus).toBe('DELETE_FAILED');
   });
 
   it('leave nothing over that was busy for a moment', async () => {

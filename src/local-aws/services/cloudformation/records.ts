@@ -119,7 +119,8 @@ function recordsOf(store: Store, clock: Clock, owner: Caller): Records {
       });
       all.set(record.id, record);
       if (status !== 'DELETE_COMPLETE') return;
-      for (const { id, deletedAt } of all.values())
+      // A stack whose deletion failed still has resources.
+      for (const { id, deletedAt } of [...all.values()].filter((one) => statusOf(one) === 'DELETE_COMPLETE'))
         if (deletedAt !== null && deletedAt < clock.now() - DELETED_STACK_RETENTION_MS && id !== record.id) forget(id);
     },
     tell,
