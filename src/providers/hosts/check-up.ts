@@ -74,6 +74,8 @@ export async function checkUp(
       const signs = Promise.all(
         [...ways].map(async ([node, way]) => [node, await gate(() => signsAt(way), signal)] as const),
       );
+      // Awaited below, unless the network checks throw first.
+      signs.catch(() => {});
       const seen = await examineNetworks(
         {
           read,

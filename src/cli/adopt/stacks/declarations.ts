@@ -85,8 +85,9 @@ function createSection() {
     add(identity: string, wanted: string, describe: (key: string) => Fields): string {
       const known = keys.get(identity);
       if (known !== undefined) return known;
-      let key = wanted.replace(/[^\w.-]+/g, '-');
-      for (let count = 2; entries.has(key); count += 1) key = `${wanted}-${count}`;
+      const stem = wanted.replace(/[^\w.-]+/g, '-');
+      let key = stem;
+      for (let count = 2; entries.has(key); count += 1) key = `${stem}-${count}`;
       keys.set(identity, key);
       const fields = omitUndefined(describe(key));
       entries.set(key, Object.keys(fields).length > 0 ? fields : null);

@@ -11,7 +11,7 @@ export function insecureRegistries(spec: ClusterSpec): (host: string) => boolean
   const ranges = new BlockList();
   for (const name of names) {
     const [address = '', bits = ''] = name.split('/');
-    if (isIP(address) !== 0 && /^\d+$/.test(bits))
+    if (isIP(address) !== 0 && /^\d+$/.test(bits) && Number(bits) <= (isIP(address) === 6 ? 128 : 32))
       ranges.addSubnet(address, Number(bits), isIP(address) === 6 ? 'ipv6' : 'ipv4');
   }
   return (host) => {
