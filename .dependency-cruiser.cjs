@@ -5,9 +5,24 @@ const never = (name, from, to, comment) => ({
   from: { path: from },
   to: { path: to },
 });
+/** The planner's directories, lowest first. Each may import only from those before it. */
+const PLANNER_LAYERS =
+  'drains schedules healing rollout pools network recovery members moves backups stacks jobs services lifecycle forecast'.split(
+    ' ',
+  );
+const plannerRules = PLANNER_LAYERS.map((layer, index) =>
+  never(
+    `planner-${layer}`,
+    `^src/controller/plan/${layer}/`,
+    `^src/controller/plan/(?!(${PLANNER_LAYERS.slice(0, index + 1).join('|')})/)[^/]+/`,
+    'see PLANNER_LAYERS',
+  ),
+);
+
 module.exports = {
   forbidden: [
     { name: 'no-cycles', severity: 'error', comment: 'data flows one way', from: {}, to: { circular: true } },
+    ...plannerRules,
     never('base-is-bottom', '^src/base', '^src/(?!base)', 'base knows no domain'),
     never('model-is-nouns', '^src/model', '^src/(?!base|model)', 'types and arithmetic only'),
     never(

@@ -12,13 +12,12 @@ import { planBackups } from './backups/backups.ts';
 import { planLeftDisks } from './drains/local-data.ts';
 import { planStarts, triage } from './healing/heal.ts';
 import { planJobs } from './jobs/jobs.ts';
+import { planTerminatingNodes } from './leavers.ts';
 import { planImagePruning } from './members/full-disks.ts';
-import { planTerminatingNodes } from './members/leavers.ts';
 import { planMembers } from './members/members.ts';
-import { isApplied } from './members/upkeep.ts';
-import { faultRecheckMs } from './network/faults.ts';
 import { networkOutagesOf } from './network/outages.ts';
 import { planNetworkRepair } from './network/repair.ts';
+import { faultRecheckMs } from './network-faults.ts';
 import {
   describeUnreachableEngine,
   holdLabelOf,
@@ -39,6 +38,7 @@ import { planSpreading } from './services/rebalance.ts';
 import { isEmpty, isLive, labelHold, merge, recheckAfter, type Situation, SLOW_RECHECK_MS } from './situation.ts';
 import { planStacks } from './stacks/stacks.ts';
 import { volumeLocations } from './stacks/volume-locations.ts';
+import { isApplied } from './upkeep.ts';
 
 /** Decides which nodes leave (unhealthy, outdated or surplus) and which stay. */
 function decideNodes(at: Situation) {

@@ -1,6 +1,6 @@
 import type { Observed } from '../../model/observed.ts';
 import type { ClusterStatus } from '../../model/status/status.ts';
-import { isOutage, lastingFaults, remedyForFault } from '../plan/network/faults.ts';
+import { isOutage, lastingFaults, remedyForFault } from '../plan/network-faults.ts';
 
 type Notice = NonNullable<ClusterStatus['notices']>[number];
 

@@ -6,6 +6,7 @@ import { TAG } from '../../../model/data/snapshot.ts';
 import { localSourcesOf } from '../../../model/data/sources.ts';
 import { pinnedNodeFromConstraints } from '../../../model/policy/pinned-node.ts';
 import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
+import { troubleOf } from '../data-work.ts';
 import type { LiveSituation } from '../situation.ts';
 import { afterBackup, withFailedBackup } from './backup-result.ts';
 import type { DataNode } from './data-nodes.ts';
@@ -17,7 +18,6 @@ import {
   serviceNamed,
   type Transition,
 } from './transition.ts';
-import { troubleOf } from './work.ts';
 
 /**
  * The phases of a backup. With `skep.backup: stop`, the record says that the service is being stopped before it is, so

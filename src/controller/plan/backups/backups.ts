@@ -8,6 +8,7 @@ import {
 import { pendingRequests } from '../../../model/data/requests.ts';
 import { isAwaitingRestore } from '../../../model/policy/pinned-node.ts';
 import type { Step } from '../../../model/step.ts';
+import { beginOf, endOf, resultOf } from '../data-work.ts';
 import { isMoveInProgress, planMoves } from '../moves/moves.ts';
 import { isLive, type LiveSituation, type Situation } from '../situation.ts';
 import { releaseSteps } from './awaiting.ts';
@@ -21,7 +22,6 @@ import { msUntilDue, nextRoutine } from './schedule.ts';
 import { statesOf } from './state.ts';
 import type { PhaseInput, Transition } from './transition.ts';
 import { adoptWork, endAbandonedRestores, noteForSwarm } from './upgrade.ts';
-import { beginOf, endOf, resultOf } from './work.ts';
 
 /** What to do about the backups of a cluster, and the state of each service. */
 export interface BackupsPlan {

@@ -9,6 +9,7 @@ import { formatUtcTime } from '../../../model/iso-time.ts';
 import { isAwaitingRestore } from '../../../model/policy/pinned-node.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
+import { troubleOf } from '../data-work.ts';
 import type { LiveSituation } from '../situation.ts';
 import { type Offer, offerFor } from './awaiting.ts';
 import { dataNodeOf, restoreTarget, sharersOf } from './data-nodes.ts';
@@ -16,7 +17,6 @@ import { backupMethodOf, lacksMethod, reasonCannotStop } from './method.ts';
 import { describePhase } from './outcome.ts';
 import { isOverdue } from './schedule.ts';
 import { warningsOf } from './warnings.ts';
-import { troubleOf } from './work.ts';
 
 /** The backup state of each service that has data. No text contains a time that changes with each reconciliation. */
 

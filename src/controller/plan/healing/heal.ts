@@ -9,7 +9,7 @@ import { usesExistingMachines } from '../../../model/provider-traits.ts';
 import type { ClusterRecord } from '../../../model/record.ts';
 import type { Step } from '../../../model/step.ts';
 import { localDataHold } from '../drains/local-data.ts';
-import { type Leaver, terminatingNodesIn } from '../members/leavers.ts';
+import { type Leaver, terminatingNodesIn } from '../leavers.ts';
 import { holdLabelOf, type Node } from '../nodes.ts';
 import { labelHold, type Situation } from '../situation.ts';
 import { type CheckedNode, circuitBreakerReason } from './circuit-breaker.ts';

@@ -5,13 +5,13 @@ import { STACK_LABEL } from '../../../model/stack.ts';
 import type { Step } from '../../../model/step.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
+import { cachedStartTimes } from '../schedules/times.ts';
+import { cronjobService, nextCronjobRun } from '../schedules/who-starts.ts';
 import { isLive, type LiveSituation, type Situation } from '../situation.ts';
 import type { StacksPlan } from '../stacks/stacks.ts';
 import { askedAt } from '../stacks/verdict.ts';
 import { hasRunStarted, type Job, nextJobNote } from './note.ts';
 import { stateOf } from './state.ts';
-import { cachedStartTimes } from './times.ts';
-import { cronjobService, nextCronjobRun } from './who-starts.ts';
 
 /** The steps and states of scheduled jobs. */
 export interface JobsPlan {

@@ -4,7 +4,7 @@ import type { JobRecord } from '../../../model/jobs/job.ts';
 import type { Schedule } from '../../../model/jobs/schedule.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
-import { countBetween } from './times.ts';
+import { countBetween } from '../schedules/times.ts';
 
 /** A run that is delayed by more than this is skipped, so that a nightly job does not run at noon. */
 const STARTING_DEADLINE_MS = 3_600_000;

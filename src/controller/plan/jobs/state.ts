@@ -1,8 +1,8 @@
 import { SKEP } from '../../../model/commands.ts';
 import { formatUtcTime } from '../../../model/iso-time.ts';
 import type { JobRecord, JobState } from '../../../model/jobs/job.ts';
+import { MAX_COUNTED_RUNS } from '../schedules/times.ts';
 import { type Job, needsRerun } from './note.ts';
-import { MAX_COUNTED_RUNS } from './times.ts';
 
 const MISSED_REASONS: Readonly<Record<string, string>> = {
   away: 'skep was away, or the swarm did not answer',

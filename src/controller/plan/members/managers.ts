@@ -14,10 +14,10 @@ import {
 } from '../../../model/swarm/quorum.ts';
 import type { Member, SwarmView } from '../../../model/swarm/swarm-view.ts';
 import { drainSafetyHold } from '../drains/drain.ts';
+import type { Leaver, Retiring } from '../leavers.ts';
 import { holdLabelOf, isJoining, isManagedMember, memberRemovalReason, type Node } from '../nodes.ts';
 import { type LiveSituation, labelHold, NOTHING, type Part, type Situation, SLOW_RECHECK_MS } from '../situation.ts';
 import { handoverWait } from './handover.ts';
-import type { Leaver } from './leavers.ts';
 
 /** Polling interval for a manager that is leaving Raft. A demotion takes 0.04–1.2 s (measured). */
 const RAFT_RECHECK_MS = 150;
@@ -182,14 +182,6 @@ export function planPromotions(
     hostname: member.hostname,
     why: `${declared} managers declared, ${raft.n} there`,
   }));
-}
-
-/** Managers that leave Raft because they are surplus or outdated. */
-export interface Retiring {
-  /** In demotion order. */
-  readonly retiring: readonly Node[];
-  /** Why none of them may leave now. Null if one may. */
-  readonly retiringHold: Hold | null;
 }
 
 /**

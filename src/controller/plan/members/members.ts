@@ -6,7 +6,7 @@ import type { ClusterRecord } from '../../../model/record.ts';
 import type { Step } from '../../../model/step.ts';
 import type { Member, SwarmView } from '../../../model/swarm/swarm-view.ts';
 import { planSurgeCleanup } from '../drains/surge.ts';
-import { checkReturningNodes } from '../network/returning.ts';
+import type { Leaver } from '../leavers.ts';
 import { holdLabelOf, intentOf, isExpired, isJoining, isNodeIdUnknown, labelsFor, type Node } from '../nodes.ts';
 import {
   identityHold,
@@ -14,14 +14,14 @@ import {
   planUnreachableSwarm,
   swarmGoneHold,
 } from '../recovery/unreachable-swarm.ts';
+import { checkReturningNodes } from '../rollout/returning.ts';
 import type { Turnover } from '../rollout/rollout.ts';
 import { setNode } from '../set-node.ts';
 import { isLive, merge, NOTHING, type Part, type Situation } from '../situation.ts';
+import { mergeUpkeep, planNodeUpkeep, planOptions, retiredLabelKeys, type Upkeep } from '../upkeep.ts';
 import { planGoneMembers } from './gone-members.ts';
-import type { Leaver } from './leavers.ts';
 import { planManagerChanges, roleOnlyManagerRemovals } from './managers.ts';
 import { planDrainCancellations, planShrinking } from './removal.ts';
-import { mergeUpkeep, planNodeUpkeep, planOptions, retiredLabelKeys, type Upkeep } from './upkeep.ts';
 
 /** Turns a machine with a reachable engine into an admitted node: images, join, labels, role, availability. */
 

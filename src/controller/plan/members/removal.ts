@@ -12,6 +12,7 @@ import { type DrainPolicy, planDrain } from '../drains/drain.ts';
 import { localDataHold } from '../drains/local-data.ts';
 import { tasksOn } from '../drains/placement.ts';
 import { servicesAwaitedOn } from '../drains/task-counts.ts';
+import type { Leaver } from '../leavers.ts';
 import {
   describeUnreachableEngine,
   holdLabelOf,
@@ -25,7 +26,6 @@ import { planRestart } from '../rollout/restarts.ts';
 import { planInPlaceUpgrade } from '../rollout/upgrade-in-place.ts';
 import { setNode } from '../set-node.ts';
 import { type LiveSituation, labelHold, type Part } from '../situation.ts';
-import type { Leaver } from './leavers.ts';
 import { isRoleOnlyManager, removeRoleOnlyManager } from './managers.ts';
 
 /** Polling interval while waiting to start a drain, which takes seconds. */

@@ -8,7 +8,7 @@ import type { Intent } from '../../../model/record.ts';
 import type { Step } from '../../../model/step.ts';
 import { meetsConstraints } from '../../../model/swarm/constraints.ts';
 import type { SwarmView } from '../../../model/swarm/swarm-view.ts';
-import { beginOf, endOf, resultOf, troubleOf } from '../backups/work.ts';
+import { beginOf, endOf, resultOf, troubleOf } from '../data-work.ts';
 import type { LiveSituation } from '../situation.ts';
 import { mayMove, reasonNotAcceptingTasks } from './may-move.ts';
 import { cancelMove, isStoppedByMove, type MoveObservation, planMove } from './move.ts';

@@ -3,8 +3,8 @@ import { listed } from '../../../model/network/detect-faults.ts';
 import type { TrackedFault } from '../../../model/network/watch.ts';
 import type { ConnectivityFailure } from '../../../model/plan.ts';
 import { leftBehind } from '../drains/left-behind.ts';
+import { isOutage, lastingFaults, remedyForFault } from '../network-faults.ts';
 import type { Situation } from '../situation.ts';
-import { isOutage, lastingFaults, remedyForFault } from './faults.ts';
 import { automaticRepairOf } from './repair.ts';
 
 /** Current network outages, each with its automatic or manual remediation. */

@@ -5,11 +5,11 @@ import type { Step } from '../../../model/step.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import type { ServiceView, SwarmView } from '../../../model/swarm/swarm-view.ts';
 import { isUpdatePaused } from '../drains/placement.ts';
-import { dueAt } from '../members/upkeep.ts';
+import { isPathFault, lastingFaults } from '../network-faults.ts';
 import { holdLabelOf } from '../nodes.ts';
 import { outsideWindow } from '../rollout/pace.ts';
 import { isLive, type LiveSituation, type Situation } from '../situation.ts';
-import { isPathFault, lastingFaults } from './faults.ts';
+import { dueAt } from '../upkeep.ts';
 
 /**
  * With `care.network: Mend`, skep applies the smallest repair that fixes a fault: it writes the missing FDB or neighbor

@@ -4,11 +4,11 @@ import { formatUtcTime } from '../../../model/iso-time.ts';
 import type { PoolSize, PoolSizes } from '../../../model/policy/pool-size.ts';
 import type { Intent } from '../../../model/record.ts';
 import { isSameJson } from '../../../model/same-json.ts';
+import { findIdleNodes, type IdleNodes } from '../drains/idle.ts';
 import { isAdmitted, isAvailable, isLeaving, type Node } from '../nodes.ts';
 import { isScaling } from '../record.ts';
 import { outsideWindow } from '../rollout/pace.ts';
 import { isLive, type Situation } from '../situation.ts';
-import { findIdleNodes, type IdleNodes } from './idle.ts';
 import { hasQuorum } from './machines.ts';
 import { type Growth, growthFor, isUnscheduled, type PoolProgress, sampleNode, sum } from './pending-tasks.ts';
 

@@ -6,7 +6,7 @@ import type { Wait } from '../../../model/plan.ts';
 import { windowAt } from '../../../model/policy/maintenance.ts';
 import type { ClusterRecord, Intent, Rollout } from '../../../model/record.ts';
 import type { SwarmView } from '../../../model/swarm/swarm-view.ts';
-import { isOutage, lastingFaults } from '../network/faults.ts';
+import { isOutage, lastingFaults } from '../network-faults.ts';
 import { isJoining, isLeaving } from '../nodes.ts';
 import type { LiveSituation, Situation } from '../situation.ts';
 import { sparesIn } from './in-progress.ts';

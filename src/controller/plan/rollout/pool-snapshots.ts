@@ -5,9 +5,9 @@ import { isOutdated } from '../../../model/machine-hash.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import type { Member, SwarmView } from '../../../model/swarm/swarm-view.ts';
 import { drainSafetyHold } from '../drains/drain.ts';
-import { sortByRemovalOrder } from '../members/leavers.ts';
+import { findIdleNodes, type IdleNodes } from '../drains/idle.ts';
+import { sortByRemovalOrder } from '../leavers.ts';
 import { holdLabelOf, isAvailable, isLeaving, type Node } from '../nodes.ts';
-import { findIdleNodes, type IdleNodes } from '../pools/idle.ts';
 import { type LiveSituation, labelHold } from '../situation.ts';
 
 /** The rollout's view of one declared pool. Excludes nodes that healing is replacing. */

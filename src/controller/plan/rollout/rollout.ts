@@ -4,9 +4,7 @@ import type { Wait } from '../../../model/plan.ts';
 import type { Rollout } from '../../../model/record.ts';
 import type { Restart } from '../../../model/restart.ts';
 import type { CheckedNode } from '../healing/circuit-breaker.ts';
-import { type Leaver, manualAvailabilityHold } from '../members/leavers.ts';
-import type { Retiring } from '../members/managers.ts';
-import { isReturning } from '../network/returning.ts';
+import { type Leaver, manualAvailabilityHold, type Retiring } from '../leavers.ts';
 import { isAdmitted, type Node } from '../nodes.ts';
 import type { LiveSituation, Part, Situation } from '../situation.ts';
 import { planHoldBack } from './hold-back.ts';
@@ -23,6 +21,7 @@ import {
 } from './pace.ts';
 import { type PoolSnapshot, poolSnapshotsOf } from './pool-snapshots.ts';
 import { observeRestarts, planRestarts } from './restarts.ts';
+import { isReturning } from './returning.ts';
 import { isStale, NO_UPGRADES, planInPlaceUpgrades } from './upgrade-in-place.ts';
 import { planWorkers, type WorkerRolloutLimits } from './workers-turn.ts';
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { isSettled, planNodeUpkeep } from '../../../../src/controller/plan/members/upkeep.ts';
+import { isSettled, planNodeUpkeep } from '../../../../src/controller/plan/upkeep.ts';
 import type { DesiredPool } from '../../../../src/model/desired.ts';
 import type { ClusterRecord } from '../../../../src/model/record.ts';
 import type { Member } from '../../../../src/model/swarm/swarm-view.ts';

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { Leaver } from '../../../../src/controller/plan/members/leavers.ts';
+import type { Leaver } from '../../../../src/controller/plan/leavers.ts';
 import { planDrainCancellations, planShrinking } from '../../../../src/controller/plan/members/removal.ts';
 import type { Desired } from '../../../../src/model/desired.ts';
 import type { Member } from '../../../../src/model/swarm/swarm-view.ts';

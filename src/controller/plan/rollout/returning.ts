@@ -1,10 +1,10 @@
 import { SKEP } from '../../../model/commands.ts';
 import type { Hold } from '../../../model/hold.ts';
 import type { Wait } from '../../../model/plan.ts';
+import { isPathFault, remedyForFault } from '../network-faults.ts';
 import { intentOf, type Node } from '../nodes.ts';
-import { isRolloutForced } from '../rollout/pace.ts';
 import { type Part, type Situation, SLOW_RECHECK_MS } from '../situation.ts';
-import { isPathFault, remedyForFault } from './faults.ts';
+import { isRolloutForced } from './pace.ts';
 
 /** After this long, the wait becomes a hold that needs an operator. */
 const NETWORK_WAIT_TIMEOUT_MS = 60_000;

@@ -2,7 +2,10 @@ import { REMEDIATION_COMMANDS } from '../../../model/commands.ts';
 import type { DesiredPool } from '../../../model/desired.ts';
 import type { NodeId } from '../../../model/ids.ts';
 import type { Member, ServiceView, SwarmView } from '../../../model/swarm/swarm-view.ts';
-import { localDataHold } from '../drains/local-data.ts';
+import { sortByRemovalOrder } from '../leavers.ts';
+import { holdLabelOf, isAdmitted, isLeaving, type Node } from '../nodes.ts';
+import type { LiveSituation } from '../situation.ts';
+import { localDataHold } from './local-data.ts';
 import {
   acceptsTasks,
   canPlace,
@@ -13,11 +16,8 @@ import {
   type NodeCapacity,
   occupiesNode,
   tasksOn,
-} from '../drains/placement.ts';
-import { permanentlyStoppedByDrain } from '../drains/unplaceable.ts';
-import { sortByRemovalOrder } from '../members/leavers.ts';
-import { holdLabelOf, isAdmitted, isLeaving, type Node } from '../nodes.ts';
-import type { LiveSituation } from '../situation.ts';
+} from './placement.ts';
+import { permanentlyStoppedByDrain } from './unplaceable.ts';
 
 /** A pool from which up to `most` nodes may be removed. */
 export interface ScaleDownRequest {

@@ -1,8 +1,8 @@
-import type { DataResult } from '../../../model/data/data-work.ts';
-import type { RecordedWork } from '../../../model/data/recorded-work.ts';
-import { describeProblem } from '../../../model/problem.ts';
-import type { Step } from '../../../model/step.ts';
-import type { LiveSituation, Situation } from '../situation.ts';
+import type { DataResult } from '../../model/data/data-work.ts';
+import type { RecordedWork } from '../../model/data/recorded-work.ts';
+import { describeProblem } from '../../model/problem.ts';
+import type { Step } from '../../model/step.ts';
+import type { LiveSituation, Situation } from './situation.ts';
 
 /** The container work that the record names: its result, and the steps that start and remove it. */
 

@@ -1,17 +1,17 @@
-import { describeDuration } from '../../../model/cluster-spec/duration.ts';
-import { REMEDIATION_COMMANDS } from '../../../model/commands.ts';
-import type { Desired, DesiredPool } from '../../../model/desired.ts';
-import { formatUtcTime } from '../../../model/iso-time.ts';
-import type { Machine } from '../../../model/observed.ts';
-import type { Drift } from '../../../model/plan.ts';
-import type { ClusterRecord } from '../../../model/record.ts';
-import type { Step } from '../../../model/step.ts';
-import { LABEL } from '../../../model/swarm/labels.ts';
-import type { Availability, LiveSwarmOptions, Member, SwarmView } from '../../../model/swarm/swarm-view.ts';
-import { stranding } from '../drains/stranded.ts';
-import { holdLabelOf, intentOf, isJoining, labelsFor, type Node, ownLabels } from '../nodes.ts';
-import { setNode } from '../set-node.ts';
-import { labelHold, NOTHING, type Part, type Situation } from '../situation.ts';
+import { describeDuration } from '../../model/cluster-spec/duration.ts';
+import { REMEDIATION_COMMANDS } from '../../model/commands.ts';
+import type { Desired, DesiredPool } from '../../model/desired.ts';
+import { formatUtcTime } from '../../model/iso-time.ts';
+import type { Machine } from '../../model/observed.ts';
+import type { Drift } from '../../model/plan.ts';
+import type { ClusterRecord } from '../../model/record.ts';
+import type { Step } from '../../model/step.ts';
+import { LABEL } from '../../model/swarm/labels.ts';
+import type { Availability, LiveSwarmOptions, Member, SwarmView } from '../../model/swarm/swarm-view.ts';
+import { stranding } from './drains/stranded.ts';
+import { holdLabelOf, intentOf, isJoining, labelsFor, type Node, ownLabels } from './nodes.ts';
+import { setNode } from './set-node.ts';
+import { labelHold, NOTHING, type Part, type Situation } from './situation.ts';
 
 /**
  * Exponential backoff for drift that keeps recurring because another process or person reverts the correction. The

@@ -1,10 +1,10 @@
-import { REMEDIATION_COMMANDS } from '../../../model/commands.ts';
-import type { Hold } from '../../../model/hold.ts';
-import type { Machine } from '../../../model/observed.ts';
-import type { Restart } from '../../../model/restart.ts';
-import { describeLeaving } from '../../../model/swarm/leaving.ts';
-import { intentOf, isAvailable, isJoining, isLeaving, type Node } from '../nodes.ts';
-import type { Situation } from '../situation.ts';
+import { REMEDIATION_COMMANDS } from '../../model/commands.ts';
+import type { Hold } from '../../model/hold.ts';
+import type { Machine } from '../../model/observed.ts';
+import type { Restart } from '../../model/restart.ts';
+import { describeLeaving } from '../../model/swarm/leaving.ts';
+import { intentOf, isAvailable, isJoining, isLeaving, type Node } from './nodes.ts';
+import type { Situation } from './situation.ts';
 
 export interface Leaver {
   readonly node: Node;
@@ -125,4 +125,12 @@ function mayServe(node: Node): boolean {
   const { machine, member } = node;
   if (member === null || isJoining(member) || isLeaving(node) || machine.state === 'stopped') return false;
   return (member.state === 'ready' || member.state === 'unknown') && member.availability !== 'drain';
+}
+
+/** Managers that leave Raft because they are surplus or outdated. */
+export interface Retiring {
+  /** In demotion order. */
+  readonly retiring: readonly Node[];
+  /** Why none of them may leave now. Null if one may. */
+  readonly retiringHold: Hold | null;
 }

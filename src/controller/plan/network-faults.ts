@@ -1,8 +1,8 @@
-import { REMEDIATION_COMMANDS } from '../../../model/commands.ts';
-import { FAST_PROBE_INTERVAL_MS, isFaultConfirmed, type TrackedFault } from '../../../model/network/watch.ts';
-import type { InfrastructureView } from '../../../model/observed.ts';
-import type { ConnectivityFailure } from '../../../model/plan.ts';
-import type { Situation } from '../situation.ts';
+import { REMEDIATION_COMMANDS } from '../../model/commands.ts';
+import { FAST_PROBE_INTERVAL_MS, isFaultConfirmed, type TrackedFault } from '../../model/network/watch.ts';
+import type { InfrastructureView } from '../../model/observed.ts';
+import type { ConnectivityFailure } from '../../model/plan.ts';
+import type { Situation } from './situation.ts';
 
 /** Faults that have lasted long enough to count, oldest first. */
 export const lastingFaults = ({ network }: Pick<InfrastructureView, 'network'>, now: number): readonly TrackedFault[] =>
