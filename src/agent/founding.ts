@@ -46,7 +46,9 @@ async function ensureOwnSwarm(agent: AgentOptions, { options }: Founding, signal
   }
   const view = await node.look(signal);
   if (!view.ok) return view;
-  return isUntouched(view.value) ? ok(undefined) : refused('it is in a swarm that has members or services already');
+  return isUntouched(view.value)
+    ? ok(undefined)
+    : refused('the node is already in a swarm that has other members or services');
 }
 
 /**

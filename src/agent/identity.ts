@@ -38,7 +38,7 @@ export async function readIdentity(metadata: Metadata, signal: AbortSignal): Pro
     return fail({
       kind: 'unreadable',
       what: DOCUMENT,
-      detail: read.error.issues[0]?.path.join('.') || 'no JSON object',
+      detail: read.error.issues[0]?.path.join('.') || 'not a JSON object',
     });
   }
   const { accountId, instanceId, region, availabilityZone: zone, privateIp: address } = read.data;

@@ -34,7 +34,7 @@ export async function readNodeInbox(
   signal: AbortSignal,
 ): Promise<Result<NodeInbox, Problem>> {
   const keys = [pollKey(cluster), requestKey(cluster, machine), foundingKey(cluster)];
-  const rows = await callAws('what is asked of this node', signal, () => table.read(keys, signal));
+  const rows = await callAws("this node's inbox", signal, () => table.read(keys, signal));
   if (!rows.ok) return rows;
   const [look, request, founding] = rows.value;
   return ok({
@@ -50,7 +50,7 @@ export async function readSwarmInbox(
   signal: AbortSignal,
 ): Promise<Result<SwarmInbox, Problem>> {
   const keys = [orderKey(cluster), viewKey(cluster), wakeupKey(cluster)];
-  const rows = await callAws('what is asked of managers', signal, () => table.read(keys, signal));
+  const rows = await callAws("the managers' inbox", signal, () => table.read(keys, signal));
   if (!rows.ok) return rows;
   const [order, head, wakeup] = rows.value;
   return ok({

@@ -40,7 +40,7 @@ export function createMembership(
       const count = isAgain ? failed.times + 1 : 1;
       const wait = Math.min(times.turnMs * 2 ** count, times.patienceMs);
       failed = { nonce: founding.nonce, times: count, until: clock.monotonic() + wait };
-      sink.emit('SKP605', { what: `founding the swarm: ${describeProblem(swarm.problem)}` });
+      sink.emit('SKP605', { what: `initializing the swarm: ${describeProblem(swarm.problem)}` });
     }
     memory.request = { id: founding.nonce, problem: swarm.ok ? null : swarm.problem };
     onDone();
@@ -54,7 +54,9 @@ export function createMembership(
     const end = await leaveUnpublishedSwarm(agent, founding, signal);
     if (end === 'kept') settled = pair;
     if (end !== 'left') return;
-    sink.emit('SKP604', { what: founding.swarm ? `swarm ${founding.swarm} counts` : 'another founder was named' });
+    sink.emit('SKP604', {
+      what: founding.swarm ? `swarm ${founding.swarm} counts` : 'another node was chosen to initialize the swarm',
+    });
     onDone();
   }
 

@@ -85,6 +85,6 @@ export function createMetadata({ clock, endpoint = ENDPOINT }: MetadataOptions):
 const isRetryableStatus = (status: number): boolean => status === 429 || status >= 500;
 
 function refused(wanted: string, status: number): Result<never, Problem> {
-  const detail = `${WHAT} refused ${wanted} with status ${status}; it may be switched off or out of reach for containers`;
+  const detail = `${WHAT} refused ${wanted} with status ${status}; the service may be disabled or unreachable from containers`;
   return fail({ kind: 'refused', field: null, detail });
 }

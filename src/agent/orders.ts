@@ -49,7 +49,8 @@ export function createOrders(
 
   async function perform(order: Order, act: Result<SwarmOperation, Problem>, signal: AbortSignal) {
     if (!act.ok) return act;
-    if (order.term < memory.term) return refused(`term ${order.term} is over, ${memory.term} is known`);
+    if (order.term < memory.term)
+      return refused(`term ${order.term} is stale: the latest known term is ${memory.term}`);
     return node.act(act.value, signal);
   }
 

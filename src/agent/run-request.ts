@@ -20,12 +20,14 @@ export async function runRequest(
   signal: AbortSignal,
 ): Promise<Result<void, Problem>> {
   const { node, clock } = agent;
-  if (request.term < memory.term) return refused(`term ${request.term} is over, ${memory.term} is known`);
-  if (msSinceFirstSeen(memory, 'request', request.id, clock) > request.limitMs) return refused('its time is over');
+  if (request.term < memory.term)
+    return refused(`term ${request.term} is stale: the latest known term is ${memory.term}`);
+  if (msSinceFirstSeen(memory, 'request', request.id, clock) > request.limitMs)
+    return refused('the request has expired');
   const verb = REQUEST_VERBS.find((known) => known === request.verb);
   // Only a join is idempotent. A second leave would also leave the next swarm, and a second force-new would drop
   // managers that joined since.
-  if (verb !== 'join' && request.id === before) return refused('it was asked before this agent started');
+  if (verb !== 'join' && request.id === before) return refused('the request was issued before this agent started');
   switch (verb) {
     case 'join':
       return join(agent, memory, founding, signal);
@@ -34,7 +36,7 @@ export async function runRequest(
     case 'force-new':
       return node.forceNew(request.security ?? DEFAULT_SWARM_SECURITY, signal);
     case undefined:
-      return refused(`this agent cannot do "${request.verb}"`);
+      return refused(`this agent does not support "${request.verb}"`);
   }
 }
 
@@ -51,7 +53,7 @@ async function join(
   const { swarm } = founding;
   const joining = await readJoinInfo(table, cluster, swarm, signal);
   if (!joining.ok) return joining;
-  if (!joining.value) return refused(`the table does not say how to join swarm ${swarm}`);
+  if (!joining.value) return refused(`the DynamoDB table has no join information for swarm ${swarm}`);
   const { addresses, workerToken: token, revision } = joining.value;
   const managers = rotateManagers(addresses, memory.joins);
   memory.joins += 1;

@@ -7,7 +7,7 @@ import type { ChildProcess } from 'node:child_process';
 export function started<T extends ChildProcess>(child: T): T {
   if ([child.stdin, child.stdout, child.stderr].some((stream) => stream !== undefined)) return child;
   child.once('error', () => {}); // thrown below
-  throw Object.assign(new Error('too many files are open here to start a program: ulimit -n shows the limit'), {
+  throw Object.assign(new Error('cannot start a process: too many open files. Check the limit with ulimit -n'), {
     code: 'EMFILE',
   });
 }

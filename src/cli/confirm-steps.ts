@@ -22,10 +22,10 @@ export async function confirmSteps({ name, steps, said }: ConfirmationRequest, c
   );
   if (said !== undefined) {
     if (said === name) return;
-    throw new Refusal(`--yes-i-know says ${said}, and this is ${name}. Nothing was done.`, EXIT.badInput);
+    throw new Refusal(`--yes-i-know ${said} does not match ${name}. Nothing was done.`, EXIT.badInput);
   }
-  const answer = await context.ask(`Do this to ${name}? Type yes to continue: `);
+  const answer = await context.ask(`Apply these steps to ${name}? Type yes to continue: `);
   if (answer?.trim() === 'yes') return;
-  const how = answer === null ? ` In a script, give --yes-i-know ${name}.` : '';
+  const how = answer === null ? ` In a script, pass --yes-i-know ${name}.` : '';
   throw new Refusal(`You did not answer yes. Nothing was done.${how}`);
 }

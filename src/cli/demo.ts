@@ -44,12 +44,12 @@ export async function writeDemo({ specsDir, shown, probe, living }: DemoOptions)
   const { clusters: lost, silent } = await living();
   if (lost.length > 0) {
     return [
-      `No file in ${printable(shown)} declares a cluster, but these exist: ${printable(nameList(lost))}. To keep them, put their files back. No demo is written.`,
+      `No file in ${printable(shown)} declares a cluster, but these clusters exist: ${printable(nameList(lost))}. To retain them, restore their spec files. No demo was written.`,
     ];
   }
   if (silent !== null) {
     return [
-      `No demo is written: clusters may exist on the Docker engine here, and skep cannot ask it (${printable(silent)}).`,
+      `No demo was written: the local Docker engine may have existing clusters, but skep cannot query it (${printable(silent)}).`,
       `Start Docker and run this again. Without Docker: ${SKEP.upSimulated()}`,
     ];
   }
@@ -69,15 +69,15 @@ function describe({
   readonly name: string | null;
   readonly spec: { spec: { provider: string } } | null;
 }): string {
-  return `${name ?? 'a document without a name'} (${spec?.spec.provider ?? 'with errors'})`;
+  return `${name ?? 'an unnamed spec'} (${spec?.spec.provider ?? 'with errors'})`;
 }
 
 function describeEnvironment(world: DemoEnvironment): readonly string[] {
   if ('reason' in world) {
-    return ['World: simulated. Nothing real is made.', `Why: ${world.reason}`];
+    return ['World: simulated. No real resources are created.', `Why: ${world.reason}`];
   }
   return [
-    'World: local. Nodes are containers of the Docker engine here; it answers and can run them.',
+    'World: local. Nodes are containers on the local Docker engine, which is reachable and can run them.',
     `Engine: ${world.engine}.`,
     `Node image: ${world.imageOrigin}.`,
     `Cost: ${world.cost}.`,
@@ -88,8 +88,8 @@ async function demoText(world: DemoEnvironment): Promise<string> {
   const { stringify } = await import('yaml');
   const provider =
     'reason' in world
-      ? 'simulated # nothing real is made; with a Docker engine: local'
-      : 'local # containers of the Docker engine here';
+      ? 'simulated # creates no real resources; with a Docker engine, use local'
+      : 'local # containers on the local Docker engine';
   const flags = 'reason' in world ? null : { local: { image: world.image, ...world.local } };
   const more = flags === null ? '' : stringify(flags, { lineWidth: 0 }).replace(/^(?=.)/gm, '  ');
   return `# Written because this directory was empty. It is yours: change it and watch.

@@ -6,8 +6,8 @@ export const EXIT = { asWanted: 0, trouble: 1, badInput: 2, pending: 3 } as cons
 /** The exit code section of a command's help. Only `plan` uses code 3. */
 export const exitCodeHelp = (command: string): string =>
   command === 'plan'
-    ? 'Exit codes: 0 as wanted, 1 trouble, 2 bad input; with --detailed-exitcode also 3 changes pending\n(terraform uses 2 there).'
-    : 'Exit codes: 0 as wanted, 1 trouble, 2 bad input.';
+    ? 'Exit codes: 0 success, 1 failure, 2 invalid input; with --detailed-exitcode also 3 changes pending\n(terraform uses 2 for this).'
+    : 'Exit codes: 0 success, 1 failure, 2 invalid input.';
 
 /** Fails a command with a message on stderr. Thrown by commands and caught in `runCli`. */
 export class Refusal extends Error {

@@ -58,7 +58,7 @@ export function parsePageUrl(text: string): string {
 /** `-o` with one of these formats; the first is the default. */
 export function outputOption(...formats: readonly string[]): Option {
   const [first = 'text'] = formats;
-  return new Option('-o, --output <format>', 'form of the result').choices([...formats]).default(first);
+  return new Option('-o, --output <format>', 'output format').choices([...formats]).default(first);
 }
 
 export function providerOption(): Option {

@@ -7,39 +7,39 @@ import { wrap } from '../report/wrap.ts';
  */
 export const GROUPS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   Keep: {
-    run: 'keep all declared clusters as their files say',
-    adopt: 'let skep keep a swarm that you have',
-    release: 'give it back: skep leaves, the swarm goes on',
+    run: 'reconcile all declared clusters with their specs',
+    adopt: 'start managing an existing swarm',
+    release: 'stop managing a swarm and leave it running',
   },
   See: {
-    status: 'how clusters are, trouble first',
-    explain: 'how one is, why, and what you can do',
-    events: 'what happened',
-    plan: 'what skep would do',
-    docker: 'run docker on any manager that answers',
-    exec: 'run a command in a task, wherever it runs',
-    logs: 'what the tasks of a service print',
-    forward: 'reach a port of a task from here',
+    status: 'show cluster status, problems first',
+    explain: "explain a cluster's state and fixes",
+    events: 'list events',
+    plan: 'preview changes',
+    docker: 'run docker on any reachable manager',
+    exec: 'run a command in a task on any node',
+    logs: "print the logs of a service's tasks",
+    forward: 'forward a local port to a task',
   },
   Change: {
-    up: 'declare a cluster of this size',
+    up: 'declare a cluster of a given size',
     scale: 'change the number of nodes in a pool',
     rm: 'delete a cluster',
-    reboot: 'restart servers one after the other, drained',
+    reboot: 'drain and reboot servers one at a time',
   },
   Decide: {
-    confirm: 'agree to what is held',
-    pause: 'change nothing in a cluster for a while',
-    resume: 'end the pause',
-    retry: 'try again at once what failed',
+    confirm: 'approve a held change',
+    pause: 'temporarily stop changes to a cluster',
+    resume: 'unpause a cluster',
+    retry: 'retry failed steps immediately',
   },
-  'When it burns': {
-    doctor: 'what is wrong with this host or with servers',
-    backup: 'save the keys and the state of a swarm, or the data of a service',
+  'Troubleshooting and recovery': {
+    doctor: 'diagnose problems on this host or on servers',
+    backup: "back up a swarm's keys and state, or a service's data",
     backups: 'list the backups of services',
     restore: "restore a service's database or files from a backup",
-    replaced: 'list or remove the data that restores and moves have left',
-    recover: 'bring back a swarm that lost most managers',
+    replaced: 'list or remove data left behind by restores and moves',
+    recover: 'recover a swarm that lost manager quorum',
   },
 };
 
@@ -58,6 +58,6 @@ export function groupedHelp(program: Command): readonly string[] {
     'For pipelines, programs and rare cases:',
     ...wrap(others.join(' '), 76).map((line) => `  ${line}`),
     '',
-    'skep help COMMAND says more about one, and skep --help about all.',
+    'Run skep help COMMAND for one command, or skep --help for all.',
   ];
 }

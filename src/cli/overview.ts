@@ -47,8 +47,8 @@ function alignCommands(branches: readonly Branch[]): readonly Branch[] {
 /** Names the directory, because the user may simply be in the wrong one. */
 const noClustersHint = (specs: string): readonly Branch[] => [
   branch('', `No clusters in ${printable(specs)} yet.`),
-  branch('', SKEP.doctor('root@SERVER'), 'says how a swarm is that you have, and changes nothing'),
-  branch('', SKEP.runDemo(), 'makes a small one to try'),
+  branch('', SKEP.doctor('root@SERVER'), 'checks an existing swarm without changing it'),
+  branch('', SKEP.runDemo(), 'creates a demo cluster'),
 ];
 
 interface Names {
@@ -66,12 +66,12 @@ function summarizeClusters(fleet: Fleet, { declared, unseen }: Names, { clock }:
   return [
     ...away,
     ...clusters.slice(0, MAX_CLUSTERS_SHOWN).map((file) => {
-      if (isLeft(file)) return withReason(file, 'this is how it was: no file declares it any more');
+      if (isLeft(file)) return withReason(file, 'last known state: no spec declares this cluster now');
       return file === worst ? withReason(file, mainProblemOf(file)) : clusterLine(file);
     }),
     ...(more > 0 ? [branch('', `and ${plural(more, 'cluster')} more`, '', 'dim')] : []),
-    ...(unseen.length > 0 ? [branch('◌', `declared, and not looked at yet: ${nameList(unseen)}`)] : []),
-    ...(away.length > 0 && declared.length > 0 ? [branch('', SKEP.run(), 'keeps them from now on')] : []),
+    ...(unseen.length > 0 ? [branch('◌', `declared, but not reconciled yet: ${nameList(unseen)}`)] : []),
+    ...(away.length > 0 && declared.length > 0 ? [branch('', SKEP.run(), 'starts managing them')] : []),
     ...(worst && !isLeft(worst) ? [nextStep(worst, clusters.length)] : []),
   ];
 }
@@ -101,6 +101,6 @@ function nextStep(worst: StatusFile, count: number): Branch {
   if (toneOf(worst) === 'good') return branch('', SKEP.status(), `shows ${count === 1 ? 'its' : 'their'} nodes`);
   const { name } = worst.metadata;
   return worst.status.phase === 'Paused'
-    ? branch('', SKEP.resume(name), 'ends the pause')
-    : branch('', SKEP.explain(name), 'says why, and what you can do');
+    ? branch('', SKEP.resume(name), 'resumes changes')
+    : branch('', SKEP.explain(name), 'shows the cause and what to do');
 }

@@ -120,10 +120,10 @@ export function buildProgram(context: CliContext, action: CommandSetup['action']
 
 function createProgram({ stdout, stderr, version }: CliContext): Command {
   const program = new Command('skep')
-    .description('Keeps Docker Swarm clusters as their files declare.')
+    .description('Declarative controller for Docker Swarm clusters.')
     .version(version)
     .exitOverride()
-    .showHelpAfterError('(skep COMMAND --help says what is allowed)')
+    .showHelpAfterError('(run skep COMMAND --help for usage)')
     .addHelpText('after', `\n${exitCodeHelp('skep')}`);
   return program.configureOutput({
     writeOut: (text) => stdout.write(text),

@@ -14,16 +14,16 @@ export const withSshOptions = (command: Command): Command =>
   command
     .option('-i, --identity <file>', 'the private key, as for ssh')
     .option('-F, --ssh-config <file>', 'the configuration to use instead of ~/.ssh/config, as for ssh')
-    .option('-J, --jump <host>', 'a bastion on the way, as for ssh. Give it again for each other way in', addJump);
+    .option('-J, --jump <host>', 'jump host (bastion), as for ssh. Repeat to add alternative jump hosts', addJump);
 
 function addJump(text: string, before: readonly string[] = []): readonly string[] {
   if (JUMP.test(text)) return [...before, text];
-  throw new InvalidArgumentError('Allowed: what you type after ssh -J, such as ops@bastion.example.com.');
+  throw new InvalidArgumentError('Allowed: a jump host as for ssh -J, such as ops@bastion.example.com.');
 }
 
 export function parseServer(text: string): string {
   if (DESTINATION.test(text)) return text;
-  throw new InvalidArgumentError('Allowed: what you type after ssh, such as deploy@203.0.113.11 or an alias.');
+  throw new InvalidArgumentError('Allowed: an ssh destination, such as deploy@203.0.113.11 or an alias.');
 }
 
 export function sshSettingsOf({ identity, sshConfig, jump = [] }: SshFlags, cwd: string): SshSettings {

@@ -89,7 +89,7 @@ async function perform(
       return infrastructure.ensure(ref, { forwardTo, confirmed }, signal);
     }
     case 'follow-ports':
-      if (!infrastructure.followPorts) throw new Error('this provider follows no ports');
+      if (!infrastructure.followPorts) throw new Error('this provider does not support following published ports');
       return infrastructure.followPorts(ref, { ports: step.ports, forwardTo: step.forwardTo }, signal);
     case 'destroy-carriers':
       return infrastructure.destroy(ref, signal);
@@ -104,16 +104,16 @@ async function perform(
     case 'remove-machine':
       return infrastructure.removeMachine(ref, step.machine, signal);
     case 'remake-machine':
-      if (!infrastructure.upgradeInPlace) throw new Error('machines of this provider are replaced');
+      if (!infrastructure.upgradeInPlace) throw new Error('this provider does not support in-place upgrades');
       return infrastructure.upgradeInPlace(ref, step.machine, signal);
     case 'restart-machine':
-      if (!infrastructure.restartMachine) throw new Error('skep restarts no machines of this provider');
+      if (!infrastructure.restartMachine) throw new Error('this provider does not support restarting machines');
       return infrastructure.restartMachine(ref, step.machine, step.at, signal);
     case 'mend-way':
-      if (!infrastructure.mendWay) throw new Error('skep does not reach the tables of machines of this provider');
+      if (!infrastructure.mendWay) throw new Error('this provider does not support repairing FDB or neighbor entries');
       return infrastructure.mendWay(ref, step.machine, step.entries, signal);
     case 'remove-images':
-      if (!infrastructure.removeImages) throw new Error('skep removes no images from machines of this provider');
+      if (!infrastructure.removeImages) throw new Error('this provider does not support removing images');
       return infrastructure.removeImages(ref, step.machine, step.images, signal);
     case 'init-swarm':
       return swarm.init(ref, step.machine, step.options, signal);
@@ -142,7 +142,7 @@ async function perform(
       return swarm.constrain(ref, through, service, { node: step.node, on: step.on }, signal);
     }
     case 'place-service':
-      if (!swarm.place) throw new Error('skep moves no services of this provider');
+      if (!swarm.place) throw new Error('this provider does not support moving services');
       return swarm.place(ref, through, { id: step.service, version: step.version }, step.to, signal);
     case 'restart-service':
     case 'rebalance-service':

@@ -73,7 +73,7 @@ export function emitReconcileEvents(
   if (finished && finished.at !== before?.status.history.at(-1)?.at) {
     const { change, durationMs, result } = finished;
     // A duration of 0 means that the cluster existed before this controller.
-    const what = durationMs === 0 ? 'kept from now on' : `${completionPhrase(change)} ${describeDuration(durationMs)}`;
+    const what = durationMs === 0 ? 'now managed' : `${completionPhrase(change)} ${describeDuration(durationMs)}`;
     sink.emit('SKP207', { what, durationMs, result });
   }
   const told = before?.status.done;
@@ -102,7 +102,7 @@ const commitOf = (commit: string | null): string => (commit ? ` (commit ${commit
  * Returns `created in` or `deleted in`. After an update such as `generation 4 (Updating)`, returns `as declared after`.
  */
 const completionPhrase = (change: string): string =>
-  change.startsWith('generation ') ? 'as declared after' : `${change} in`;
+  change.startsWith('generation ') ? 'reconciled in' : `${change} in`;
 
 /** Describes what this version of the spec changed, and its author. */
 function specAcceptedEvent(

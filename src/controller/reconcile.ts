@@ -139,7 +139,7 @@ const STATUS_WRITE_RETRY_MS = 1_000;
  * backoff.
  */
 function afterFailedStatusWrite(visit: Outcome, why: string): Outcome {
-  const rest = visit.rest && { ok: false, because: `its status could not be written: ${why}` };
+  const rest = visit.rest && { ok: false, because: `the cluster status could not be written: ${why}` };
   if (visit.nextMs === null) return { nextMs: null, failed: true, rest };
   return { ...visit, nextMs: Math.max(visit.nextMs, STATUS_WRITE_RETRY_MS), rest };
 }

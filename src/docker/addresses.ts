@@ -10,7 +10,7 @@ const text = (bits: number): string => networkText({ first: bits, last: bits, pr
 
 function range(subnet: string): { readonly first: number; readonly last: number } {
   const network = parseNetwork(subnet);
-  if (network === null) throw new Error(`no IPv4 network: ${subnet}`);
+  if (network === null) throw new Error(`not an IPv4 network: ${subnet}`);
   return network;
 }
 

@@ -72,7 +72,7 @@ function problemFromResponse(error: EngineError, what: string): Problem {
     return {
       kind: 'refused',
       field: null,
-      detail: `live-restore is on at ${what}, and a swarm does not allow it: ${DISABLE_LIVE_RESTORE}`,
+      detail: `live-restore is enabled on ${what}, which is incompatible with swarm mode: ${DISABLE_LIVE_RESTORE}`,
     };
   }
   return { kind: 'unreachable', what, detail, isAnswer: true };

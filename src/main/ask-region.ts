@@ -12,7 +12,7 @@ export const cloudFormationCaller =
     const headers = { authorization: `Credential=${scope}`, 'x-amz-target': `CloudFormation.${action}` };
     const response = await send({ method: 'POST', headers, body: JSON.stringify(input) });
     const text = await response.text();
-    if (response.status >= 500) throw new Refusal(`skep itself failed at ${action}: ${text}`);
+    if (response.status >= 500) throw new Refusal(`internal skep error in ${action}: ${text}`);
     const answer = JSON.parse(text);
     if (response.ok) return answer;
     throw Object.assign(new Refusal(answer.message), { name: answer.__type });

@@ -27,10 +27,10 @@ export async function findEngine(needs: PlaceNeeds, signal: AbortSignal): Promis
   if (variable('DOCKER_HOST')) return place;
   const note = engineFileIn(needs.state);
   const noted = (await readFile(note, 'utf8').catch(() => '')).trim();
-  if (noted !== '') return { host: noted, because: `its clusters are there, says ${note}` };
+  if (noted !== '') return { host: noted, because: `skep's clusters are on this engine, according to ${note}` };
   // Earlier versions wrote no such file, and always used this engine.
   if (place.host !== ownHost && (await engineHasClusters(needs, ownHost, signal)))
-    return { host: ownHost, because: 'its clusters are there' };
+    return { host: ownHost, because: "skep's clusters are on this engine" };
   return place;
 }
 

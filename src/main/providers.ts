@@ -60,7 +60,7 @@ export async function buildProvider(kind: ProviderKind, needs: ProviderNeeds, lo
     }
     default:
       throw new Refusal(
-        `this skep does not know the provider ${kind satisfies never}: a newer skep made the cluster, so use that one`,
+        `unknown provider ${kind satisfies never}: a newer skep created the cluster, so use that version`,
       );
   }
 }

@@ -35,7 +35,7 @@ const METADATA_RETRY_MS = 5_000;
 
 /** Auto Scaling sets this tag on its instances (Auto Scaling User Guide, "Tag Auto Scaling groups and instances"). */
 const GROUP_TAG = 'aws:autoscaling:groupName';
-const NO_GROUP = `instance metadata has no tag ${GROUP_TAG}: nothing holds this instance while it is drained`;
+const NO_GROUP = `instance metadata has no tag ${GROUP_TAG}: termination cannot be delayed while this instance drains`;
 
 /** `skep agent`: builds the agent's dependencies and runs it until it is stopped. Returns the exit code. */
 export async function runSkepAgent(options: AgentRunOptions, needs: AgentNeeds, signal: AbortSignal): Promise<number> {

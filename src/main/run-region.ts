@@ -63,7 +63,9 @@ export async function holdRegion(
     // The secret is persistent, so that an address exported in a shell stays valid.
     const secret = persistentIdOf('address', store, random);
     const server = await serveOnLoopback(region.app, secret, place.port).catch((error: NodeJS.ErrnoException) => {
-      throw error.code === 'EADDRINUSE' ? new Refusal(`Port ${place.port} is taken. Give another one: --port`) : error;
+      throw error.code === 'EADDRINUSE'
+        ? new Refusal(`Port ${place.port} is already in use. Specify another one with --port`)
+        : error;
     });
     closers.push(server.close);
     await replaceFile(addressFile(place), server.url);
@@ -80,8 +82,8 @@ function expectSameEngine(store: Store, host: string, { directory }: OpenRegionO
   const before = shelf.get('') ?? host;
   if (before !== host && hasResources(store))
     throw new Refusal(
-      `The stacks of ${directory} are on the Docker engine ${before}, and docker uses ${host} now.\n` +
-        `To go on with them: export DOCKER_HOST=${before}\nIf that engine is gone for good, delete ${directory}.`,
+      `The stacks in ${directory} are on the Docker engine ${before}, but docker now uses ${host}.\n` +
+        `To go on with these stacks: export DOCKER_HOST=${before}\nIf that engine is permanently gone, delete ${directory}.`,
     );
   shelf.put('', host);
 }

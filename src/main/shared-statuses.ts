@@ -85,7 +85,7 @@ export function createSharedStatuses(
       followedAt = clock.monotonic();
       following = following
         .then(async () => void (await bring()))
-        .catch((error) => sink.emit('SKP415', { what: `as the table has it: ${describeError(error)}` }));
+        .catch((error) => sink.emit('SKP415', { what: `copied from the state table: ${describeError(error)}` }));
       await following;
     },
   };

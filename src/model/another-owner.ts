@@ -11,11 +11,11 @@ export interface ClusterOwnership {
  * directory or a second computer gives another owner. Two active controllers would undo each other's changes.
  */
 export const otherOwnerMessage = ({ owner, cluster }: ClusterOwnership): string =>
-  `the skep of owner ${owner} keeps it as ${cluster}. ${takeOwnershipHint(owner)}. To free it instead, run there: ${SKEP.release(cluster)}`;
+  `another skep (owner ${owner}) manages it as cluster ${cluster}. ${takeOwnershipHint(owner)}. To release it instead, run there: ${SKEP.release(cluster)}`;
 
 /** Remediation when another owner has a cluster with this name. `where` is a phrase such as "on this Docker engine". */
 export const nameTakenBy = ({ owner, cluster }: ClusterOwnership, where: string): string =>
-  `the skep of owner ${owner} keeps a cluster called ${cluster} ${where}. ${takeOwnershipHint(owner)}. Otherwise give this cluster another name`;
+  `another skep (owner ${owner}) manages a cluster named ${cluster} ${where}. ${takeOwnershipHint(owner)}. Otherwise rename this cluster`;
 
 const takeOwnershipHint = (owner: string): string =>
-  `If that is yours, in another folder or on another computer: end that skep, and then run this one as ${SKEP.runAs(owner)}`;
+  `If that skep is yours, in another directory or on another computer, stop it and run this one as ${SKEP.runAs(owner)}`;

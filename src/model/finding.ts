@@ -32,14 +32,11 @@ const LEVELS = ['ok', 'warning', 'trouble'] as const;
 
 const finding = z.strictObject({
   check: z.enum(CHECKS),
-  level: z.enum(LEVELS).describe('warning: it works and you should know, or it cannot be determined'),
-  cluster: z
-    .string()
-    .nullable()
-    .describe('The cluster that this is about; null: the host, or a swarm that skep does not keep'),
-  saw: z.string().describe('What was seen, or why it is not known'),
-  cure: z.string().nullable().describe('What to do about it; null when it is ok'),
-  effect: z.string().optional().describe('What people notice of it, where it is about a swarm'),
+  level: z.enum(LEVELS).describe('warning: works but needs attention, or cannot be determined'),
+  cluster: z.string().nullable().describe('The affected cluster; null: the host, or a swarm that skep does not manage'),
+  saw: z.string().describe('What was observed, or why it is unknown'),
+  cure: z.string().nullable().describe('Remediation; null when the level is ok'),
+  effect: z.string().optional().describe('User-visible impact, for findings about a swarm'),
 });
 export type Finding = z.output<typeof finding>;
 
@@ -47,7 +44,7 @@ export type Finding = z.output<typeof finding>;
 export const doctorReportSchema = z.strictObject({
   apiVersion: z.literal('skep/v1alpha1'),
   kind: z.literal('DoctorReport'),
-  level: z.enum(LEVELS).describe('The worst of all findings'),
+  level: z.enum(LEVELS).describe('The worst level of all findings'),
   findings: z.array(finding),
 });
 

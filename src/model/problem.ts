@@ -75,16 +75,16 @@ export const detailOf = (problem: Problem): string => ('detail' in problem ? pro
 export function describeProblem(problem: Problem): string {
   switch (problem.kind) {
     case 'gone':
-      return `${problem.what} is gone`;
+      return `${problem.what} no longer exists`;
     case 'conflict':
-      return `${problem.what} was changed by something else meanwhile`;
+      return `${problem.what} was changed concurrently by something else`;
     case 'throttled': {
       const wait = `${Math.ceil(problem.retryAfterMs / 1000)} s`;
-      if (problem.what) return `${problem.what}; skep asks again in ${wait}`;
-      return `skep was asked to send fewer requests and to wait ${wait}`;
+      if (problem.what) return `${problem.what}; skep retries in ${wait}`;
+      return `skep was rate limited and must wait ${wait}`;
     }
     case 'no-capacity':
-      return `no room: ${problem.what}`;
+      return `insufficient capacity: ${problem.what}`;
     case 'unreachable':
       return `${problem.what} ${problem.isAnswer ? 'answers' : 'does not answer'}: ${problem.detail}`;
     case 'no-leader':

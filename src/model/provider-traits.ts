@@ -125,8 +125,8 @@ const aws: ProviderTraits = {
   isExamined: false,
   onMachine: (machine, command) => `docker ${command} on ${machine}`,
   newerImage: (name, { then, now }) => ({
-    what: `${name} names another image now, ${now}; skep still makes nodes from ${then}, the image when this cluster first used the name`,
-    cure: `to take the newer one: spec.aws.image {id: ${now}}`,
+    what: `${name} now resolves to another image, ${now}; skep still creates nodes from ${then}, which it resolved to when this cluster first used it`,
+    cure: `to use the newer image, set spec.aws.image {id: ${now}}`,
   }),
 };
 
@@ -137,9 +137,9 @@ const accountOf = (role: string | null): string | null => role?.split(':')[4] ??
 const byBalancer = (listeners: readonly { readonly port: number }[], dataPathPort: number): PortForwardingRules => ({
   refuses(port) {
     const number = Number.parseInt(port, 10);
-    if ([22, 2377, 7946, dataPathPort].includes(number)) return 'skep never opens that port to the world';
-    if (port.endsWith('/sctp')) return 'the balancer carries TCP and UDP only';
-    return listeners.some((each) => each.port === number) ? 'spec.aws.balancer.listeners has that port' : null;
+    if ([22, 2377, 7946, dataPathPort].includes(number)) return 'skep never exposes that port publicly';
+    if (port.endsWith('/sctp')) return 'the load balancer supports only TCP and UDP';
+    return listeners.some((each) => each.port === number) ? 'spec.aws.balancer.listeners already uses that port' : null;
   },
   endsTls: true,
 });
@@ -229,12 +229,12 @@ const local: ProviderTraits = {
   isExamined: false,
   onMachine: (machine, command) => `docker exec -it ${machine} docker ${command}`,
   newerImage: (name, _, { spec }) => ({
-    what: `${name} names another image on this engine than when this cluster first used it; new nodes get the present one`,
+    what: `${name} resolves to a different image on this engine than when this cluster first used it; new nodes get the current image`,
     // A node that received an image by copy does not know its digest, so a service that pins the digest pulls the
     // image.
     cure: spec.local.preloadImages.includes(name)
-      ? 'give each build of it a tag of its own'
-      : `name it so that it cannot move: ${name.replace(/[:@][^/]*$/, '')}@sha256:…`,
+      ? 'give each build of the image a unique tag'
+      : `pin the image by digest: ${name.replace(/[:@][^/]*$/, '')}@sha256:…`,
   }),
 };
 

@@ -129,9 +129,10 @@ export function readRecord(cluster: ClusterName, stored: unknown): Result<Cluste
   const frame = recordHeaderSchema.safeParse(value);
   if (!frame.success) return unreadable('it is no record of skep');
   const { format, writer } = frame.data;
-  if (format !== FORMAT) return unreadable(`skep ${writer} wrote it in format ${format}, this one reads ${FORMAT}`);
+  if (format !== FORMAT)
+    return unreadable(`written by skep ${writer} in format ${format}, but this version reads format ${FORMAT}`);
   const read = recordSchema.safeParse(value);
-  if (!read.success) return unreadable(`skep ${writer} wrote it; ${firstIssue(read.error)}`);
+  if (!read.success) return unreadable(`written by skep ${writer}; ${firstIssue(read.error)}`);
   const { data } = read;
   const specHash = specHashOf(data.spec);
   const applied = data.applied

@@ -64,11 +64,11 @@ export function withReturned(
   const isOff = (id: MachineId): boolean => returned.some((one) => one.id === id && one.as === 'stopped');
   function whyNot(id: MachineId): string {
     if (swarm && isOff(id))
-      return `it was given up as lost, and skep keeps its Docker off, which would be a second swarm. skep starts it when the swarm answers; if that one is lost, ${SKEP.recover(cluster)} goes on with ${id}`;
+      return `it was given up as lost, and skep keeps its Docker stopped to prevent a second swarm. skep starts Docker when the swarm answers; if that swarm is lost, ${SKEP.recover(cluster)} continues with ${id}`;
     const trouble = away.get(id);
     const now = trouble ? `, and does not answer (${trouble})` : '';
     const next = swarm
-      ? 'it joins again as a new node as soon as it answers'
+      ? 'it rejoins as a new node as soon as it is reachable'
       : 'skep takes its old swarm back when it answers with it';
     return `it was given up as lost${now}; ${next}`;
   }

@@ -191,10 +191,10 @@ export function describeStep(step: Step): string {
     case 'write-record':
       return 'write the record';
     case 'ensure-carriers':
-      return 'set up what carries the machines';
+      return 'provision the cluster infrastructure';
     case 'follow-ports':
-      if (step.ports.length === 0) return 'correct which ports lead to the nodes';
-      return `lead published ports to the nodes: ${step.ports.map((port) => port.split('@')[0]).join(', ')}`;
+      if (step.ports.length === 0) return 'update port forwarding to the nodes';
+      return `forward published ports to the nodes: ${step.ports.map((port) => port.split('@')[0]).join(', ')}`;
     case 'grow-pool':
       if (step.areTheirs) return `take ${step.machines.map((m) => m.id).join(', ')} into ${step.pool}`;
       return `make ${step.machines.length} machine${step.machines.length === 1 ? '' : 's'} in ${step.pool}: ${step.machines.map((m) => m.id).join(', ')}`;
@@ -211,7 +211,7 @@ export function describeStep(step: Step): string {
     case 'set-swarm':
       return 'set the options of the swarm';
     case 'join':
-      return `bring ${step.machine} into the swarm as a worker`;
+      return `join ${step.machine} to the swarm as a worker`;
     case 'set-node':
       if (step.availability === 'active') return `make ${step.hostname} active, with its labels`;
       return `${step.availability} ${step.hostname}`;
@@ -228,7 +228,7 @@ export function describeStep(step: Step): string {
     case 'restart-machine':
       return `restart ${step.machine}`;
     case 'mend-way':
-      return `restore on ${step.machine} where ${step.entries.length === 1 ? 'a task is' : `${step.entries.length} tasks are`}`;
+      return `restore FDB entries on ${step.machine} for ${step.entries.length === 1 ? 'a task' : `${step.entries.length} tasks`}`;
     case 'remove-images':
       return `remove ${step.images.length} unused image${step.images.length === 1 ? '' : 's'} from ${step.machine}`;
     case 'remove-member':
@@ -243,13 +243,13 @@ export function describeStep(step: Step): string {
     case 'restart-service':
       return `restart the tasks of service ${step.name}`;
     case 'rebalance-service':
-      return `spread service ${step.name} anew`;
+      return `rebalance service ${step.name}`;
     case 'run-job':
       return `run job ${step.name}`;
     case 'deploy':
       return `deploy stack ${step.stack}`;
     case 'clean-deployment':
-      return `remove what stack ${step.stack} no longer needs`;
+      return `remove unused resources of stack ${step.stack}`;
     case 'unpin-services':
       return `remove the temporary pin of ${step.services.join(', ')}`;
     case 'renew-login':
@@ -261,11 +261,11 @@ export function describeStep(step: Step): string {
     case 'prepare-data-work':
       return `prepare ${step.machine} for the final copy of ${step.work.service}`;
     case 'end-data-work':
-      return `remove the container of a backup from ${step.machine}`;
+      return `remove the backup container from ${step.machine}`;
     case 'list-backups':
       return 'list the backups in the repository';
     case 'destroy-carriers':
-      return 'remove what carried the machines';
+      return 'remove the cluster infrastructure';
     case 'forget-record':
       return 'remove the record';
     default:

@@ -45,9 +45,9 @@ export interface Fleet {
 /** The first message to a receiver, which confirms that delivery works. */
 export function hello({ rows, fleet }: Fleet): Message {
   const kept = rows.filter(({ phase }) => phase !== 'Deleted').length;
-  const line = `It keeps ${plural(kept, 'cluster')}, and tells of trouble that lasts ${DEFAULT_ALERT_DELAY_MS / 60_000} minutes.`;
+  const line = `Managing ${plural(kept, 'cluster')}. Alerts are sent for problems that last ${DEFAULT_ALERT_DELAY_MS / 60_000} minutes.`;
   const lines = [line, ...(fleet.url ? [fleet.url] : [])];
-  return withFleetName({ type: 'hello', title: 'skep writes here from now on', lines, ...NO_CLUSTERS }, fleet);
+  return withFleetName({ type: 'hello', title: 'skep will send alerts here', lines, ...NO_CLUSTERS }, fleet);
 }
 
 const NO_CLUSTERS = { clusters: [], began: [], ended: [] };
@@ -80,11 +80,15 @@ function messageAbout(
   const others = namesOf(troubles.filter(({ stands, toldAt }) => stands && toldAt !== null)).filter(
     (name) => !names.includes(name) && !over.includes(name),
   );
-  const rest = others.length === 0 ? [] : [`Told before and not over: ${nameList(others, MAX_NAMED_CLUSTERS)}.`];
+  const rest =
+    others.length === 0 ? [] : [`Previously reported and unresolved: ${nameList(others, MAX_NAMED_CLUSTERS)}.`];
   const ends = resolutionsOf(detailed, over, troubles, rows);
   if (names.length === 0) {
     const title = ends.map(({ title }) => title).join('; ');
-    const lines = [...ends.flatMap(({ line }) => line), ...(rest.length > 0 ? rest : ['No cluster is in trouble.'])];
+    const lines = [
+      ...ends.flatMap(({ line }) => line),
+      ...(rest.length > 0 ? rest : ['No cluster has an active alert.']),
+    ];
     const [only = '', ...more] = over;
     const url = more.length === 0 ? clusterUrl(fleet, only) : fleet.url;
     return { type: 'over', title, lines: [...lines, ...(url ? [url] : [])], ...NO_CLUSTERS, ended: over };
@@ -106,8 +110,8 @@ function messageAbout(
     type: 'trouble',
     title: [
       ...(going.length > 0 ? [`${subject(going)} will be deleted`] : []),
-      ...(unwell.length > 0 ? [`${subject(unwell)} ${are(unwell)} in trouble`] : []),
-      ...(asked.length > 0 ? [`${subject(asked)} ${asked.length === 1 ? 'waits' : 'wait'} for your word`] : []),
+      ...(unwell.length > 0 ? [`${subject(unwell)} ${are(unwell)} unhealthy`] : []),
+      ...(asked.length > 0 ? [`${subject(asked)} ${asked.length === 1 ? 'waits' : 'wait'} for confirmation`] : []),
     ].join('; '),
     lines: [
       ...clusters.flatMap(({ name, simulated, url, troubles: each }) => [
@@ -152,9 +156,13 @@ function resolutionsOf(
   const stateOf = (name: string): string => `${name}: ${clip(printable(rowOf(name)?.because ?? ''))}`;
   const ends: readonly (readonly [names: readonly string[], what: string, line: readonly string[]])[] = [
     [gone, `${were(gone)} deleted`, listed(gone)],
-    [given, `${were(given)} given back`, listed(given)],
-    [saved, `${are(saved)} not deleted`, [...saved.slice(0, detailed).map(stateOf), ...othersThan(detailed, saved)]],
-    [well, `${are(well)} no longer in trouble`, listed(well)],
+    [given, `${were(given)} released`, listed(given)],
+    [
+      saved,
+      `${are(saved)} no longer pending deletion`,
+      [...saved.slice(0, detailed).map(stateOf), ...othersThan(detailed, saved)],
+    ],
+    [well, `${are(well)} no longer unhealthy`, listed(well)],
   ];
   return ends.flatMap(([names, what, line]) =>
     names.length === 0 ? [] : { title: `${subject(names)} ${what}`, line },

@@ -130,8 +130,7 @@ export async function notify(
       memory.quietUntil = clock.monotonic() + Math.max(quietMs, answer.waitMs);
       memory.restsUntil = clock.monotonic() + answer.waitMs;
       memory.failed = { text, id };
-      const next =
-        answer.waitMs === Number.POSITIVE_INFINITY ? `skep tries again when ${file} changes` : 'skep tries again';
+      const next = answer.waitMs === Number.POSITIVE_INFINITY ? `skep retries when ${file} changes` : 'skep will retry';
       if (answer.why !== memory.why) sink.emit('SKP512', { what: `${what}: ${answer.why}; ${next}` });
       memory.why = answer.why;
       return;
@@ -162,7 +161,7 @@ export async function notify(
     const receivers = { ...told };
     written = written
       .then(() => statuses.writeTold({ kind: 'ToldTroubles', receivers }))
-      .catch((error) => sink.emit('SKP415', { what: `of what was notified: ${describeError(error)}` }));
+      .catch((error) => sink.emit('SKP415', { what: `of sent alerts: ${describeError(error)}` }));
     await written;
   }
 }

@@ -38,7 +38,7 @@ export function parseReceivers(text: string): {
     // Only report a long key: some libraries accept it, so a working receiver keeps working.
     if (typeof receiver !== 'string' && (receiver.key?.length ?? 0) > MAX_KEY_BYTES)
       complaints.push(
-        `line ${index + 1}: its key is longer than the ${MAX_KEY_BYTES} bytes that Standard Webhooks allows, so the receiver may refuse what skep signs`,
+        `line ${index + 1}: the key is longer than the ${MAX_KEY_BYTES} bytes that Standard Webhooks allows, so the receiver may reject skep's signatures`,
       );
   }
   return { receivers, complaints };
@@ -47,13 +47,14 @@ export function parseReceivers(text: string): {
 /** Returns the receiver, or an error message. */
 function receiverOf([first, address = '', secret, ...rest]: readonly string[], line: number): Receiver | string {
   const kind = RECEIVER_KINDS.find((known) => known === first);
-  if (!kind) return `it must begin with ${RECEIVER_KINDS.slice(0, -1).join(', ')} or ${RECEIVER_KINDS.at(-1)}`;
-  if (rest.length > 0 || (secret !== undefined && kind !== 'json')) return 'there is more than the URL';
+  if (!kind) return `must start with ${RECEIVER_KINDS.slice(0, -1).join(', ')} or ${RECEIVER_KINDS.at(-1)}`;
+  if (rest.length > 0 || (secret !== undefined && kind !== 'json')) return 'unexpected text after the URL';
   const url = URL.canParse(address) ? new URL(address) : null;
-  if (!url || !/^https?:$/.test(url.protocol)) return 'its second word must be a URL with https:// or http://';
-  if (url.username || url.password) return 'the URL may hold no user name or password';
+  if (!url || !/^https?:$/.test(url.protocol)) return 'the second field must be a URL with https:// or http://';
+  if (url.username || url.password) return 'the URL must not contain a user name or password';
   const key = secret === undefined ? null : KEY.exec(secret)?.[1];
-  if (key === undefined) return 'its key must be whsec_ and base64, as of: echo whsec_$(openssl rand -base64 32)';
+  if (key === undefined)
+    return 'the key must be whsec_ followed by base64, e.g. from: echo whsec_$(openssl rand -base64 32)';
   const id = createHash('sha256').update(`${kind} ${url.href}`).digest('hex').slice(0, 16);
   return { kind, url: url.href, host: url.host, line, key: key === null ? null : Buffer.from(key, 'base64'), id };
 }

@@ -40,12 +40,12 @@ export async function send(
     const { statusCode: status = 0, headers: told } = answer.resume();
     if (status >= 200 && status < 300) return { ok: true };
     const isElsewhere = status >= 300 && status < 400;
-    const why = `it answers ${status}${isElsewhere ? ', and skep follows no redirect: correct the URL' : ''}`;
+    const why = `responded with HTTP ${status}${isElsewhere ? ', and skep does not follow redirects: correct the URL' : ''}`;
     return { ok: false, why, waitMs: status === GONE ? Number.POSITIVE_INFINITY : retryAfterMs(told, now) };
   } catch (error) {
     const { code = 'the request could not be made' } = error as NodeJS.ErrnoException;
-    const way = proxy ? ` by the proxy ${proxy.host}` : '';
-    const why = limit.aborted ? `no answer within ${SEND_TIMEOUT_MS / 1000} s` : `no connection${way} (${code})`;
+    const way = proxy ? ` through proxy ${proxy.host}` : '';
+    const why = limit.aborted ? `no answer within ${SEND_TIMEOUT_MS / 1000} s` : `cannot connect${way} (${code})`;
     return { ok: false, why, waitMs: 0 };
   }
 }

@@ -20,14 +20,14 @@ export const isCalm = ({ phase, holds, deletesAt, servicesBelowStrength }: Clust
   phase === 'Ready' && holds.length + servicesBelowStrength.length === 0 && deletesAt === undefined;
 
 /** How skep started managing a cluster, by history entry. */
-const FIRST_ACTIVITY = { created: 'made the cluster', adopted: 'took the swarm over' } as const;
+const FIRST_ACTIVITY = { created: 'created the cluster', adopted: 'adopted the swarm' } as const;
 
 /** The most recent activities, newest first. */
 export function recentActivities(status: ClusterStatus): readonly Activity[] {
   const { done = [], change, history } = status;
   const acts = done.map(({ at, what, why, others = 0 }) => ({
     at: Date.parse(at),
-    what: others === 0 ? what : `${what}, and ${others} more before`,
+    what: others === 0 ? what : `${what}, and ${others} more earlier`,
     why,
   }));
   const began = history.flatMap(({ at, change: what }) =>
@@ -41,7 +41,7 @@ export function recentActivities(status: ClusterStatus): readonly Activity[] {
 }
 
 function applied({ at, author, subject, lines }: NonNullable<ClusterStatus['change']>): Activity {
-  const what = subject === undefined ? 'applied a change of its file' : `applied “${subject}” by ${author}`;
+  const what = subject === undefined ? 'applied a spec change' : `applied “${subject}” by ${author}`;
   return { at: Date.parse(at), what, why: subject === undefined ? lines.slice(0, 2).join('; ') : '' };
 }
 
@@ -76,7 +76,7 @@ export function backupSummary({ backups = [] }: ClusterStatus): readonly Activit
       ? [
           {
             at: Date.parse(tried.at),
-            what: `Restored on trial: ${tried.count.toLocaleString('en')} ${tried.of}`,
+            what: `Restore test: ${tried.count.toLocaleString('en')} ${tried.of}`,
             why: '',
           },
         ]

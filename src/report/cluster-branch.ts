@@ -78,7 +78,7 @@ const staleBranch = ({ staleSince, nodes }: ClusterStatus): Branch[] =>
         branch(
           '?',
           `nodes and services as of ${formatUtcTime(Date.parse(staleSince))}`,
-          'without what is gone since',
+          'excluding those that have since disappeared',
           'warn',
         ),
       ];
@@ -113,7 +113,7 @@ const remarkBranches = (status: ClusterStatus): Branch[] => [
   ...unreached(status),
   ...infrastructureBranch(status),
   ...status.drift.map((drift) => branch('!', describeDrift(drift), '', 'warn')),
-  ...status.strangers.map(({ what, why }) => branch('?', `not skep's: ${what}`, why, 'warn')),
+  ...status.strangers.map(({ what, why }) => branch('?', `unmanaged: ${what}`, why, 'warn')),
   ...status.warnings.map(warningBranch),
   ...(status.notices ?? []).map(({ what, cure }) => branch('!', what, '', 'warn', [branch('', 'cure:', cure, 'good')])),
 ];

@@ -9,6 +9,6 @@ export function describeDeletionImpact({ metadata: { name }, status: { nodes, pr
     'running task',
   );
   return usesExistingMachines(provider)
-    ? `skep ends the swarm ${name} with ${tasks}, and with its services, secrets and configs. Nothing brings them back. The servers stay, with the volumes on their disks.`
-    : `skep removes ${name}: ${plural(nodes.length, 'machine')} with ${tasks}, their disks, and what carries them. Nothing brings them back.`;
+    ? `skep deletes the swarm ${name}, including ${tasks} and its services, secrets and configs. This cannot be undone. The servers and the volumes on their disks are retained.`
+    : `skep removes ${name}: ${plural(nodes.length, 'machine')} with ${tasks}, their disks, and the shared infrastructure. This cannot be undone.`;
 }

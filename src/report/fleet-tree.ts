@@ -72,7 +72,7 @@ export function controllerProblemBranches(
 ): Branch[] {
   if (isAlive(controller, now)) return [];
   const beat = controller === null ? 'never seen here' : `last seen ${ago(Date.parse(controller.beatAt), now)}`;
-  const next = clusters.length > 0 ? 'below is the last known state' : `start one: ${SKEP.run()}`;
+  const next = clusters.length > 0 ? 'showing the last known state' : `start one: ${SKEP.run()}`;
   return [branch('!', 'no controller is running', `${beat}; ${next}`, 'warn')];
 }
 
@@ -82,11 +82,11 @@ export function directoryProblemBranches(
   told: ReadonlySet<string> = new Set(),
 ): Branch[] {
   const found: Branch[] = [];
-  if (source?.vanished) found.push(branch('✗', `the specs directory is gone: ${source.directory}`, '', 'bad'));
+  if (source?.vanished) found.push(branch('✗', `the specs directory is missing: ${source.directory}`, '', 'bad'));
   for (const complaint of source?.complaints.filter((one) => !told.has(one)) ?? [])
     found.push(branch('✗', complaint, '', 'bad'));
   for (const { name, places } of source?.conflicts ?? []) {
-    found.push(branch('✗', `two documents are called ${name}: ${places.join(', ')}`, 'neither is in force', 'bad'));
+    found.push(branch('✗', `two cluster specs are called ${name}: ${places.join(', ')}`, 'neither is applied', 'bad'));
   }
   for (const { name, why, release } of source?.heldDeletions ?? []) {
     found.push(branch('!', `deletion of ${name} is held`, why, 'warn', [branch('', 'release:', release, 'good')]));

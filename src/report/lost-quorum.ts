@@ -20,7 +20,7 @@ export function describeLostQuorum(status: ClusterStatus): string | null {
 function howServicesRun(services: NonNullable<ClusterStatus['services']>): string {
   if (services.length === 0) return '';
   const weak = services.filter(({ running, declared }) => running < (declared ?? 0));
-  return `${weak.length === 0 ? 'All services run.' : describeUnderReplicated(weak, services.length)} `;
+  return `${weak.length === 0 ? 'All services are running.' : describeUnderReplicated(weak, services.length)} `;
 }
 
 /** Describes under-replicated services when all nodes are present. Null if there are none. */
@@ -33,5 +33,5 @@ function describeUnderReplicated(weak: readonly ServiceTaskCount[], all: number)
   const names = weak.map(({ name, running, declared }) =>
     running === 0 ? `${name} does not run` : `${name} runs ${running} of ${declared} tasks`,
   );
-  return `${nameList(names, 4)}${weak.length < all ? '; all other services run' : ''}.`;
+  return `${nameList(names, 4)}${weak.length < all ? '; all other services are running' : ''}.`;
 }

@@ -111,7 +111,10 @@ function parseGrants(text: string): { readonly grants: readonly Grant[]; readonl
     if (/^\s*(#|$)/.test(line)) continue;
     const [, right, name, token] = LINE.exec(line.trim()) ?? [];
     if (right && name && token) grants.push({ right, name: name.replace(/\s+/g, ' '), token });
-    else complaints.push(`line ${index + 1} is not: act or view, a name, and a token of at least 16 characters`);
+    else
+      complaints.push(
+        `line ${index + 1} is invalid: expected act or view, a name, and a token of at least 16 characters`,
+      );
   }
   return { grants, complaints };
 }

@@ -33,16 +33,16 @@ export const WEB_ACTIONS: { readonly [K in ActionKind]: WebAction } = {
     effects: (file) => [
       describeDeletionImpact(file),
       ...(usesExistingMachines(file.status.provider)
-        ? [`To keep the swarm, put the document back and type: ${SKEP.release(file.metadata.name)}`]
+        ? [`To keep the swarm, restore the cluster spec and run: ${SKEP.release(file.metadata.name)}`]
         : []),
-      'This counts only while its document is gone. Put the document back, and the cluster stays.',
+      'This confirmation applies only while the cluster spec is missing. Restore the spec to keep the cluster.',
     ],
     isFinal: true,
   },
   'confirm-change': {
-    label: 'Agree to the change',
+    label: 'Confirm the change',
     command: 'confirm',
-    effects: () => ['skep makes this change, once. A different change needs its own confirmation.'],
+    effects: () => ['skep applies this change once. A different change needs its own confirmation.'],
   },
   resume: {
     label: 'Resume',
@@ -50,55 +50,53 @@ export const WEB_ACTIONS: { readonly [K in ActionKind]: WebAction } = {
     effects: (file) =>
       file.status.holds.some(isTakeover)
         ? [
-            `This skep keeps ${file.metadata.name} from now on, and the other one changes nothing there any more.`,
-            'End the other one first: what it has begun may still happen.',
+            `This controller manages ${file.metadata.name} from now on, and the other one makes no further changes to it.`,
+            'Stop the other controller first: operations that it has already started may still complete.',
           ]
         : beginsDeletion('resume', file)
           ? [
-              `This begins the deletion of ${file.metadata.name}. skep waits as long as is said above.`,
-              'Until then you can put its document back, or pause it again. To delete it sooner, resume and then type its name.',
+              `This begins the deletion of ${file.metadata.name}. skep waits for the grace period shown above.`,
+              'Until then you can restore the cluster spec, or pause the cluster again. To delete it sooner, resume and then type its name.',
             ]
-          : [
-              `skep takes care of ${file.metadata.name} again: it heals nodes, and changes what differs from its document.`,
-            ],
+          : [`skep resumes managing ${file.metadata.name}: it heals nodes and reconciles the cluster with its spec.`],
   },
   rollout: {
-    label: 'Go on now',
+    label: 'Continue now',
     command: 'rollout --now',
     effects: () => [
-      'skep goes on with the rollout at once: outside maintenance windows too, and without waiting for each node to settle.',
-      'Nodes are still replaced one after another, and never more than the rollout allows.',
-      'This counts until all is as declared or the document changes.',
+      'skep continues the rollout immediately, even outside maintenance windows, and without waiting for each node to settle.',
+      'Nodes are still replaced in sequence, and never more at once than the rollout allows.',
+      'This applies until the cluster matches its spec, or the spec changes.',
     ],
   },
   retry: {
     label: 'Try again',
     command: 'retry',
-    effects: () => ['skep tries again now what failed, and counts attempts from zero.'],
+    effects: () => ['skep retries the failed steps now and resets the attempt count.'],
   },
   pause: {
     label: 'Pause',
     command: 'pause',
     effects: ({ metadata: { name }, status }) => [
-      `skep only looks at ${name} and reports. It changes nothing, so it heals nothing either, until somebody resumes.`,
+      `skep only observes ${name} and reports its status. It makes no changes, including self-healing, until the cluster is resumed.`,
       ...status.holds
         .filter((hold) => hold.ask === 'resume' && !isTakeover(hold))
-        .map(({ why }) => `It is ${why}. The longest pause counts. To end all of them, resume.`),
+        .map(({ why }) => `The cluster is ${why}. The longest pause applies. Resume to cancel all pauses.`),
     ],
   },
   abort: {
     label: 'Stop the rollout',
     command: 'abort',
     effects: () => [
-      'skep finishes the node that it has begun, and begins no other.',
-      'The rollout goes on when the document changes, or when somebody says so.',
+      'skep finishes the node in progress and does not start another.',
+      'The rollout continues when the spec changes, or on request.',
     ],
   },
   rebalance: {
-    label: 'Spread services',
+    label: 'Rebalance services',
     command: 'rebalance',
     effects: () => [
-      'skep restarts services whose tasks are spread unevenly, one at a time, as their update policy says, within maintenance windows.',
+      'skep restarts services whose tasks are unevenly distributed, one at a time, following their update policy and within maintenance windows.',
     ],
   },
 };

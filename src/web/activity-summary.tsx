@@ -6,8 +6,8 @@ import { Timed } from './time.tsx';
 /** Recent actions, upcoming events and backup status, shown for a healthy cluster. */
 export const ActivitySummary = ({ status, now }: { readonly status: ClusterStatus; readonly now: number }) => {
   const parts = [
-    { title: 'What skep did last', happenings: recentActivities(status).map(capitalizeEntry) },
-    { title: 'What comes next', happenings: upcomingActivities(status, now).map(capitalizeEntry) },
+    { title: 'Recent activity', happenings: recentActivities(status).map(capitalizeEntry) },
+    { title: 'Upcoming', happenings: upcomingActivities(status, now).map(capitalizeEntry) },
     { title: 'Last backup', happenings: backupSummary(status) },
   ].filter(({ happenings }) => happenings.length > 0);
   if (parts.length === 0) return null;

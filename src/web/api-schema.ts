@@ -12,19 +12,25 @@ export const eventsQuerySchema = z.strictObject({
   cluster: z.string().regex(CLUSTER_NAME).optional().describe('Only events of this cluster'),
   level: z.enum(LEVELS).default('info').describe('Only events of at least this level'),
   after: z.coerce.number().int().min(0).max(Number.MAX_SAFE_INTEGER).default(0).describe('Only events after this id'),
-  limit: z.coerce.number().int().min(1).max(1_000).default(100).describe('At most this many, the latest ones'),
+  limit: z.coerce
+    .number()
+    .int()
+    .min(1)
+    .max(1_000)
+    .default(100)
+    .describe('Maximum number of events; the latest are returned'),
 });
 
 export const eventsSchema = z.strictObject({
   events: z
     .array(
       z.strictObject({
-        id: z.int().describe('Ids rise: give the last one as `after` to read on'),
+        id: z.int().describe('Increasing ID. Pass the last one as `after` to get later events'),
         at: time('When'),
-        level: z.enum(LEVELS).describe('How much it matters'),
-        code: z.string().describe('Which event: see docs/reference/events.md'),
-        cluster: z.string().nullable().describe('Null: it is of no cluster'),
-        text: z.string().describe('A sentence, for people'),
+        level: z.enum(LEVELS).describe('Severity'),
+        code: z.string().describe('Event code: see docs/reference/events.md'),
+        cluster: z.string().nullable().describe('Null if the event does not belong to a cluster'),
+        text: z.string().describe('Human-readable message'),
       }),
     )
     .describe('Oldest first'),
@@ -33,17 +39,21 @@ export const eventsSchema = z.strictObject({
 const KINDS = Object.keys(WEB_ACTIONS) as [ActionKind, ...ActionKind[]];
 
 export const intentSchema = z.strictObject({
-  kind: z.enum(KINDS).describe('What skep is asked for, as by the command of this name'),
-  id: z.string().regex(REQUEST_ID).optional().describe('Chosen by the caller: two requests with one id count once'),
-  reason: z.string().max(200).optional().describe('For other operators'),
+  kind: z.enum(KINDS).describe('The requested action, equivalent to the command of the same name'),
+  id: z
+    .string()
+    .regex(REQUEST_ID)
+    .optional()
+    .describe('Idempotency key chosen by the caller: requests with the same id count once'),
+  reason: z.string().max(200).optional().describe('Reason shown to other operators'),
   until: z.iso
     .datetime({ offset: true })
     .optional()
     .describe(
-      'With pause: when it ends, in the future. Missing: when somebody resumes. The longest of several pauses counts',
+      'For pause: expiry time, which must be in the future. If omitted, the pause lasts until resumed. The longest of several pauses applies',
     ),
-  change: z.string().max(100).optional().describe('With confirm-change: the digest that the hold shows'),
+  change: z.string().max(100).optional().describe('For confirm-change: the digest shown in the hold'),
 });
 
-export const acceptedSchema = z.strictObject({ id: z.string().describe('Of the intent') });
-export const errorSchema = z.strictObject({ error: z.string().describe('What was wrong, for people') });
+export const acceptedSchema = z.strictObject({ id: z.string().describe('ID of the intent') });
+export const errorSchema = z.strictObject({ error: z.string().describe('Human-readable error message') });

@@ -56,9 +56,12 @@ export function addApi(app: Hono<WebEnv>, needs: WebDependencies, cache: PageCac
 
   app.post('/api/clusters/:name/intents', async (c) => {
     const { name: by, mayAct } = c.get('asker');
-    if (!mayAct || by === null) return c.json({ error: 'this needs a token that may act' }, 403);
+    if (!mayAct || by === null) return c.json({ error: 'a token with the act permission is required' }, 403);
     if (FORM.test(c.req.header('content-type') ?? '')) {
-      return c.json({ error: "say that this is JSON: with curl, -H 'Content-Type: application/json'" }, 415);
+      return c.json(
+        { error: "the content type must be JSON: with curl, add -H 'Content-Type: application/json'" },
+        415,
+      );
     }
     const asked = intentSchema.safeParse(await c.req.json().catch(() => null));
     if (!asked.success) return c.json({ error: z.prettifyError(asked.error) }, 400);
@@ -67,15 +70,15 @@ export function addApi(app: Hono<WebEnv>, needs: WebDependencies, cache: PageCac
     if (status === null) return c.json(unknown(name), 404);
     const { kind, change, reason = null, until, id = randomBytes(12).toString('hex') } = asked.data;
     if (!isActionApplicable(kind, status.status, change))
-      return c.json({ error: `${name} has no hold that ${kind} ends` }, 409);
+      return c.json({ error: `${name} has no hold that ${kind} releases` }, 409);
     const request = { kind, id, by, reason, change, until: until === undefined ? null : Date.parse(until) };
     if (request.until !== null && request.until <= needs.clock.now()) {
-      return c.json({ error: `until: ${until} is over` }, 409);
+      return c.json({ error: `until: ${until} is in the past` }, 409);
     }
     try {
       await submitRequest(status, request, needs);
     } catch (error) {
-      return c.json({ error: `this could not be written: ${describeError(error)}` }, 503);
+      return c.json({ error: `could not save the request: ${describeError(error)}` }, 503);
     }
     return c.json({ id }, 202);
   });

@@ -53,7 +53,7 @@ export function createApp(needs: WebDependencies, findOtherEnd = createFindPeerP
   app.onError((error, c) => {
     if (error instanceof HTTPException) return c.json({ error: error.message || 'refused' }, error.status);
     needs.sink.emit('SKP504', { what: `${c.req.method} ${c.req.path}: ${describeError(error)}` });
-    return c.json({ error: 'skep could not answer: its log says why' }, 500);
+    return c.json({ error: 'skep could not handle the request: its log says why' }, 500);
   });
   app.notFound((c) => {
     const { path } = c.req;
@@ -62,7 +62,7 @@ export function createApp(needs: WebDependencies, findOtherEnd = createFindPeerP
     const isTaken = takes.includes(c.req.method) || (c.req.method === 'POST' && !path.startsWith('/api/'));
     if (!isTaken) return c.json({ error: `${path} takes ${takes.join(' and ')}` }, 405, { Allow: takes.join(', ') });
     if (path.startsWith('/api/'))
-      return c.json({ error: `there is no ${path}: /api/openapi.json lists what there is` }, 404);
+      return c.json({ error: `there is no ${path}: /api/openapi.json lists the available endpoints` }, 404);
     // Relative, like all links, because only the proxy knows the path prefix.
     const [, last] = /([^/]+)\/$/.exec(path) ?? [];
     if (c.req.method === 'GET' && last !== undefined) return c.redirect(`../${last}`, 308);

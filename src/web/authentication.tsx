@@ -34,8 +34,8 @@ export function addAuthentication(
     if (!isForOthers) return asker;
     // Warn once per process, since a proxy may forward requests from the whole internet.
     if (!refused.has(who)) {
-      const add = `"Authorization: Bearer TOKEN" to the requests of a script, with a token of ${file}`;
-      sink.emit('SKP506', { what: `${who} may ask for others. People type their token in; add ${add}` });
+      const add = `"Authorization: Bearer TOKEN" to requests from scripts, with a token from ${file}`;
+      sink.emit('SKP506', { what: `${who} may be a proxy. Users must enter their token; add ${add}` });
     }
     refused.add(who);
     return null;
@@ -81,7 +81,7 @@ export function addAuthentication(
     }
     c.header('WWW-Authenticate', 'Bearer');
     if (isApiPath(c.req.path)) {
-      return c.json({ error: 'a token is needed: web-token in the state directory of skep has one' }, 401);
+      return c.json({ error: 'a token is required: see web-token in the state directory of skep' }, 401);
     }
     const depth = c.req.path.split('/').length - 2;
     return c.html(htmlOf(<TokenPage depth={depth} next={requestedPageOf(c)} />, fleet), 401);

@@ -104,7 +104,7 @@ export const FleetPage = ({
         <p class="empty">
           {query.phase
             ? `No cluster has the status ${labelOfState(query.phase)}.`
-            : `No cluster has “${query.filter}”: not in its name, labels, nodes, services and images, nor in its state.`}{' '}
+            : `No cluster matches “${query.filter}” by name, label, node, service, image or state.`}{' '}
           <a href="./">Show all</a>
         </p>
       )}

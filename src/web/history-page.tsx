@@ -54,7 +54,7 @@ export const HistoryPage = ({ query, events, isMore, byToken }: HistoryProps) =>
       <h1>{cluster === null ? 'History' : `History of ${cluster}`}</h1>
       <p>
         <a href={path({ ...query, all: !all, before: null })}>
-          {all ? 'Show only requests and changes' : 'Show each step, too'}
+          {all ? 'Show only requests and changes' : 'Show all steps'}
         </a>
         {before !== null && (
           <>

@@ -29,7 +29,7 @@ export const HoldCard = ({ name, hold, viewer, isShort = false }: HoldProps) => 
         </p>
       )}
       <div class="ways">
-        <span class="quiet">{hold.reason === 'Paused' ? 'To end it:' : 'What helps:'}</span>{' '}
+        <span class="quiet">{hold.reason === 'Paused' ? 'To resume:' : 'Remediation:'}</span>{' '}
         <RemediationList text={hold.release} />
       </div>
       {!isShort && hold.reason !== 'Paused' && <HoldHelp reason={hold.reason} cluster={name} />}

@@ -40,19 +40,23 @@ export function createMetrics({ version, clock, statuses, fleet = {} }: MetricsD
     new Gauge({ name: `skep_${name}`, help, labelNames, registers });
 
   gauge('build_info', 'Version of this controller', 'version').set({ version }, 1);
-  if (fleet.url) gauge('page_info', 'Where people open the web page', 'url').set({ url: fleet.url }, 1);
-  const leading = gauge('leading', '1 while this controller holds the lease and keeps the clusters');
-  const waiting = gauge('queue_length', 'Clusters that wait to be looked at');
-  const oldest = gauge('queue_oldest_seconds', 'How long the first of them has waited');
-  const phase = gauge('cluster_phase', '1 for the phase that the cluster is in', 'cluster', 'phase');
-  const trouble = gauge('cluster_trouble', '1 for each trouble that a person should look at', 'cluster', 'reason');
+  if (fleet.url) gauge('page_info', 'URL of the web UI', 'url').set({ url: fleet.url }, 1);
+  const leading = gauge('leading', '1 while this controller holds the lease and manages the clusters');
+  const waiting = gauge('queue_length', 'Number of clusters waiting for reconciliation');
+  const oldest = gauge('queue_oldest_seconds', 'How long the oldest queued cluster has waited');
+  const phase = gauge('cluster_phase', '1 for the current phase of the cluster', 'cluster', 'phase');
+  const trouble = gauge('cluster_trouble', '1 for each problem that needs operator attention', 'cluster', 'reason');
   const nodes = gauge('cluster_nodes', 'Nodes of the cluster: declared, ready, outdated', 'cluster', 'state');
-  const margin = gauge('cluster_margin', 'Managers that may still be lost; missing when no manager leads', 'cluster');
-  const sign = gauge('node_sign', '1 while a server shows this sign of trouble that comes', 'cluster', 'node', 'sign');
-  const fault = gauge('network_fault', '1 while a node does not reach some services', 'cluster', 'node', 'kind');
-  const blind = gauge('cluster_blind_seconds', 'How long looks at the cluster have failed', 'cluster');
-  const backup = gauge('data_backup_age_seconds', 'Since the last good backup was begun', 'cluster', 'service');
-  const restore = gauge('data_restore_age_seconds', 'Since a backup was last restored to try it', 'cluster', 'service');
+  const margin = gauge(
+    'cluster_margin',
+    'Manager failures that the cluster can tolerate; absent when no manager leads',
+    'cluster',
+  );
+  const sign = gauge('node_sign', '1 while a server has this host condition', 'cluster', 'node', 'sign');
+  const fault = gauge('network_fault', '1 while a node cannot reach some services', 'cluster', 'node', 'kind');
+  const blind = gauge('cluster_blind_seconds', 'How long observations of the cluster have been failing', 'cluster');
+  const backup = gauge('data_backup_age_seconds', 'Time since the last good backup started', 'cluster', 'service');
+  const restore = gauge('data_restore_age_seconds', 'Time since the last restore test', 'cluster', 'service');
   const events = new Counter({
     name: 'skep_events_total',
     help: 'Events by code: docs/reference/events.md',
@@ -61,7 +65,7 @@ export function createMetrics({ version, clock, statuses, fleet = {} }: MetricsD
   });
   const passes = new Histogram({
     name: 'skep_pass_duration_seconds',
-    help: 'Time of one pass over one cluster',
+    help: 'Duration of one reconciliation of one cluster',
     buckets: RECONCILE_DURATION_BUCKETS,
     registers,
   });

@@ -22,13 +22,15 @@ export const Nodes = ({ file, filter }: { readonly file: StatusFile; readonly fi
       <h2>Nodes</h2>
       {staleSince && (
         <p class="warn">
-          {managers ? 'skep cannot see them now.' : 'Only a manager that leads knows how workers are.'} They are shown
-          as they were at <Time at={staleSince} />.
+          {managers
+            ? 'skep cannot currently observe the nodes.'
+            : 'The state of workers is unknown until a manager is leader.'}{' '}
+          They are shown as they were at <Time at={staleSince} />.
         </p>
       )}
       {filter !== '' && (
         <p>
-          {nodes.length === 0 ? 'No node has' : `${plural(nodes.length, 'node')} with`} “{filter}”.{' '}
+          {nodes.length === 0 ? 'No node matches' : `${plural(nodes.length, 'node')} with`} “{filter}”.{' '}
           <a href={`clusters/${cluster}`}>Show all</a>
         </p>
       )}

@@ -48,7 +48,7 @@ export async function openWeb(at: WebAddress, needs: WebDependencies, user: stri
         }),
     };
   } catch (error) {
-    sink.emit('SKP503', { what: `${describeError(error)}; to serve it elsewhere: ${SKEP.runWithWeb()}` });
+    sink.emit('SKP503', { what: `${describeError(error)}; to use another address: ${SKEP.runWithWeb()}` });
     return null;
   }
 }

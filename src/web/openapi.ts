@@ -17,7 +17,7 @@ const plain = (schema: z.ZodType, io: 'input' | 'output' = 'output'): object => 
 };
 
 const error = (description: string) => ({ description, content: json(refTo('Error')) });
-const DENIED = { 401: error('A token is needed') };
+const DENIED = { 401: error('A token is required') };
 const NAME = {
   name: 'name',
   in: 'path',
@@ -33,13 +33,13 @@ const file = (summary: string, schema: string, parameters: readonly object[] = [
     summary,
     parameters: [
       ...parameters,
-      { name: 'If-None-Match', in: 'header', description: 'The ETag that you have', schema: { type: 'string' } },
+      { name: 'If-None-Match', in: 'header', description: 'The ETag of the cached copy', schema: { type: 'string' } },
     ],
     responses: {
-      200: { description: 'The file as it is', content: json(refTo(schema)) },
-      304: { description: 'It is the one that you have' },
+      200: { description: 'The current status file', content: json(refTo(schema)) },
+      304: { description: 'Not modified' },
       ...DENIED,
-      404: error('There is none'),
+      404: error('Not found'),
     },
   },
 });
@@ -64,42 +64,46 @@ export function openApiDocument(version: string): object {
   };
   return {
     openapi: '3.1.0',
-    info: { title: 'skep', version, description: 'How clusters are, and requests to skep. Changes are made in files.' },
+    info: {
+      title: 'skep',
+      version,
+      description: 'Read cluster status and submit requests to skep. Changes are made in spec files.',
+    },
     // Relative to this document, so that it works under any proxy path prefix.
     servers: [{ url: '..' }],
     security: [{}, { token: [] }],
     paths: {
-      '/api/clusters': file('The fleet at a glance', 'FleetIndex'),
-      '/api/clusters/{name}': file('One cluster', 'ClusterStatus', [NAME]),
+      '/api/clusters': file('Summary of all clusters', 'FleetIndex'),
+      '/api/clusters/{name}': file('Status of one cluster', 'ClusterStatus', [NAME]),
       '/api/source': file('The specs directory', 'SourceStatus'),
       '/api/controller': file('The heartbeat of the controller', 'ControllerStatus'),
       '/api/events': {
         get: {
-          summary: 'What happened',
+          summary: 'List events',
           parameters: eventParameters(),
           responses: {
             200: { description: 'The latest events', content: json(refTo('Events')) },
-            400: error('A parameter is wrong'),
+            400: error('Invalid parameter'),
             ...DENIED,
-            503: error('They cannot be read'),
+            503: error('The events cannot be read'),
           },
         },
       },
       '/api/clusters/{name}/intents': {
         post: {
-          summary: 'Asks skep for something, as `skep pause` and its kin do',
+          summary: 'Submit a request, as `skep pause` and similar commands do',
           parameters: [NAME],
           requestBody: { required: true, content: json(refTo('Intent')) },
           responses: {
-            202: { description: 'Written down; skep takes it up in a moment', content: json(refTo('Accepted')) },
-            400: error('The request is wrong'),
+            202: { description: 'Accepted; skep will process the request shortly', content: json(refTo('Accepted')) },
+            400: error('Invalid request'),
             ...DENIED,
-            403: error('The token may only look'),
+            403: error('The token is read-only'),
             404: error('There is no such cluster'),
-            409: error('No hold waits for this request, or its time is over'),
+            409: error('No hold matches this request, or its expiry time is in the past'),
             413: error('The request is too large'),
-            415: error('The request does not say that it is JSON'),
-            503: error('It could not be written'),
+            415: error('The content type is not JSON'),
+            503: error('The request could not be saved'),
           },
         },
       },

@@ -105,19 +105,22 @@ export function addPages(app: Hono<WebEnv>, needs: WebDependencies, cache: PageC
     const change = text('change') || undefined;
     const refuse = (why: string, status: 400 | 403 | 409 | 503) =>
       c.html(actPage(c, file, kind, change, why, text('reason')), status);
-    if (!mayAct || by === null) return refuse('You may look here, not act. Nothing was done.', 403);
+    if (!mayAct || by === null) return refuse('You have read-only access. Nothing was done.', 403);
     if (!constantTimeEquals(text('key'), formKey)) {
       return refuse(
-        'This form was made for somebody else or by another site, so nothing was done. Below is yours.',
+        'This form was created for another user or by another site, so nothing was done. Use the form below.',
         403,
       );
     }
     if (text('seen') !== formStateDigest(file, kind, change) || !isActionApplicable(kind, file.status, change)) {
-      return refuse('This has changed since you looked, so nothing was done. Below is how it is now.', 409);
+      return refuse(
+        'The state has changed since you loaded this page, so nothing was done. The current state is shown below.',
+        409,
+      );
     }
     const { name } = file.metadata;
     if (kind === 'confirm' && text('typed') !== name) {
-      return refuse(`Nothing was done: what you typed is not ${name}.`, 400);
+      return refuse(`Nothing was done: the name you entered does not match ${name}.`, 400);
     }
     const id = text('id');
     if (!REQUEST_ID.test(id)) return refuse('This form was incomplete, so nothing was done. Try again.', 400);
@@ -126,7 +129,7 @@ export function addPages(app: Hono<WebEnv>, needs: WebDependencies, cache: PageC
       await submitRequest(file, { kind, id, by, change, until, reason: text('reason').slice(0, 200) || null }, needs);
     } catch (error) {
       const why = (error as Error).message;
-      return refuse(`skep could not write this down: ${why}. The command below says the same.`, 503);
+      return refuse(`skep could not save the request: ${why}. The command below is equivalent.`, 503);
     }
     return c.redirect(`../../${name}?asked=${id}`, 303);
   });
@@ -172,7 +175,7 @@ export function addPages(app: Hono<WebEnv>, needs: WebDependencies, cache: PageC
       htmlOf(
         <NoSuchPage
           path={c.req.path}
-          why={`No cluster here is called ${name}, or there is nothing to do by this name.`}
+          why={`There is no cluster named ${name}, or the action is unknown.`}
           {...(CLUSTER_NAME.test(name) && { cluster: name })}
         />,
         fleet,

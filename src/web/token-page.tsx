@@ -28,7 +28,7 @@ export const TokenPage = ({ isWrong = false, depth, next, asker, isKept = false 
             You are <b>{asker.name}</b>
           </>
         ) : (
-          'Nobody said who you are'
+          'You are not identified'
         )}
         , and you may {asker.mayAct ? 'look and act' : 'look'} here.
       </p>

@@ -119,10 +119,10 @@ function describeNotice({ cause, at }: Notice): string {
   const when = at === null ? '' : `, ${formatUtcTime(at)}`;
   switch (cause) {
     case 'spot':
-      return `EC2 takes the spot instance back${when}`;
+      return `EC2 is reclaiming the spot instance${when}`;
     case 'terminating':
-      return 'its Auto Scaling group terminates it';
+      return 'the Auto Scaling group is terminating the instance';
     case 'rebalance':
-      return `EC2 recommends to replace the spot instance soon${when}`;
+      return `EC2 recommends replacing the spot instance soon${when}`;
   }
 }

@@ -9,7 +9,7 @@ export function proxyFor(url: URL, env: NodeJS.ProcessEnv): URL | null {
     return null;
   const address = proxy.includes('://') ? proxy : `http://${proxy}`;
   if (URL.canParse(address)) return new URL(address);
-  throw Object.assign(new Error('no proxy'), { code: 'the proxy in the environment is no URL' });
+  throw Object.assign(new Error('no proxy'), { code: 'the proxy in the environment is not a valid URL' });
 }
 
 /** A NO_PROXY entry matches a host and its subdomains, optionally with a port. `*` matches every host. */

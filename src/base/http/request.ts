@@ -118,5 +118,5 @@ async function tunnel(proxy: URL, url: URL, trust: ConnectionOptions, signal: Ab
   const [{ statusCode }, socket] = (await once(request, 'connect')) as [http.IncomingMessage, Socket];
   if (statusCode === 200) return socket;
   socket.destroy();
-  throw Object.assign(new Error(`the proxy answers ${statusCode}`), { code: `it answers ${statusCode}` });
+  throw Object.assign(new Error(`the proxy returned status ${statusCode}`), { code: `proxy status ${statusCode}` });
 }

@@ -81,7 +81,7 @@ async function adoptWithProvider(
   const declared = only && usesExistingMachines(only.spec.provider) ? only : null;
   if (taken && !declared)
     throw badInput(
-      `${name} is declared already, in ${places.map(describeSpecLocation).join(', ')}. If that is to be this swarm, remove that document and run this again: skep writes it anew. If not, choose another name with --name`,
+      `${name} is already declared in ${places.map(describeSpecLocation).join(', ')}. If that spec is meant for this swarm, remove it and run this again to regenerate it. Otherwise, choose another name with --name`,
     );
   if (!provider.survey) throw new Error('this provider cannot adopt a swarm');
   const survey = valueOrThrow(await provider.survey(options, context.signal));
@@ -90,15 +90,18 @@ async function adoptWithProvider(
   const isAgain = survey.keptBy?.owner === owner && survey.keptBy.cluster === name;
   if (survey.keptBy && !isAgain) {
     const { owner: whose, cluster } = survey.keptBy;
-    if (whose === owner) throw new Refusal(`skep keeps this swarm already, as ${cluster}: ${SKEP.status(cluster)}`);
+    if (whose === owner) throw new Refusal(`skep already manages this swarm as ${cluster}: ${SKEP.status(cluster)}`);
     throw new Refusal(
-      `The skep of owner ${whose} already keeps this swarm, as ${cluster}. If that is yours, in another folder or on another computer: end that skep, run this command with SKEP_OWNER=${whose} before it and --name ${cluster}, and then ${SKEP.runAs(whose)}. To free the swarm instead, run there: ${SKEP.release(cluster)}`,
+      `Another skep (owner ${whose}) already manages this swarm as ${cluster}. If that is your skep in another directory or on another computer: stop that skep, run this command with SKEP_OWNER=${whose} set and --name ${cluster}, then run ${SKEP.runAs(whose)}. To release the swarm instead, run there: ${SKEP.release(cluster)}`,
     );
   }
   const objections = adoptionBlockersOf(survey);
   if (objections.length > 0)
     throw new Refusal(
-      [`${options.at}: skep cannot keep this swarm as it is:`, ...objections.map((text) => `  ${text}`)].join('\n'),
+      [
+        `${options.at}: skep cannot manage this swarm in its current state:`,
+        ...objections.map((text) => `  ${text}`),
+      ].join('\n'),
     );
 
   const shown = taken?.file.shown ?? `${name}.yaml`;
@@ -127,13 +130,13 @@ async function adoptWithProvider(
   const near = relative(context.cwd, path);
   const steps = [
     `label ${plural(survey.swarm.members.length, 'node')} with skep.pool, skep.zone and skep.lifecycle`,
-    'put a record into the swarm (the config skep-record), and a copy on each manager (an empty volume)',
+    'store a cluster record in the swarm (the config skep-record), and a copy on each manager (an empty volume)',
     ...stackSteps(stacks),
-    ...(text === taken?.file.text ? [] : [`write the document above to ${near.startsWith('..') ? path : near}`]),
+    ...(text === taken?.file.text ? [] : [`write the spec above to ${near.startsWith('..') ? path : near}`]),
   ];
   say(
     context,
-    'skep touches nothing of yours: no container, service, network or volume. skep release undoes all of this.',
+    'skep does not modify your containers, services, networks or volumes. skep release undoes all of these steps.',
   );
   await confirmSteps({ name, steps, said: options.said }, context);
 
@@ -143,7 +146,7 @@ async function adoptWithProvider(
   await writeStacks(path, stacks.stacks);
   await saveSpec({ path, shown, before: taken?.file.text ?? null, after: text, name });
   await confirmTakeovers(name, stacks, paths, context);
-  print(context, `${name} is adopted. A running controller keeps it: ${SKEP.status(name)}`);
+  print(context, `Adopted ${name}. A running controller will manage it: ${SKEP.status(name)}`);
   printNextSteps(name, stacks, context);
   return EXIT.asWanted;
 }
@@ -176,20 +179,25 @@ async function verifyNoChanges(
   const seen = await observeOrThrow(provider, found.ref, null, context);
   const labelled = asAdopted(desired, seen, facts);
   if (!labelled?.record.ok || labelled.record.value === null)
-    throw new Refusal('The swarm was there a moment ago and is gone now. Try again.');
+    throw new Refusal('The swarm disappeared during adoption. Try again.');
   const unknown = (labelled.swarm.ok ? (labelled.swarm.value?.members ?? []) : []).filter(isJoining);
   if (unknown.length > 0)
     throw new Refusal(
-      `No line of the document leads to ${unknown.map(({ hostname }) => hostname).join(', ')}. Nothing was changed.`,
+      `No entry in spec.hosts.machines matches ${unknown.map(({ hostname }) => hostname).join(', ')}. Nothing was changed.`,
     );
   const forecast = makeForecast({ kind: 'document', desired }, labelled, facts);
   const steps = forecast.batches.flat().filter((step) => !isBookkeepingStep(step));
   if (steps.length === 0) return labelled.record.value;
   const lines = steps.map((step) => `  ${describeStep(step)}: ${step.why}`);
-  const why = place === null ? 'No document can describe this swarm as it is' : `${place} differs from this swarm`;
-  const cure = 'Correct the document. Or remove it and run this again, and skep writes it anew.';
+  const why =
+    place === null
+      ? 'No cluster spec can describe this swarm in its current state'
+      : `${place} differs from this swarm`;
+  const cure = 'Correct the spec. Or remove it and run this again to regenerate it.';
   throw new Refusal(
-    [`${why}, so skep did not adopt it. skep would at once`, ...lines, ...(place === null ? [] : [cure])].join('\n'),
+    [`${why}, so skep did not adopt it. skep would immediately`, ...lines, ...(place === null ? [] : [cure])].join(
+      '\n',
+    ),
   );
 }
 
@@ -209,7 +217,7 @@ const singleJumpHostWarning = ({ ssh: { jump } }: Survey): readonly string[] =>
   typeof jump !== 'string'
     ? []
     : [
-        `skep reaches these servers through ${jump} alone: while that is down, skep can neither see nor mend them. If there is another way in, add it to the document: jump: [${jump}, OTHER]`,
+        `${jump} is the only jump host for these servers: while it is down, skep cannot observe or repair them. If you have another jump host, add it to the spec: jump: [${jump}, OTHER]`,
       ];
 
 /**
@@ -222,7 +230,7 @@ function newHostKeyNotice({ spec }: ClusterSpec): readonly string[] {
   );
   return met.length === 0
     ? []
-    : ['This computer has never seen these host keys. The document now has them:', ...met, VERIFY_HOST_KEY_HINT];
+    : ['This computer has never seen these host keys. They are now in the spec:', ...met, VERIFY_HOST_KEY_HINT];
 }
 
 /**
@@ -235,6 +243,6 @@ const unreachableHostWarnings = ({ hosts, swarm }: Survey): readonly string[] =>
     return trouble === null
       ? []
       : [
-          `${name} cannot be reached (ssh ${sshCommandArguments(ssh)}): ${trouble}. Correct its line in the document. Until then skep keeps it only through the managers.`,
+          `${name} is unreachable (ssh ${sshCommandArguments(ssh)}): ${trouble}. Correct its entry in spec.hosts.machines. Until then, skep manages the node only through the managers.`,
         ];
   });

@@ -36,7 +36,7 @@ export function adoptionBlockersOf({ swarm }: Survey): readonly string[] {
     ...(MANAGER_COUNTS.includes(managers.length)
       ? []
       : [
-          `it has ${managers.length} managers, and skep keeps 1, 3, 5 or 7: on a manager, run ${changes.join(', or ')}`,
+          `the swarm has ${managers.length} managers, but skep supports 1, 3, 5 or 7: on a manager, run ${changes.join(', or ')}`,
         ]),
     ...duplicateHostnames(swarm.members),
   ];
@@ -52,7 +52,7 @@ function duplicateHostnames(members: readonly Member[]): readonly string[] {
       gone.length > 0
         ? `on a manager, remove those that no longer exist: ${ON_SERVER.removeNode(gone.join(' '))}`
         : `on one of them, run ${ON_SERVER.rename(`${name}-2`)}`;
-    return [`${those.length} nodes are called ${name}, and skep tells hosts apart by their names: ${cure}`];
+    return [`${those.length} nodes are called ${name}, but skep requires unique hostnames: ${cure}`];
   });
 }
 
@@ -82,7 +82,7 @@ export function describeSwarm(name: string, survey: Survey): string {
     `  name: ${toFlowYaml(name)}`,
     'spec:',
     '  provider: hosts',
-    '  deletionPolicy: Retain # when this document is removed, the swarm stays as it is',
+    '  deletionPolicy: Retain # removing this spec leaves the swarm running',
     `  swarm: ${toFlowYaml(swarmOptions(survey))}`,
     '  managers:',
     `    count: ${managers.length}`,
@@ -93,7 +93,7 @@ export function describeSwarm(name: string, survey: Survey): string {
       return `    - ${toFlowYaml({ name: pool, count: here.length, ...(isEmpty(nodeLabels) ? {} : { nodeLabels }) })}`;
     }),
     '  health:',
-    '    replace: false # skep only reports a bad node. true: another host takes its place',
+    '    replace: false # only report unhealthy nodes. true: replace them with other hosts',
     '  hosts:',
     ...(isEmpty(reach) ? [] : [`    ssh: ${toFlowYaml(reach)}`]),
     '    machines:',

@@ -29,7 +29,7 @@ export async function release(
     if (place?.document.spec) provider.learn?.({ spec: place.document.spec, path: place.file.path });
     const record = valueOrThrow(await provider.records.read(cluster, context.signal));
     if (record === null)
-      throw badInput(`${name} is not a cluster on your own servers that this skep keeps (owner ${owner})`);
+      throw badInput(`${name} is not a cluster that this skep (owner ${owner}) manages on your own servers`);
     const { spec, source, swarmId: swarm } = record;
     const found = { ref: { cluster, spec, path: source.path, swarm }, desired: expand(spec, source) };
     const { membersInTransition, unlabellingSteps } = await import('../../controller/plan/lifecycle/adoption.ts');
@@ -38,19 +38,19 @@ export async function release(
     const moving = members === null ? [] : membersInTransition(members);
     if (moving.length > 0)
       throw new Refusal(
-        `skep is draining ${moving.join(', ')}. Run this again when that is over: ${SKEP.release(name)}`,
+        `skep is draining ${moving.join(', ')}. Run this again when the drain has finished: ${SKEP.release(name)}`,
       );
 
     const steps = [
-      ...places.map(({ file }) => `remove its document from ${file.shown}`),
-      'remove the record from the swarm (the config skep-record), with its copies',
-      'remove the labels that begin with skep. from its nodes; labels from the document stay',
+      ...places.map(({ file }) => `remove the cluster spec from ${file.shown}`),
+      'remove the cluster record (the config skep-record) and its copies from the swarm',
+      'remove the node labels that start with skep. (labels from the spec are retained)',
     ];
     await confirmSteps({ name, steps, said }, context);
     // Pause the cluster so that a running controller does not interfere. The record is deleted last, so the command can
     // be rerun until then.
     const pause = { id: context.random.id(16), kind: 'pause', by: SKEP.release(), at: context.clock.now() } as const;
-    const intent = { ...pause, reason: `${SKEP.release()} gives the cluster back`, until: null };
+    const intent = { ...pause, reason: `${SKEP.release()} is releasing the cluster`, until: null };
     await changeRecord(provider, cluster, context, ({ intents, revision, ...rest }) => {
       return { ...rest, intents: [...intents, intent], revision: revision + 1 };
     });
@@ -66,21 +66,21 @@ export async function release(
     );
     valueOrThrow(await provider.infrastructure.destroy(found.ref, context.signal));
     await changeRecord(provider, cluster, context, () => null);
-    print(context, `${name} is yours again: its swarm goes on as it is, and skep leaves it alone.`);
+    print(context, `Released ${name}: the swarm keeps running, and skep no longer manages it.`);
     const silent = valueOrThrow(seen.infrastructure).machines.flatMap(({ id, engine }) =>
       engine === null ? [id] : [],
     );
     if (silent.length > 0)
       print(
         context,
-        `${silent.join(', ')} did not answer, and may keep empty volumes of skep. To remove them, run there: ${ON_SERVER.removeOurVolumes()}`,
+        `${silent.join(', ')} did not respond and may still have empty volumes of skep. To remove them, run there: ${ON_SERVER.removeOurVolumes()}`,
       );
     if ((record.restarts ?? []).length > 0)
-      print(context, `Servers that skep restarted keep its notes on that in ${HOST_STATE_DIR}: you may remove them.`);
+      print(context, `Servers that skep rebooted still have reboot state in ${HOST_STATE_DIR}. You can delete it.`);
     if ((place?.document.spec ?? spec).spec.engine.version !== null)
       print(context, [
-        `apt still holds Docker at its version. To let apt upgrade it again, run on each server: ${ON_SERVER.letAptUpgrade()}`,
-        `Where skep installed Docker, ${DOCKER_DROP_IN} stays too: old clients of its API may need it.`,
+        `The Docker packages are still held in apt. To allow upgrades again, run on each server: ${ON_SERVER.letAptUpgrade()}`,
+        `On servers where skep installed Docker, ${DOCKER_DROP_IN} also remains: older API clients may need it.`,
       ]);
     return EXIT.asWanted;
   } finally {

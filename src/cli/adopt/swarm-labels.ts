@@ -36,7 +36,7 @@ export async function changeLabels(
       if (!done.ok && done.problem.kind !== 'conflict') valueOrThrow(done);
     }
   }
-  throw new Refusal('Something else keeps changing the labels of the nodes. Stop that, then try again.');
+  throw new Refusal('Something else keeps changing the node labels. Stop it, then try again.');
 }
 
 /** Observes the cluster. Throws if its infrastructure or its swarm cannot be observed. */

@@ -25,13 +25,13 @@ export async function trust(
 ): Promise<number> {
   const place = await findClusterSpec(name, paths);
   const { spec } = place.document;
-  if (spec === null) throw badInput(`the document of ${name} has errors: ${SKEP.validate(place.file.path)}`);
+  if (spec === null) throw badInput(`the spec of ${name} has errors: ${SKEP.validate(place.file.path)}`);
   const lines = spec.spec.hosts?.machines ?? [];
-  if (lines.length === 0) throw badInput(`${name} does not run on your own servers, so its document has no host keys`);
+  if (lines.length === 0) throw badInput(`${name} does not run on your own servers, so its spec has no host keys`);
   const unknown = asked.filter((each) => lines.every((line) => line.name !== each));
   if (unknown.length > 0)
     throw badInput(
-      `no line of the document is called ${unknown.join(', ')} (there are: ${lines.map((line) => line.name).join(', ')})`,
+      `spec.hosts.machines has no entry named ${unknown.join(', ')} (there are: ${lines.map((line) => line.name).join(', ')})`,
     );
   const wanted = asked.length > 0 ? asked : lines.map((line) => line.name);
 
@@ -45,7 +45,7 @@ export async function trust(
     const key = shown.find(({ machine }) => machine === line.name)?.key ?? null;
     if (key === null || (line.hostKey !== null && isSameHostKey(key, line.hostKey))) return [];
     const before = line.hostKey === null ? '' : `, instead of ${fingerprint(line.hostKey)}`;
-    const step = `write the key that ${line.name} shows into its line: ${fingerprint(key)}${before}`;
+    const step = `write the host key of ${line.name} to the spec: ${fingerprint(key)}${before}`;
     return [{ step, path: `spec.hosts.machines[${i}].hostKey`, value: key }];
   });
   if (changes.length > 0) {
@@ -55,8 +55,8 @@ export async function trust(
   }
   const same =
     silent.length < wanted.length
-      ? 'All servers that answer show the keys that the document has.'
-      : 'No server showed a key.';
+      ? 'The host keys of all reachable servers match the spec.'
+      : 'No server presented a host key.';
   print(
     context,
     changes.length > 0

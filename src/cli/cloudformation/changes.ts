@@ -5,9 +5,9 @@ import type { ResourceChange } from './region.ts';
 export function changeLine(change: ResourceChange): string {
   const { Action, LogicalResourceId, PolicyAction, ResourceType } = change;
   const name = `${LogicalResourceId} (${ResourceType})`;
-  if (PolicyAction === 'Retain') return `  ${name} stays, but no longer belongs to the stack`;
+  if (PolicyAction === 'Retain') return `  ${name} is retained, but no longer belongs to the stack`;
   const what = isReplaced(change) ? 'replaced' : (ACTION_VERBS[Action] ?? 'changed');
-  const loss = losesData(change) ? ': what is in it is lost' : '';
+  const loss = losesData(change) ? ': its data will be lost' : '';
   return `  ${loss && '! '}${name} is ${what}${loss}`;
 }
 

@@ -25,13 +25,14 @@ export async function runStackDown(
   if (!isAgreed) await confirmStackDeletion(name, region, context);
   const begin = () => region.ask('DeleteStack', { StackName: StackId, RetainResources: kept });
   const { status, cause, retained } = await followStack(StackId, region, context, begin);
-  if (retained.length > 0) say(context, printable(`These were retained, and are still there: ${retained.join(', ')}`));
+  if (retained.length > 0)
+    say(context, printable(`These resources were retained and are still there: ${retained.join(', ')}`));
   if (status === 'DELETE_COMPLETE') return EXIT.asWanted;
   const left = (await resourcesOf(StackId, region)).filter(
     ({ ResourceStatus }) => ResourceStatus !== 'DELETE_COMPLETE',
   );
   const names = left.map(({ LogicalResourceId }) => LogicalResourceId);
-  say(context, printable(`Not all of ${name} is removed. These are left: ${nameList(names)}. ${cause}`));
+  say(context, printable(`${name} was not fully deleted. Remaining resources: ${nameList(names)}. ${cause}`));
   say(context, `To try again: ${SKEP.removeStack(name)}`);
   for (const line of await retainResourcesHint(name, StackId, region)) say(context, line);
   return EXIT.trouble;
@@ -41,7 +42,7 @@ export async function runStackDown(
 export async function retainResourcesHint(name: string, stackId: string, region: Region): Promise<readonly string[]> {
   const stuck = (await resourcesOf(stackId, region)).filter(({ ResourceStatus }) => ResourceStatus === 'DELETE_FAILED');
   const names = stuck.map(({ LogicalResourceId }) => LogicalResourceId);
-  return names.length === 0 ? [] : [`To forget what cannot be removed: ${SKEP.letGo(name, names)}`];
+  return names.length === 0 ? [] : [`To skip the resources that cannot be deleted: ${SKEP.letGo(name, names)}`];
 }
 
 /** Rejects if the operator declines. Does not prompt when stdin is not a terminal. */
@@ -49,7 +50,7 @@ async function confirmStackDeletion(name: string, region: Region, context: CliCo
   const lost = (await resourcesOf(name, region)).filter(({ ResourceType }) => holdsData(ResourceType));
   if (lost.length === 0) return;
   const names = nameList(lost.map(({ LogicalResourceId }) => LogicalResourceId));
-  say(context, printable(`${name} has ${names}. What is in them is lost, unless the template retains it.`));
+  say(context, printable(`${name} contains ${names}. Their data will be lost, unless the template retains them.`));
   const answer = await context.ask(`Delete ${name}? Type yes to continue: `);
   if (answer !== null && answer.trim() !== 'yes') throw new Refusal('You did not answer yes. Nothing was done.');
 }

@@ -12,7 +12,7 @@ const POLL_MS = 250;
 
 /** After this long without an event, print a debugging hint. */
 const HINT_AFTER_MS = 30_000;
-const BOOT_LOG_HINT = `To see what an instance does, with an ID from docker ps: ${ON_CONTROLLER_HOST.showEndOfBoot()}`;
+const BOOT_LOG_HINT = `To view an instance's boot log, using an ID from docker ps: ${ON_CONTROLLER_HOST.showEndOfBoot()}`;
 
 /** The outcome of the last stack operation. */
 export interface OperationOutcome {
@@ -61,7 +61,7 @@ export async function followStack(
       (event, i) => isInProgress(event) && !isOfStack(event) && !isSuperseded(event, told.slice(i + 1)),
     );
     const names = nameList(open.map(({ LogicalResourceId }) => LogicalResourceId));
-    say(context, printable(`Still under way: ${names}. ${BOOT_LOG_HINT}`));
+    say(context, printable(`Still in progress: ${names}. ${BOOT_LOG_HINT}`));
     quietFrom = Number.POSITIVE_INFINITY;
   }
   throw new Refusal(region.isHere ? STOPPED : DETACHED_MESSAGE);
@@ -97,9 +97,9 @@ const retainedIn = (events: readonly StackEvent[]): readonly string[] =>
     .filter(({ ResourceStatus }) => ResourceStatus === 'DELETE_SKIPPED')
     .map(({ LogicalResourceId, PhysicalResourceId }) => `${LogicalResourceId} (${PhysicalResourceId})`);
 
-const DETACHED_MESSAGE = 'This goes on: another skep process has the stacks here. Only you no longer watch it.';
+const DETACHED_MESSAGE = 'Stopped watching. The operation continues in another skep process that serves these stacks.';
 const STOPPED =
-  'Stopped in the middle. What is made stays, and the next skep cloudformation command goes on with the rest.';
+  'Interrupted. Resources created so far remain, and the next skep cloudformation command resumes the operation.';
 
 async function lastSettledEventId(stackId: string, region: Region): Promise<string | null> {
   for await (const event of eventsOf(stackId, region)) if (isSettled(event)) return event.EventId;

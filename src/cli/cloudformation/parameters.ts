@@ -62,7 +62,7 @@ function readJson(text: string, file: string) {
   try {
     return JSON.parse(text);
   } catch (error) {
-    throw badInput(`${file} is not JSON: ${(error as Error).message}`);
+    throw badInput(`${file} is not valid JSON: ${(error as Error).message}`);
   }
 }
 
@@ -95,7 +95,8 @@ export function chooseParameters(
     ...missing.map(({ ParameterKey, Description = '' }) => `  ${ParameterKey}${Description && `  ${Description}`}`),
   ];
   const strange = types.filter((type) => typeOf(type) === null);
-  const more = strange.length > 0 ? [`Besides, these types are not supported here: ${strange.join(', ')}`] : [];
+  const more =
+    strange.length > 0 ? [`In addition, these resource types are not supported here: ${strange.join(', ')}`] : [];
   if (complaints.length > 0) throw badInput([...complaints, ...more].join('\n'));
   return names.flatMap((ParameterKey): ParameterInput | [] => {
     const ParameterValue = given.get(ParameterKey);

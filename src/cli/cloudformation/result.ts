@@ -35,13 +35,14 @@ export async function showResult(
     print(context, printableJson({ apiVersion: 'skep/v1alpha1', kind: 'Stack', ...stackJson(stack) }));
   const status = end?.status ?? '';
   if (end !== null && !/^(CREATE|UPDATE)_COMPLETE$/.test(status)) {
-    tell(`${name} is not as its template says. ${end.cause ?? ''}`);
+    tell(`${name} does not match its template. ${end.cause ?? ''}`);
     tell(
-      FAILURE_HINTS[status] ?? `To go on from what is there: the same command. To remove it: ${SKEP.removeStack(name)}`,
+      FAILURE_HINTS[status] ??
+        `To continue, run the same command again. To delete the stack: ${SKEP.removeStack(name)}`,
     );
     return EXIT.trouble;
   }
-  if (end === null) tell(`${name} is as its template says.`);
+  if (end === null) tell(`${name} is up to date.`);
   if (output === 'text') {
     const rows = printableDeep(stack?.Outputs ?? []).map(({ OutputKey, OutputValue }) => [OutputKey, OutputValue]);
     if (rows.length > 0) print(context, drawTable(['OUTPUT', 'VALUE'], rows, Number.POSITIVE_INFINITY));
@@ -58,14 +59,14 @@ export async function showResult(
     );
   if (region.isHere && resources.some(({ ResourceType }) => NEEDS_RUNNING_REGION.test(ResourceType)))
     tell(
-      `It runs on, but its groups, tables and balancers are looked after only while this runs: ${SKEP.serveStacks()}`,
+      `The stack keeps running, but its Auto Scaling groups, tables and load balancers are managed only while this command runs: ${SKEP.serveStacks()}`,
     );
   return EXIT.asWanted;
 }
 
 const NO_MANAGER_MESSAGES = {
-  runs: 'User data still runs. ',
-  starts: 'No manager of a swarm answers yet. ',
+  runs: 'User data is still running. ',
+  starts: 'No manager of a swarm is responding yet. ',
   'no swarm': 'No instance is a manager of a swarm. ',
 } as const;
 
@@ -74,10 +75,10 @@ const NEEDS_RUNNING_REGION =
   /^AWS::(AutoScaling::AutoScalingGroup|DynamoDB::Table|ElasticLoadBalancing(V2)?::LoadBalancer)$/;
 
 const FAILURE_HINTS: Readonly<Record<string, string>> = {
-  CREATE_FAILED: 'All that was made stays, so that you can look into it. The next up removes it and begins anew.',
+  CREATE_FAILED: 'The created resources are retained for inspection. The next up deletes them and recreates the stack.',
   ROLLBACK_COMPLETE:
-    'What was made is removed again, unless the template retains it. To keep it and look into it: --keep-on-failure',
-  UPDATE_ROLLBACK_COMPLETE: 'It is again as it was before. To keep what fails and look into it: --keep-on-failure',
+    'The created resources were deleted, unless the template retains them. To retain them for inspection: --keep-on-failure',
+  UPDATE_ROLLBACK_COMPLETE: 'The update was rolled back. To retain failed resources for inspection: --keep-on-failure',
 };
 
 export async function showStacks(output: 'table' | 'json', region: Region, context: CliContext): Promise<number> {

@@ -77,11 +77,13 @@ async function waitForSettledStack(name: string, region: Region, context: CliCon
   const { StackId, StackStatus } = stack;
   const isHalfBack = StackStatus === 'UPDATE_ROLLBACK_FAILED';
   if (!isHalfBack && (!StackStatus.endsWith('_IN_PROGRESS') || StackStatus === 'REVIEW_IN_PROGRESS')) return stack;
-  say(context, `${name} is ${StackStatus}. That goes on first.`);
+  say(context, `${name} is ${StackStatus}. Finishing that operation first.`);
   const begin = isHalfBack ? () => region.ask('ContinueUpdateRollback', { StackName: StackId }) : undefined;
   const { status, cause } = await followStack(StackId, region, context, begin);
   if (status === 'UPDATE_ROLLBACK_FAILED')
-    throw new Refusal(`The last change of ${name} cannot be taken back: ${cause}\nTo try again: the same command`);
+    throw new Refusal(
+      `The last change of ${name} cannot be rolled back: ${cause}\nTo retry, run the same command again`,
+    );
   return findStack(name, region);
 }
 
@@ -92,22 +94,22 @@ async function deleteFailedStack(
   context: CliContext,
 ): Promise<void> {
   if (StackStatus !== 'ROLLBACK_COMPLETE') {
-    say(context, `  ! What is left of the last try is removed first (${StackStatus})`);
+    say(context, `  ! Resources left by the last attempt will be deleted first (${StackStatus})`);
     await confirmStackChange(options, context);
   }
   const begin = () => region.ask('DeleteStack', { StackName: StackId });
   const { status, cause } = await followStack(StackId, region, context, begin);
   if (status === 'DELETE_COMPLETE') return;
-  const why = `What the last try left of ${options.name} cannot be removed: ${cause}`;
+  const why = `Cannot delete the resources left by the last attempt on ${options.name}: ${cause}`;
   throw new Refusal([why, ...(await retainResourcesHint(options.name, StackId, region))].join('\n'));
 }
 
 /** Rejects unless the operator confirms at the terminal or with `--yes`. */
 async function confirmStackChange({ name, isAgreed }: UpOptions, context: CliContext): Promise<void> {
   if (isAgreed) return;
-  const answer = await context.ask(`Do this to ${name}? Type yes to continue: `);
+  const answer = await context.ask(`Apply these changes to ${name}? Type yes to continue: `);
   if (answer?.trim() === 'yes') return;
-  throw new Refusal(`You did not answer yes. Nothing was done.${answer === null ? ' In a script, give --yes.' : ''}`);
+  throw new Refusal(`You did not answer yes. Nothing was done.${answer === null ? ' In a script, pass --yes.' : ''}`);
 }
 
 /** Adds file positions to template validation errors. */

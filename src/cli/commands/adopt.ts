@@ -16,22 +16,22 @@ export const addAdopt: AddCommand = ({ program, context, action }) => {
     .command('adopt')
     .showHelpAfterError(`For example: ${SKEP.adoptShow('deploy@203.0.113.11')}`)
     .description(
-      'Let skep keep a swarm that already runs on your own servers. skep shows the document that declares the swarm as it is. After you agree, it labels the nodes and writes the document. It touches no container.',
+      'Start managing an existing swarm on your own servers. skep prints a cluster spec that describes the swarm. After you confirm, skep labels the nodes and writes the spec. Containers are not affected.',
     )
     .addArgument(
       new Argument(
         '<ssh>',
-        'any manager of the swarm, as you type it after ssh. With --stacks also the name of a cluster',
+        'SSH destination of any swarm manager. With --stacks, a cluster name is also accepted',
       ).argParser(parseServer),
     )
     .option('--name <name>', 'the name for the cluster', 'swarm');
   withSshOptions(command)
     .option(
       '--stacks',
-      'also write compose files for what runs there, and name them in the document. For a cluster that skep keeps already: write only those',
+      'also generate compose files for the running services, and add them to the spec. For an already managed cluster, do only that',
     )
-    .option('--show', 'show the document, and change nothing')
-    .option('--yes-i-know <name>', 'for scripts: the name again, to agree in advance');
+    .option('--show', 'print the spec without changing anything')
+    .option('--yes-i-know <name>', 'skip the prompt by repeating the cluster name');
   withPaths(command, 'specs', 'status', 'state').action(
     action(async (at: string, flags: Flags) => {
       const { adopt } = await import('../adopt/adopt.ts');

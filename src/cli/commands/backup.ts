@@ -16,18 +16,18 @@ export const addBackup: AddCommand = ({ program, context, action }) => {
   const command = program
     .command('backup')
     .description(
-      "Write an encrypted backup of a swarm. skep stops the engine of a manager that does not lead, reads its swarm state and starts it again. The backup holds the swarm's keys and secrets. With a service: back up the service's data to the repository now, and wait for the result.",
+      "Write an encrypted backup of a swarm. skep stops the engine of a manager that is not the leader, reads its swarm state and restarts it. The backup contains the swarm's keys and secrets. With a service: back up the service's data to the repository now, and wait for the result.",
     )
     .argument('<name>', 'the cluster')
     .argument('[service]', 'a service whose data is backed up, such as shop_db')
     .option(
       '--key-file <file>',
-      'required without a service: the AES-256 key, 32 bytes, also in hex or base64. Keep it apart from the backup',
+      'required without a service: the 32-byte AES-256 key (raw, hex or base64). Store it separately from the backup',
     )
-    .option('-o, --output <file>', 'the backup to write (default NAME-DATE.skepbackup). skep never replaces a file')
+    .option('-o, --output <file>', 'output file (default NAME-DATE.skepbackup). Existing files are never overwritten')
     .option(
       '--yes-i-know <name>',
-      'for scripts: the name again, to agree that the only manager stops for some seconds, or that a backup is much smaller',
+      'repeat the cluster name to confirm stopping the only manager for a few seconds, or accepting a much smaller backup',
     );
   withPaths(withWaitOptions(command), 'specs', 'status', 'state').action(
     action(async (name: string, service: string | undefined, flags: Flags) => {
@@ -57,7 +57,7 @@ export const addBackup: AddCommand = ({ program, context, action }) => {
         await assertCanStop(opened, id, context);
         if (chosen.isOutage) {
           const steps = [
-            `skep stops the engine of ${id}, the only manager. For some seconds everything on ${id} is down, and the whole swarm can neither change nor restart anything`,
+            `skep stops the engine of ${id}, the only manager. For a few seconds, everything on ${id} is down, and the swarm cannot update or restart any task`,
             `skep reads its swarm state into ${path}`,
             'skep starts the engine again',
           ];

@@ -28,7 +28,7 @@ export const addCloudFormation: AddCommand = (setup) => {
   const group = setup.program
     .command('cloudformation')
     .alias('cfn')
-    .description('Run CloudFormation templates on this machine: instances are containers of the Docker engine here.');
+    .description('Run CloudFormation templates on this machine, with local Docker containers as instances.');
   addUp(group, setup);
   addDown(group, setup);
   addList(group, setup);
@@ -38,8 +38,8 @@ export const addCloudFormation: AddCommand = (setup) => {
 
 const withRegionOptions = (command: Command): Command =>
   command
-    .option('--state <dir>', 'directory that keeps the stacks, below region (SKEP_STATE, default ./.skep)')
-    .option('--region <name>', "AWS's name for where it is (AWS_REGION, default us-east-1)");
+    .option('--state <dir>', 'state directory; stacks are stored under region (SKEP_STATE, default ./.skep)')
+    .option('--region <name>', 'AWS region to emulate (AWS_REGION, default us-east-1)');
 
 const regionName = ({ region }: Flags, { env }: CliContext): string =>
   region || env.AWS_REGION || env.AWS_DEFAULT_REGION || 'us-east-1';
@@ -65,14 +65,14 @@ async function withRegion(
 function addUp(group: Command, { context, action }: CommandSetup): void {
   const command = group
     .command('up')
-    .description('Make a stack from a template, or change it to what the template says now.')
+    .description('Create or update a stack from a template.')
     .argument('<template>', 'the template, YAML or JSON')
-    .argument('[values...]', 'of its parameters, e.g. ManagerSize=3')
-    .option('--stack-name <name>', 'name of the stack (default: that of the file)', parseStackName)
-    .option('--parameters <file>', 'values from a file: NAME=VALUE lines, or JSON as for the aws command')
-    .option('--image <image>', 'container image for its instances; AMI=IMAGE for those of one AMI', parseImage, [])
-    .option('--keep-on-failure', 'leave everything as it is when something fails, to look into it')
-    .option('-y, --yes', 'do not ask before something is replaced or removed')
+    .argument('[values...]', 'parameter values, e.g. ManagerSize=3')
+    .option('--stack-name <name>', 'stack name (default: the template file name)', parseStackName)
+    .option('--parameters <file>', 'read parameters from a file: NAME=VALUE lines, or AWS CLI JSON')
+    .option('--image <image>', 'container image for instances; AMI=IMAGE applies to one AMI only', parseImage, [])
+    .option('--keep-on-failure', 'disable rollback on failure, so that you can inspect resources')
+    .option('-y, --yes', 'do not prompt before replacing or deleting resources')
     .addOption(outputOption('text', 'json'));
   withRegionOptions(command).action(
     action(async (template: string, pairs: readonly string[], flags: UpFlags) => {
@@ -128,17 +128,17 @@ function defaultStackName(template: string): string {
     .replace(/\.\w+$/, '')
     .replace(/[^A-Za-z0-9]+/g, '-')
     .replace(/^[^A-Za-z]+|-$/g, '');
-  if (name === '') throw badInput(`${template} gives no name for the stack: add --stack-name NAME`);
+  if (name === '') throw badInput(`cannot derive a stack name from ${template}: add --stack-name NAME`);
   return name;
 }
 
 function addDown(group: Command, { context, action }: CommandSetup): void {
   const command = group
     .command('down')
-    .description('Delete a stack with everything that was made for it.')
+    .description('Delete a stack and its resources.')
     .argument('<name>', 'the stack')
-    .option('-y, --yes', 'do not ask before something is lost')
-    .option('--retain-resources <names...>', 'forget these, which could not be removed before');
+    .option('-y, --yes', 'do not prompt before deleting data')
+    .option('--retain-resources <names...>', 'skip these resources, which could not be deleted');
   withRegionOptions(command).action(
     action(async (name: string, flags: Flags & { readonly yes?: true; readonly retainResources?: string[] }) => {
       const { runStackDown } = await import('../cloudformation/down.ts');
@@ -165,7 +165,7 @@ function addList(group: Command, { context, action }: CommandSetup): void {
 function addEvents(group: Command, { context, action }: CommandSetup): void {
   const command = group
     .command('events')
-    .description('Show what happened to a stack, oldest first.')
+    .description('Show the events of a stack, oldest first.')
     .argument('<name>', 'the stack');
   withRegionOptions(command).action(
     action(async (name: string, flags: Flags) => {
@@ -190,18 +190,18 @@ const DEFAULT_PORT = 7538;
 function addServe(group: Command, { context, action }: CommandSetup): void {
   const command = group
     .command('serve')
-    .description("Keep the stacks' groups and tables up, and answer as AWS on 127.0.0.1, until Ctrl-C.")
-    .option('--port <n>', 'where on 127.0.0.1', parseCount, DEFAULT_PORT);
+    .description("Run the stacks' Auto Scaling groups and tables, and serve the AWS API on 127.0.0.1 until Ctrl-C.")
+    .option('--port <n>', 'port on 127.0.0.1', parseCount, DEFAULT_PORT);
   withRegionOptions(command).action(
     action(async (flags: Flags & { readonly port: number }) => {
       const name = regionName(flags, context);
       const run = async ({ url, accessKey, isHere }: Region): Promise<number> => {
-        if (!isHere) throw new Refusal(`Another skep process has the stacks here already, and answers at ${url}`);
+        if (!isHere) throw new Refusal(`Another skep process is already serving these stacks at ${url}`);
         print(context, [
           `export AWS_ENDPOINT_URL=${url} AWS_REGION=${name} AWS_DEFAULT_REGION=${name}`,
           `export AWS_ACCESS_KEY_ID=${accessKey} AWS_SECRET_ACCESS_KEY=${accessKey} AWS_SESSION_TOKEN=`,
         ]);
-        say(context, 'Type these lines where you use aws, an SDK or skep. Open until you press Ctrl-C.');
+        say(context, 'Type these lines in the shell where you use aws, an SDK or skep. Open until you press Ctrl-C.');
         await once(context.signal, 'abort');
         return EXIT.asWanted;
       };

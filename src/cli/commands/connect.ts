@@ -9,7 +9,7 @@ export const addConnect: AddCommand = ({ program, context, action }) => {
   const command = program
     .command('connect')
     .description(
-      'Offer a docker context and a private socket for a cluster, until Ctrl-C or until the cluster is deleted. Both lead to any manager that answers.',
+      'Provide a docker context and a private socket for a cluster, until Ctrl-C or until the cluster is deleted. Both connect to any reachable manager.',
     )
     .argument('<name>', 'the cluster');
   withPaths(command, 'specs', 'status', 'state').action(

@@ -13,12 +13,12 @@ interface Flags extends PathFlags, SyncFlags, ProviderFlag {
 export const addCreate: AddCommand = ({ program, context, action }) => {
   const command = program
     .command('create')
-    .description('Declare a cluster: writes <specs>/<name>.yaml. A running controller does the rest.')
+    .description('Create a cluster spec in <specs>/<name>.yaml. A running controller creates the cluster.')
     .argument('<name>', 'name of the new cluster, a DNS label')
     .addOption(providerOption().default(undefined, 'local'))
     .option('--managers, --manager-size <n>', 'managers: 1, 3, 5 or 7 (default 1)', parseCount)
-    .option('--size, --cluster-size <n>', 'nodes of the first worker pool (default 2)', parseCount)
-    .option('--from <file>', 'copy the document of this file instead of a plain one')
+    .option('--size, --cluster-size <n>', 'size of the first worker pool (default 2)', parseCount)
+    .option('--from <file>', 'copy the spec in this file instead of using the default')
     .option('--set <path=value>', 'set a field, e.g. spec.rollout.drainTimeout=5m; may be repeated', parseSet, []);
   withPaths(withSync(command), 'specs', 'status').action(
     action(async (name: string, flags: Flags) => {

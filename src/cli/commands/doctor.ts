@@ -19,15 +19,15 @@ export const addDoctor: AddCommand = ({ program, context, action }) => {
   const command = program
     .command('doctor')
     .description(
-      'Say what is wrong with a swarm, what people notice of it, and what to type. Any swarm will do, also one that skep does not keep. Without a server, say whether this host can carry local clusters. Changes nothing: for local clusters skep runs one node for a moment and removes it.',
+      'Diagnose a swarm, managed by skep or not: report each problem, its impact and the commands to fix it. Without a server, check whether this host can run local clusters. Changes nothing, except that the local check briefly starts a test node and removes it.',
     )
     .addArgument(
       new Argument(
         '[file]',
-        'a manager of a swarm, as you type it after ssh; a cluster; or a file or directory with clusters to carry here (default: the demo that npm start makes)',
+        'SSH destination of a manager; a cluster name; or a spec file or directory to check against this host (default: the demo that npm start creates)',
       ),
     )
-    .addArgument(new Argument('[servers...]', 'further servers: whether all of them, in no swarm yet, could make one'))
+    .addArgument(new Argument('[servers...]', 'more servers, in no swarm yet: check whether all of them can form one'))
     .addOption(outputOption('text', 'json'));
   withPaths(withSshOptions(command), 'specs', 'status', 'state').action(
     action(async (asked: string | undefined, more: readonly string[], flags: Flags) => {

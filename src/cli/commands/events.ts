@@ -17,7 +17,7 @@ export const addEvents: AddCommand = ({ program, context, action }) => {
   const command = program
     .command('events')
     .description(
-      'Show what happened, oldest first. Reads the history in --state; without a history, the last changes in each status file.',
+      'Show events, oldest first. Reads the history in --state or, if there is none, the recent changes in each status file.',
     )
     .argument('[name]', 'one cluster (default: all)')
     .option('--limit <n>', 'show only the latest n', parsePositive, 100)

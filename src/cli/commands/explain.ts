@@ -10,7 +10,7 @@ import { explainText } from '../render/explain.ts';
 export const addExplain: AddCommand = ({ program, context, action }) => {
   const command = program
     .command('explain')
-    .description('Say in sentences how a cluster is, why, what comes next and what you can do.')
+    .description("Explain a cluster's state, its cause, the next steps and what you can do.")
     .argument('<name>', 'the cluster');
   withPaths(command, 'specs', 'status').action(
     action(async (name: string, flags: PathFlags) => {
@@ -21,8 +21,8 @@ export const addExplain: AddCommand = ({ program, context, action }) => {
         const isDeclared = specsNamed(await readSpecDirectory(specs), name).length > 0;
         throw badInput(
           isDeclared
-            ? `${name} is declared, and no controller has looked at it yet. Start one: ${SKEP.run()}`
-            : `there is no cluster ${name}: no document in ${specs}, no status in ${status}`,
+            ? `${name} is declared, but no controller has observed it yet. Start one: ${SKEP.run()}`
+            : `there is no cluster ${name}: no spec in ${specs}, no status in ${status}`,
         );
       }
       const alive = isAlive(await readController(status), clock.now());

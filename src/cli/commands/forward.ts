@@ -8,11 +8,11 @@ export const addForward: AddCommand = ({ program, context, action }) => {
   const command = program
     .command('forward')
     .description(
-      'Lead ports of 127.0.0.1 to a task, wherever it runs, until Ctrl-C, as ssh -L does, e.g. skep forward demo shop_db 5432',
+      'Forward ports on 127.0.0.1 to a task on any node until Ctrl-C, like ssh -L, e.g. skep forward demo shop_db 5432',
     )
     .argument('<name>', 'the cluster')
     .argument('<task>', 'a service, or one of its tasks: shop_db.1')
-    .argument('<ports...>', 'the port of the task; HERE:THERE for another one here')
+    .argument('<ports...>', 'task port; HERE:THERE to listen on another one locally')
     .option('--node <name>', 'only a task on this node');
   withPaths(command, 'specs', 'status', 'state').action(
     action(async (name: string, task: string, ports: readonly string[], flags: PathFlags & { node?: string }) => {

@@ -84,7 +84,7 @@ function table(rows: readonly Row[], width: number): readonly string[] {
     isSimulated(provider) ? '(simulated)' : (provider ?? '?'),
     status ?? 'no status',
     nodes ?? '-',
-    declared ?? 'document gone',
+    declared ?? 'spec missing',
   ]);
   return drawTable(['NAME', 'PROVIDER', 'STATUS', 'NODES', 'DECLARED IN'], cells, width);
 }

@@ -37,7 +37,7 @@ export const addMove: AddCommand = ({ program, context, action }) => {
         .argParser(parsePositiveDuration)
         .conflicts('maxDowntime'),
     )
-    .option('--yes-i-know <name>', 'for scripts: the name again, to agree in advance');
+    .option('--yes-i-know <name>', 'skip the prompt by repeating the cluster name');
   withPaths(command, 'specs', 'status', 'state').action(
     action(async (name: string, service: string, node: string, flags: Flags) => {
       const [{ withCluster }, { submitIntent }, { mayMove }, { waitForMove }, { servicesInMove }] = await Promise.all([

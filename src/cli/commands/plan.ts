@@ -21,15 +21,12 @@ export const addPlan: AddCommand = ({ program, context, action }) => {
     .argument('[file...]', 'spec files or directories (default: all of --specs)')
     .addOption(outputOption('text', 'json', 'markdown'))
     .option('--detailed-exitcode', 'exit 3 when changes are pending (terraform uses 2 there; here 2 is bad input)')
-    .option('--show-spec', 'print the documents with every default filled in, and plan nothing')
+    .option('--show-spec', 'print the specs with all defaults filled in, without planning')
     .option(
       '--observed <path>',
-      'plan from a status file, or from a directory of them, instead of a look at the cluster: needs no controller and no credentials',
+      'plan from a status file or a directory of them instead of observing the cluster; needs no controller or credentials',
     )
-    .option(
-      '--change-sets',
-      'also ask CloudFormation what it would change: skep makes change sets for that, and deletes them',
-    );
+    .option('--change-sets', 'also preview CloudFormation changes, by creating and then deleting change sets');
   withPaths(command, 'specs', 'status', 'state').action(
     action(async (files: readonly string[], flags: Flags) => {
       const paths = pathsOf(flags, context);
@@ -40,7 +37,7 @@ export const addPlan: AddCommand = ({ program, context, action }) => {
       const { collectPlans } = await import('../plan/collect.ts');
       const { observed = null, changeSets = false } = flags;
       if (observed !== null && changeSets)
-        throw badInput('--change-sets asks the provider, and --observed does not: give one of them');
+        throw badInput('--change-sets cannot be used with --observed, which does not query the provider');
       const { plans, complaints } = await collectPlans({ files, observed, changeSets }, paths, context);
       const wrong = formatValidationErrors(complaints);
       for (const line of wrong) say(context, line);
@@ -50,8 +47,8 @@ export const addPlan: AddCommand = ({ program, context, action }) => {
         say(
           context,
           flags.observed === undefined
-            ? 'skep could not look at everything, so the plan may be wrong. To plan from a saved status: --observed STATUS.json'
-            : 'skep could not look at everything when it wrote that status, so the plan may be wrong. Take a later status.',
+            ? 'skep could not observe everything, so the plan may be inaccurate. To plan from a saved status: --observed STATUS.json'
+            : 'skep could not observe everything when it wrote that status, so the plan may be inaccurate. Use a newer status file.',
         );
         return EXIT.trouble;
       }

@@ -12,7 +12,7 @@ interface Flags {
 export const addProvider: AddCommand = (setup) => {
   const group = setup.program
     .command('provider')
-    .description('For people who write programs that make machines for provider: cloud.');
+    .description('Tools for authors of plugins that create machines for provider: cloud.');
   addTest(group, setup);
 };
 
@@ -20,13 +20,13 @@ function addTest(group: CommandSetup['program'], { context, action }: CommandSet
   group
     .command('test')
     .description(
-      'Try whether a program does what skep needs. It makes real machines, one or two at a time, and removes them again, also after ^C.',
+      'Run conformance tests on a provider plugin. Creates real machines, one or two at a time, and deletes them afterwards, even after Ctrl-C.',
     )
-    .argument('<program>', 'its name as in spec.cloud.program, or the path of its file, such as ./mine')
-    .option('--settings <file>', 'what spec.cloud.machine would have, in YAML or JSON: choose the smallest machine')
-    .option('--zone <name>', 'the zone for the machines (default: the program chooses)')
-    .option('--no-login', 'do not wait until a machine lets skep in by ssh')
-    .option('--yes-i-know <program>', 'for scripts: the program again, to agree')
+    .argument('<program>', 'plugin name as in spec.cloud.program, or a path such as ./mine')
+    .option('--settings <file>', 'YAML or JSON file with the value of spec.cloud.machine; use the smallest machine')
+    .option('--zone <name>', 'the zone for the machines (default: chosen by the plugin)')
+    .option('--no-login', 'do not wait for SSH login to succeed')
+    .option('--yes-i-know <program>', 'skip the prompt by repeating the plugin name')
     .action(
       action(async (program: string, flags: Flags) => {
         const [{ readSettings }, { testPlugin }] = await Promise.all([
@@ -38,9 +38,9 @@ function addTest(group: CommandSetup['program'], { context, action }: CommandSet
         const trial = await context.programTrial({ program, settings, zone, logsIn });
         if (trial === null)
           throw badInput(
-            `${program}: there is no such program, or it is not executable. A path needs a /, as in ./mine`,
+            `${program}: there is no such plugin, or it is not executable. A path must contain a /, as in ./mine`,
           );
-        print(context, `A trial of ${program} makes machines that may cost money:`);
+        print(context, `Testing ${program} creates machines that may incur charges:`);
         await confirmSteps({ name: program, steps: await trial.steps(context.signal), said }, context);
         return testPlugin(trial, context);
       }),

@@ -17,11 +17,11 @@ export const addReboot: AddCommand = ({ program, context, action }) => {
   const command = program
     .command('reboot')
     .description(
-      'Restart servers of your own, drained and one after the other, also outside maintenance windows: those that need it, or the ones that you name.',
+      'Drain and reboot your own servers one at a time, ignoring maintenance windows. Reboots the named servers, or all that need a reboot.',
     )
     .argument('<name>', 'the cluster')
     .argument('[server...]', 'the names of servers (default: all that need a restart)')
-    .option('--yes-i-know <name>', 'for scripts: the name again, to agree in advance');
+    .option('--yes-i-know <name>', 'skip the prompt by repeating the cluster name');
   withPaths(command, 'specs', 'status', 'state').action(
     action(async (name: string, servers: readonly string[], flags: Flags) => {
       const paths = pathsOf(flags, context);
@@ -33,16 +33,18 @@ export const addReboot: AddCommand = ({ program, context, action }) => {
       const status = (await readStatus(paths.status, name))?.status;
       if (!status) throw badInput(`${name} has no status yet, so skep does not know its servers`);
       if (!usesExistingMachines(status.provider))
-        throw badInput(`${name} is on ${status.provider}: there skep replaces machines, and restarts none`);
+        throw badInput(
+          `${name} uses provider ${status.provider}, where skep replaces machines instead of rebooting them`,
+        );
       const machines = selectServers(name, servers, status);
       if (machines.length === 0) {
         const controller = await readController(paths.status);
         const asOf = isAlive(controller, context.clock.now())
-          ? 'when skep last asked them, up to 15 minutes ago'
+          ? 'at the last check, up to 15 minutes ago'
           : `as of ${controller ? dayAndTime(Date.parse(controller.beatAt)) : 'the last status'}`;
         print(
           context,
-          `${name}: no server needed a restart ${asOf}. To have skep ask them now: ${SKEP.retry(name)}. To restart one all the same, name it.`,
+          `${name}: no server needed a restart ${asOf}. To check again now: ${SKEP.retry(name)}. To restart a server anyway, specify its name.`,
         );
         return EXIT.asWanted;
       }
@@ -53,7 +55,7 @@ export const addReboot: AddCommand = ({ program, context, action }) => {
       await confirmSteps({ name, steps: [...first, ...steps], said: flags.yesIKnow }, context);
       const until = context.clock.now() + REBOOT_REQUEST_TTL_MS;
       await submitIntent(name, { kind: 'reboot', reason: null, until, machines }, paths, context);
-      print(context, `${name}: restarts requested. If one does not come back, skep begins no other.`);
+      print(context, `${name}: restarts requested. If a server does not come back, skep restarts no others.`);
       return EXIT.asWanted;
     }),
   );

@@ -23,35 +23,35 @@ export const addRecover: AddCommand = ({ program, context, action }) => {
   const command = program
     .command('recover')
     .description(
-      'Bring back a swarm that lost its quorum or all its managers. skep shows every step first, and does nothing before you agree.',
+      'Recover a swarm that lost its quorum or all its managers. skep lists every step first, and changes nothing until you confirm.',
     )
     .argument('<name>', 'the cluster')
-    .option('--survivor <machine>', 'the manager with which the swarm goes on (default: the first that answers)')
+    .option('--survivor <machine>', 'the manager to recover the swarm from (default: the first reachable one)')
     .option('--from <file>', 'when all managers are lost: restore this backup into a new manager')
     .option('--key-file <file>', 'the key of that backup')
     .option('--unlock-key-file <file>', 'when autolock is on: a file with the unlock key (SWMKEY-1-…)')
-    .option('--start-over', 'when all managers are lost: begin a new swarm, and give up everything in the old one')
+    .option('--start-over', 'when all managers are lost: create a new swarm, and discard everything in the old one')
     .option(
       '--lost <names>',
-      'servers of your own that are off for good, separated by commas: the swarm goes on without them, and they can only come back as new nodes',
+      'comma-separated list of your own servers that are permanently down. The swarm continues without them; they can rejoin only as new nodes',
       (names: string) => names.split(',').filter(Boolean),
     )
-    .option('--yes-i-know <name>', 'for scripts: the name again, to agree in advance');
+    .option('--yes-i-know <name>', 'skip the prompt by repeating the cluster name');
   withPaths(command, 'specs', 'status', 'state').action(
     action(async (name: string, flags: Flags) => {
       const ways = [flags.survivor, flags.from, flags.startOver].filter((way) => way !== undefined);
-      if (ways.length > 1) throw badInput('Give only one of --survivor, --from and --start-over.');
+      if (ways.length > 1) throw badInput('Specify only one of --survivor, --from and --start-over.');
       if ((flags.from === undefined) !== (flags.keyFile === undefined))
-        throw badInput('--from and --key-file go together.');
+        throw badInput('--from and --key-file must be used together.');
       if (flags.startOver && flags.unlockKeyFile !== undefined)
-        throw badInput('--start-over needs no unlock key: it gives up the swarm that the key unlocks.');
+        throw badInput('--start-over does not take an unlock key, because it discards the locked swarm.');
       const { withCluster } = await import('../intents/with-cluster.ts');
       return withCluster(name, pathsOf(flags, context), context, async (opened) => {
         await runRecovery(opened, flags, context);
         const outcome = flags.startOver
           ? 'the old swarm is abandoned, and skep is creating a new one'
           : 'its swarm is back, and skep replaces what is still missing';
-        print(context, `${name}: ${outcome}. To wait for that: ${SKEP.waitUntilReady(name)}`);
+        print(context, `${name}: ${outcome}. To wait for completion: ${SKEP.waitUntilReady(name)}`);
         return EXIT.asWanted;
       });
     }),
@@ -119,5 +119,5 @@ function refusalError(name: string, { refusal, ifLost = [] }: RecoveryRefusal, f
   const lost = [...new Set([...(flags.lost ?? []), ...ifLost])];
   const keyFile = flags.from === undefined ? undefined : (flags.keyFile ?? 'FILE');
   const command = SKEP.recover(name, { ...flags, keyFile, lost });
-  return new Refusal(`${name}: ${refusal}\nIf they are off for good: ${command}`);
+  return new Refusal(`${name}: ${refusal}\nIf these servers are permanently down: ${command}`);
 }

@@ -9,10 +9,10 @@ export const addRelease: AddCommand = ({ program, context, action }) => {
   const command = program
     .command('release')
     .description(
-      'Give back a swarm on your own servers. skep removes what it put there, and the document. The swarm goes on as it is.',
+      'Stop managing a swarm on your own servers. Removes the cluster spec and what skep added to the swarm. The swarm keeps running.',
     )
     .argument('<name>', 'the cluster')
-    .option('--yes-i-know <name>', 'for scripts: the name again, to agree in advance');
+    .option('--yes-i-know <name>', 'skip the prompt by repeating the cluster name');
   withPaths(command, 'specs', 'status', 'state').action(
     action(async (name: string, flags: Flags) => {
       const { release } = await import('../adopt/release.ts');

@@ -12,7 +12,7 @@ export const addReplaced: AddCommand = ({ program, context, action }) => {
     .argument('<name>', 'the cluster')
     .argument('[id]', 'show where this data is and how to read it')
     .option('--remove', 'permanently delete the data with this ID')
-    .option('--yes-i-know <name>', 'for scripts: the name again, to agree in advance')
+    .option('--yes-i-know <name>', 'skip the prompt by repeating the cluster name')
     .addOption(outputOption('table', 'json'));
   withPaths(command, 'specs', 'status', 'state').action(
     action(async (name: string, id: string | undefined, flags: ReplacedFlags & PathFlags) => {

@@ -39,7 +39,7 @@ const INTENT_COMMANDS: readonly IntentCommand[] = [
     kind: 'confirm',
     does: 'Confirm the deletion of a cluster whose spec was removed. With --change: confirm a held change. If there is nothing to confirm, list what is held and exit 2.',
     options: (command) =>
-      command.option('--change <digest>', 'agree only to this change of its stacks; the hold shows the digest'),
+      command.option('--change <digest>', 'confirm only this stack change; the hold shows the digest'),
     async more(name, { change }, paths) {
       if (change === undefined) {
         const { expectDeletion } = await import('../intents/expect-deletion.ts');
@@ -52,47 +52,47 @@ const INTENT_COMMANDS: readonly IntentCommand[] = [
     },
     says: (_, { change }) =>
       change === undefined
-        ? 'deletion confirmed. This counts only while its document is gone.'
+        ? 'deletion confirmed. This applies only while the cluster spec is absent.'
         : `change ${change} confirmed. A different change needs its own confirmation.`,
   },
   {
     kind: 'pause',
-    does: 'Pause a cluster: until skep resume, skep only looks at it and reports, and changes nothing.',
+    does: 'Pause a cluster: skep only observes and reports, and changes nothing until skep resume.',
     options: (command) =>
-      withReason(command).option('--for <duration>', 'end the pause after this long, e.g. 2h', parsePositiveDuration),
+      withReason(command).option('--for <duration>', 'resume after this duration, e.g. 2h', parsePositiveDuration),
     says: (name, { until }) =>
-      `pause requested${until === null ? '' : ` until ${dayAndTime(until)}`}. To end it: ${SKEP.resume(name)}`,
+      `pause requested${until === null ? '' : ` until ${dayAndTime(until)}`}. To resume: ${SKEP.resume(name)}`,
   },
   {
     kind: 'resume',
-    does: 'End a pause that skep pause began. Where another skep keeps the cluster: keep it from here.',
+    does: 'Resume a cluster after skep pause. If another skep manages the cluster, take over management.',
     says: () => 'resume requested.',
     warns: warnAfterResume,
   },
   {
     kind: 'retry',
-    does: 'Try again now what failed, and count attempts from zero.',
+    does: 'Retry failed steps now, and reset the attempt counters.',
     says: () => 'retry requested.',
   },
   {
     kind: 'abort',
-    does: 'Stop the rollout in progress: skep finishes the node that it has begun, and begins no other.',
+    does: 'Stop the rollout in progress: skep finishes the current node and starts no others.',
     options: withReason,
     isOfDocument: true,
     says: (name) =>
-      `abort requested. The rollout goes on when the document changes, or after ${SKEP.rolloutNow(name)} or ${SKEP.retry(name)}.`,
+      `abort requested. The rollout resumes when the spec changes, or after ${SKEP.rolloutNow(name)} or ${SKEP.retry(name)}.`,
   },
   {
     kind: 'rollout',
-    does: 'Go on with the rollout in progress at once: also outside maintenance windows and after skep abort, and without waiting for each node to settle.',
+    does: 'Go on with the rollout in progress immediately, even outside maintenance windows or after skep abort, without waiting for each node to settle.',
     options: (command) =>
-      command.requiredOption('--now', 'required; it counts until the rollout is over or the document changes'),
+      command.requiredOption('--now', 'required; applies until the rollout completes or the spec changes'),
     isOfDocument: true,
-    says: () => 'rollout now requested. This counts until all is as declared or the document changes.',
+    says: () => 'immediate rollout requested. This applies until the cluster matches its spec or the spec changes.',
   },
   {
     kind: 'rebalance',
-    does: 'Spread replicated services over the nodes again, one service at a time, as its update policy says.',
+    does: 'Redistribute replicated services across the nodes, one at a time, following their update policies.',
     options: withReason,
     says: () =>
       `rebalance requested. Within maintenance windows skep restarts services whose tasks are spread unevenly; see ${SKEP.status()}.`,
@@ -102,12 +102,12 @@ const INTENT_COMMANDS: readonly IntentCommand[] = [
 /** Warns that resuming clears neither `spec.paused` nor a hold from before the pause. */
 async function warnAfterResume(name: string, paths: Paths, context: CliContext): Promise<void> {
   const held = (await readStatus(paths.status, name))?.status.holds.find(({ beginsDeletion }) => beginsDeletion);
-  if (held) say(context, `${name} was ${held.why}. To keep it without a document: ${SKEP.pause(name)}`);
+  if (held) say(context, `${name} was ${held.why}. To retain the cluster without a spec: ${SKEP.pause(name)}`);
   const places = specsNamed(await readSpecDirectory(paths.specs), name);
   if (places.some(({ document }) => document.spec?.spec.paused))
     say(
       context,
-      `It stays paused, because its document says spec.paused: true. To change that: ${SKEP.update(name, 'spec.paused', false)}`,
+      `The cluster stays paused, because its spec sets spec.paused: true. To change that: ${SKEP.update(name, 'spec.paused', false)}`,
     );
 }
 

@@ -35,7 +35,7 @@ export const addRestore: AddCommand = ({ program, context, action }) => {
       ]),
     )
     .addOption(new Option('--undo', 'revert the last restore').conflicts([...OF_BACKUP, 'to', 'empty']))
-    .option('--yes-i-know <name>', 'for scripts: the name again, to agree in advance');
+    .option('--yes-i-know <name>', 'skip the prompt by repeating the cluster name');
   withPaths(withWaitOptions(command), 'specs', 'status', 'state').action(
     action(async (name: string, service: string | undefined, flags: RestoreFlags & PathFlags) => {
       const { restore } = await import('../restore/restore.ts');

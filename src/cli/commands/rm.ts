@@ -20,9 +20,9 @@ interface Flags extends PathFlags, SyncFlags {
 export const addRm: AddCommand = ({ program, context, action }) => {
   const command = program
     .command('rm')
-    .description('Delete a cluster: remove its document from its file, and confirm the deletion.')
+    .description('Delete a cluster: remove its spec from the file, and confirm the deletion.')
     .argument('<name>', 'the cluster')
-    .option('--yes-i-know <name>', 'the name again, to agree in advance at a terminal');
+    .option('--yes-i-know <name>', 'skip the prompt by repeating the cluster name');
   withPaths(withSync(command, 'gone'), 'specs', 'status', 'state').action(
     action(async (name: string, flags: Flags) => {
       const paths = pathsOf(flags, context);
@@ -56,22 +56,22 @@ async function confirmDeletion(
   context: CliContext,
 ): Promise<void> {
   if (said !== undefined && said !== name)
-    throw new Refusal(`--yes-i-know says ${said}, and this is ${name}. Nothing was done.`, EXIT.badInput);
+    throw new Refusal(`--yes-i-know ${said} does not match ${name}. Nothing was done.`, EXIT.badInput);
   const file = await readStatus(paths.status, name);
   if (said !== undefined || !file || file.status.nodes.length === 0) return;
   const { describeDeletionImpact } = await import('../../report/deletion-impact.ts');
   const controller = await readController(paths.status);
   const graceMs = isAlive(controller, context.clock.now()) ? controller?.deletionGraceMs : undefined;
-  const begins = graceMs === undefined ? 'It begins soon' : `It begins in ${describeDuration(graceMs)}`;
+  const begins = graceMs === undefined ? 'Deletion starts soon' : `Deletion starts in ${describeDuration(graceMs)}`;
   const asOf =
     isAlive(controller, context.clock.now()) || !controller
       ? ''
       : `As of ${dayAndTime(Date.parse(controller.beatAt))}: `;
   const effects = [
     `${asOf}${describeDeletionImpact(file)}`,
-    `${begins}, and cannot be stopped then. To keep ${name} until then, put its document back or type: ${SKEP.pause(name)}`,
+    `${begins}, and cannot be stopped once started. To retain ${name}, restore its spec before then or run: ${SKEP.pause(name)}`,
     ...(usesExistingMachines(file.status.provider)
-      ? [`To keep the swarm and only end skep's care, type instead: ${SKEP.release(name)}`]
+      ? [`To stop managing the swarm without deleting it, run instead: ${SKEP.release(name)}`]
       : []),
   ];
   const answer = await context.ask(`${effects.map(printable).join('\n')}\nTo delete ${name}, type its name: `);
@@ -79,9 +79,9 @@ async function confirmDeletion(
 }
 
 const retainedMessage = (name: string, place: LocatedSpec | null): string => {
-  const kept = 'its deletionPolicy is Retain, so it goes on as it is, and skep no longer cares for it.';
+  const kept = 'its deletionPolicy is Retain, so it goes on running, but skep no longer manages it.';
   const isTheirs = usesExistingMachines(place?.document.spec?.spec.provider ?? null);
-  return isTheirs ? `${kept} To take away what skep put there, too: ${SKEP.release(name)}` : kept;
+  return isTheirs ? `${kept} To also remove what skep added to the swarm: ${SKEP.release(name)}` : kept;
 };
 
 /** Null if no spec declares the cluster any more. */
@@ -92,13 +92,11 @@ async function findSpecIfDeclared(name: string, paths: Paths): Promise<LocatedSp
 }
 
 async function removeFromFile(name: string, place: LocatedSpec | null, context: CliContext): Promise<void> {
-  if (place === null) return print(context, `${name}: no document declares it any more.`);
+  if (place === null) return print(context, `${name}: no longer declared in any spec.`);
   const { dropDocument } = await import('../edit/drop-document.ts');
   const done = await dropDocument(place);
   print(
     context,
-    printable(
-      done === 'file' ? `${place.file.shown}: removed.` : `${place.file.shown}: removed the document of ${name}.`,
-    ),
+    printable(done === 'file' ? `${place.file.shown}: removed.` : `${place.file.shown}: removed the spec of ${name}.`),
   );
 }

@@ -35,20 +35,20 @@ interface Flags extends PathFlags {
 export const addRun: AddCommand = ({ program, context, action }) => {
   const command = program
     .command('run')
-    .description('Run the controller: keep every declared cluster as its file says.')
-    .option('--once', 'bring every cluster to what its file says, then exit: 0, or 1 with the reasons')
+    .description('Run the controller: continuously reconcile every declared cluster.')
+    .option('--once', 'reconcile until every cluster matches its spec, then exit 0, or 1 with the reasons')
     .option(
       '--owner <id>',
-      'name of the owner of these clusters (SKEP_OWNER, default: the one given here before, else a hash of the specs and status paths)',
+      'owner ID of these clusters (SKEP_OWNER, default: the ID last used here, else a hash of the specs and status paths)',
     )
     .option(
       '--resync <duration>',
-      'look at every cluster at least this often (SKEP_RESYNC, default 60s)',
+      'observe every cluster at least this often (SKEP_RESYNC, default 60s)',
       parsePositiveDuration,
     )
     .option(
       '--deletion-grace <duration>',
-      'delete a cluster only after its document was missing this long (SKEP_DELETION_GRACE, default 30s)',
+      'delete a cluster only after its spec has been missing this long (SKEP_DELETION_GRACE, default 30s)',
       parseDuration,
     )
     .option(
@@ -56,10 +56,10 @@ export const addRun: AddCommand = ({ program, context, action }) => {
       'delete at most this many clusters in an hour; others wait for skep confirm (SKEP_MAX_DELETIONS, default 1)',
       parseCount,
     )
-    .option('--workers <n>', 'work on this many clusters at a time (SKEP_WORKERS, default 8)', parsePositive)
+    .option('--workers <n>', 'clusters to reconcile concurrently (SKEP_WORKERS, default 8)', parsePositive)
     .option(
       '--notify-file <file>',
-      'tell the receivers in this file when a cluster is in trouble: docs/guides/monitoring.md (SKEP_NOTIFY_FILE)',
+      'notify the receivers in this file of cluster problems; see docs/guides/monitoring.md (SKEP_NOTIFY_FILE)',
     )
     .addOption(
       new Option('--log-level <level>', 'lowest level to log (SKEP_LOG_LEVEL, default info)').choices([...LOG_LEVELS]),
@@ -67,22 +67,22 @@ export const addRun: AddCommand = ({ program, context, action }) => {
     .addOption(
       new Option(
         '--log-format <format>',
-        'form of the log (SKEP_LOG_FORMAT, default pretty on a terminal, else json)',
+        'log format (SKEP_LOG_FORMAT, default pretty on a terminal, else json)',
       ).choices(['pretty', 'json']),
     )
     .option(
       '--web <address>',
-      'where to serve the web page, or off (SKEP_WEB, default 127.0.0.1:7537; with --once off)',
+      'listen address of the web UI, or off (SKEP_WEB, default 127.0.0.1:7537; off with --once)',
       parseAddress,
     )
     .option(
       '--name <name>',
-      'name of this fleet on the page and in messages, metrics and alerts, e.g. production (SKEP_NAME)',
+      'fleet name shown in the web UI, notifications, metrics and alerts, e.g. production (SKEP_NAME)',
       parseFleetName,
     )
     .option(
       '--url <address>',
-      'where people open the web page: messages and alerts link there (SKEP_URL)',
+      'external URL of the web UI, for links in notifications and alerts (SKEP_URL)',
       parsePageUrl,
     )
     .option('--demo', 'write demo.yaml when the specs directory is empty, and show the clusters while skep runs');
@@ -144,7 +144,7 @@ function webAddress({ web, once }: Flags, variable: string | undefined): WebAddr
 function oneOf<T extends string>(name: string, text: string | undefined, allowed: readonly T[]): T | undefined {
   if (text === undefined || text === '') return undefined;
   const found = allowed.find((value) => value === text);
-  if (found === undefined) throw badInput(`${name}=${text}: allowed are ${allowed.join(', ')}`);
+  if (found === undefined) throw badInput(`${name}=${text}: must be one of ${allowed.join(', ')}`);
   return found;
 }
 

@@ -18,15 +18,19 @@ const SIZE_PATTERN = /^(?:([a-z0-9-]+)=)?(\d{1,6})(?:\.\.(\d{1,6}))?$/;
 export const addScale: AddCommand = ({ program, context, action }) => {
   const command = program
     .command('scale')
-    .description('Set the number of nodes of a pool, in the file.')
+    .description('Set the size of a pool in the spec file.')
     .argument('<name>', 'the cluster')
-    .argument('<[pool=]n>', 'e.g. 5 (the first worker pool), web=5, managers=3, or web=2..10: skep decides')
-    .option('--for <duration>', 'a pool with a range has at least n nodes for so long, e.g. 2h', parsePositiveDuration);
+    .argument('<[pool=]n>', 'e.g. 5 (the first worker pool), web=5, managers=3, or web=2..10 to autoscale')
+    .option(
+      '--for <duration>',
+      'set a temporary minimum of n nodes for an autoscaled pool, e.g. 2h',
+      parsePositiveDuration,
+    );
   withPaths(withSync(command), 'specs', 'status', 'state').action(
     action(async (name: string, options: string, flags: Flags) => {
       const [, pool = null, least, most] = SIZE_PATTERN.exec(options) ?? [];
       if (least === undefined)
-        throw badInput(`${options}: allowed is N, POOL=N or POOL=MIN..MAX, e.g. web=5 or web=2..10`);
+        throw badInput(`${options}: expected N, POOL=N or POOL=MIN..MAX, e.g. web=5 or web=2..10`);
       const [{ findClusterSpec }, { changeSpec, expectNoRange, sizeChange }] = await Promise.all([
         import('../edit/find-spec.ts'),
         import('../edit/change-spec.ts'),
@@ -34,10 +38,10 @@ export const addScale: AddCommand = ({ program, context, action }) => {
       const paths = pathsOf(flags, context);
       const place = await findClusterSpec(name, paths);
       const { spec } = place.document;
-      if (spec === null) throw badInput(`the document of ${name} has errors: ${SKEP.validate(place.file.path)}`);
+      if (spec === null) throw badInput(`the spec of ${name} has errors: ${SKEP.validate(place.file.path)}`);
       const count = Number(least);
       if (flags.for !== undefined) {
-        if (most !== undefined) throw badInput(`${options}: with --for, allowed is one number, e.g. web=6`);
+        if (most !== undefined) throw badInput(`${options}: --for requires a single number, e.g. web=6`);
         return requestTemporaryMinimum(spec, { pool, count, forMs: flags.for }, paths, context);
       }
       if (most === undefined) expectNoRange(spec, count, pool);
@@ -64,11 +68,11 @@ async function requestTemporaryMinimum(
   const range = known ? rangeOf(known.count) : null;
   if (!known || range === null)
     throw badInput(
-      `${pool ?? 'the pool'} has no range, so --for means nothing. To give it one: ${SKEP.scale(name, known?.name ?? 'web', '2..10')}`,
+      `${pool ?? 'the pool'} has no autoscaling range, which --for requires. To set one: ${SKEP.scale(name, known?.name ?? 'web', '2..10')}`,
     );
   if (count > range.max)
     throw badInput(
-      `${known.name} may have ${range.max} nodes at most. To allow more: ${SKEP.scale(name, known.name, `${range.min}..${count}`)}`,
+      `${known.name} is limited to ${range.max} nodes. To raise the maximum: ${SKEP.scale(name, known.name, `${range.min}..${count}`)}`,
     );
   const until = context.clock.now() + forMs;
   await submitIntent(name, { kind: 'scale', reason: null, until, size: { pool: known.name, count } }, paths, context);

@@ -13,14 +13,14 @@ export const addSimulate: AddCommand = ({ program, context, action }) => {
   program
     .command('simulate')
     .description(
-      'Show how a cluster stands faults: in a simulation, machines, calls and controllers fail. ' +
-        'Two documents of one name rehearse an upgrade from the first to the second: skep simulate now.yaml next.yaml',
+      "Test a cluster's fault tolerance by simulating machine, API and controller failures. " +
+        'Two specs with the same name simulate an upgrade from the first to the second: skep simulate now.yaml next.yaml',
     )
     .argument('<file...>', 'spec files or directories, earlier versions first')
-    .option('--schedules <n>', 'number of different schedules of faults', parsePositive, 20)
-    .option('--seed <n>', 'seed of the first schedule; each further schedule has the next number', parseCount, 1)
+    .option('--schedules <n>', 'number of fault schedules to run', parsePositive, 20)
+    .option('--seed <n>', 'seed of the first schedule, incremented for each further schedule', parseCount, 1)
     .addOption(outputOption('text', 'json'))
-    .addHelpText('after', '\nExit 1 when skep broke an invariant of its own; the trace is printed. A hold breaks none.')
+    .addHelpText('after', '\nExits 1 and prints the trace if skep violates an invariant. A hold is not a violation.')
     .action(
       action(async (files: readonly string[], { schedules, seed, output }: Flags) => {
         const { simulateAll } = await import('../simulate/simulate-all.ts');

@@ -19,11 +19,11 @@ interface Flags extends PathFlags {
 export const addStatus: AddCommand = ({ program, context, action }) => {
   const command = program
     .command('status')
-    .description('Show how clusters are, trouble first. Reads the status files: no controller needed.')
+    .description('Show cluster status, problems first. Reads the status files; needs no controller.')
     .argument('[name]', 'one cluster (default: all)')
     .addOption(outputOption('tree', 'wide', 'json', 'yaml'))
-    .option('-a, --all', 'show every cluster in full, also those without trouble')
-    .option('-w, --watch', 'keep showing, with the progress of each node, until Ctrl-C');
+    .option('-a, --all', 'show every cluster in full, including healthy ones')
+    .option('-w, --watch', 'watch the status and the progress of each node until Ctrl-C');
   withPaths(command, 'status').action(
     action(async (name: string | undefined, flags: Flags) => {
       const { status } = pathsOf(flags, context);
@@ -65,7 +65,7 @@ async function show(
   if (flags.output === 'tree') {
     const tree = fleetTree(fleet, { now: clock.now(), all: flags.all ?? false });
     const isEmpty = fleet.controller === null && fleet.clusters.length === 0 && !fleet.isIncomplete;
-    const hint = branch('', `nothing was ever kept in ${statusDir}`, 'skep alone says how to begin');
+    const hint = branch('', `no status has been written to ${statusDir}`, 'run skep without arguments to get started');
     return print(context, drawTree(isEmpty ? [...tree, hint] : tree, width, paint));
   }
   if (flags.output === 'wide') return print(context, wideTables(fleet.clusters, tableWidthOf(stdout, env)));

@@ -9,11 +9,11 @@ export const addTrust: AddCommand = ({ program, context, action }) => {
   const command = program
     .command('trust')
     .description(
-      'Show the host keys of your own servers, and write them into the document after you agree. From then on skep accepts only these keys. Use it after a server was reinstalled.',
+      'Show the SSH host keys of your own servers, and write them to the spec after you confirm. skep then accepts only these keys. Use this after reinstalling a server.',
     )
     .argument('<name>', 'the cluster')
-    .argument('[server...]', 'the names of servers in the document (default: all)')
-    .option('--yes-i-know <name>', 'for scripts: the name again, to agree in advance');
+    .argument('[server...]', 'server names from the spec (default: all)')
+    .option('--yes-i-know <name>', 'skip the prompt by repeating the cluster name');
   withPaths(command, 'specs', 'status', 'state').action(
     action(async (name: string, servers: readonly string[], flags: Flags) => {
       const { trust } = await import('../adopt/trust.ts');

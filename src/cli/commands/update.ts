@@ -12,9 +12,7 @@ interface Flags extends PathFlags, SyncFlags {
 export const addUpdate: AddCommand = ({ program, context, action }) => {
   const command = program
     .command('update')
-    .description(
-      'Set fields of a cluster in its file, and keep its comments. skep writes nothing when the result would have errors.',
-    )
+    .description('Set fields in a cluster spec, preserving comments. Writes nothing if the result would be invalid.')
     .argument('<name>', 'the cluster')
     .option(
       '--set <path=value>',
@@ -24,7 +22,7 @@ export const addUpdate: AddCommand = ({ program, context, action }) => {
     );
   withPaths(withSync(command), 'specs', 'status').action(
     action(async (name: string, flags: Flags) => {
-      if (flags.set.length === 0) throw badInput('nothing to set: give --set path=value');
+      if (flags.set.length === 0) throw badInput('nothing to set: specify --set path=value');
       const [{ findClusterSpec }, { changeSpec, parseChanges }] = await Promise.all([
         import('../edit/find-spec.ts'),
         import('../edit/change-spec.ts'),

@@ -24,7 +24,7 @@ import {
 export const addValidate: AddCommand = ({ program, context, action }) => {
   const command = program
     .command('validate')
-    .description('Check spec files and list everything that is wrong. Needs no controller and no provider.')
+    .description('Validate spec files and list all errors. Needs no controller and no provider.')
     .argument('<path...>', 'files or directories');
   withPaths(command, 'specs').action(
     action(async (paths: readonly string[], flags: PathFlags) => {
@@ -128,7 +128,7 @@ async function checkStackFiles(place: LocatedSpec, root: string, context: CliCon
       ...notices.map((notice) => about(stack, notice)),
       ...(gap === undefined ? [] : [[about(stack, gap), ...cures.map(printable)].join('\n')]),
       ...(desired?.ok === false && desired.problem === NO_CLIENT ? [NO_CLIENT_WARNING] : []),
-      ...(unjudged.has(stack) ? [about(stack, 'its values are not here, since git leaves them out: not checked')] : []),
+      ...(unjudged.has(stack) ? [about(stack, 'not checked: the env file is ignored by git and missing here')] : []),
     ]),
   };
 }
@@ -155,4 +155,4 @@ function locateStack(place: LocatedSpec, stack: string): string {
 }
 
 const NO_CLIENT_WARNING =
-  'There is no docker client here, so skep read the compose files and did not ask it about them.';
+  'There is no docker client here, so the compose files were read but not validated with Docker.';

@@ -31,7 +31,7 @@ export const addWait: AddCommand = ({ program, context, action }) => {
   const command = program
     .command('wait')
     .description(
-      'Wait until a cluster is Ready as its document says now, or until it is deleted. Fails at once when it is stalled or held.',
+      'Wait until a cluster is Ready with its current spec, or is deleted. Fails immediately if the cluster is stalled or held.',
     )
     .argument('[name]', 'the cluster')
     .option('-f, --file <file>', 'wait for every cluster of this file, in exactly this version')
@@ -42,15 +42,14 @@ export const addWait: AddCommand = ({ program, context, action }) => {
     )
     .option(
       '--well-for <duration>',
-      'then watch for this long that it stays so. Fails when trouble comes that notifications would tell of',
+      'then require this state to last this long. Fails on any problem that would trigger a notification',
       parsePositiveDuration,
     )
-    .addOption(timeoutFlag('give up after this long; the time in which all is well does not count'));
+    .addOption(timeoutFlag('time out after this long, not counting time spent healthy'));
   withPaths(command, 'specs', 'status').action(
     action(async (name: string | undefined, flags: Flags) => {
-      if ((name === undefined) === (flags.file === undefined)) throw badInput('give either a NAME or --file FILE');
-      if (flags.wellFor && flags.for === 'Deleted')
-        throw badInput('--well-for is not for clusters that are to be deleted');
+      if ((name === undefined) === (flags.file === undefined)) throw badInput('specify either NAME or --file FILE');
+      if (flags.wellFor && flags.for === 'Deleted') throw badInput('--well-for cannot be used with --for Deleted');
       const paths = pathsOf(flags, context);
       const targets =
         name === undefined ? await fileTargets(flags, context) : [await nameTarget(name, flags, paths, context)];
@@ -137,7 +136,7 @@ async function nameTarget(
   const [place] = specsNamed(await readSpecDirectory(specs), name);
   if (place) return targetFor(place, flags, context);
   if (flags.for !== 'Deleted' && (await readStatus(status, name)) === null) {
-    throw badInput(`there is no cluster ${name}: no document in ${specs}, no status in ${status}`);
+    throw badInput(`there is no cluster ${name}: no spec in ${specs}, no status in ${status}`);
   }
   return { name, target: { for: flags.for, specHash: null } };
 }

@@ -26,7 +26,7 @@ export function checkAddresses(facts: EngineFacts, wanted: readonly LocalCluster
 function checkSubnet({ cluster, local }: LocalCluster, taken: readonly UsedRange[]): Finding | null {
   const met = local.subnet === null ? null : firstOverlap(local.subnet, taken);
   if (met === null) return null;
-  const cure = 'choose another spec.local.subnet, or leave it out: skep then finds a free one';
+  const cure = 'choose another spec.local.subnet, or omit it to let skep find a free subnet';
   return trouble(
     'addresses',
     `spec.local.subnet ${local.subnet} overlaps with ${met.what} (${met.text})`,
@@ -40,7 +40,7 @@ function checkAddressPools({ cluster, addressPools }: LocalCluster, taken: reado
   for (const pool of addressPools) {
     const met = firstOverlap(pool, taken);
     if (met === null) continue;
-    const saw = `overlay networks are made from ${pool}, which overlaps with ${met.what} (${met.text}): tasks may not reach it`;
+    const saw = `overlay networks are allocated from ${pool}, which overlaps with ${met.what} (${met.text}): tasks may be unable to reach that network`;
     return warning('addresses', saw, 'set spec.swarm.addressPools to a network that is not in use', cluster);
   }
   return null;
@@ -49,7 +49,7 @@ function checkAddressPools({ cluster, addressPools }: LocalCluster, taken: reado
 function noOverlapFinding({ host }: EngineFacts, { cluster }: LocalCluster): Finding {
   if (host?.routes) return ok('addresses', 'no overlap with networks of this engine and routes of the host', cluster);
   const saw = "no overlap with networks of this engine; the host's routes are not known";
-  return warning('addresses', saw, 'compare the subnets with the output of ip route where the engine runs', cluster);
+  return warning('addresses', saw, "compare the subnets with the output of ip route on the engine's host", cluster);
 }
 
 /** The ranges in use, excluding the cluster's own network and the host's route to it. */
@@ -63,7 +63,7 @@ function usedRanges({ networks, host }: EngineFacts, { cluster }: LocalCluster):
   const known = new Set(byEngine.map(({ text }) => text));
   const routes = (host?.routes ?? [])
     .filter(({ network }) => !own.has(network) && !known.has(network))
-    .flatMap(({ device, network }) => entry(network, `a route of the host, through ${device}`));
+    .flatMap(({ device, network }) => entry(network, `a host route via ${device}`));
   return [...byEngine, ...routes];
 }
 

@@ -33,7 +33,7 @@ function engineFinding({ operatingSystem, version, place, swarm }: EngineFacts):
     ? ok('engine', saw)
     : warning(
         'engine',
-        `${saw}, and ${describeMembership(swarm)}: local clusters take memory and disk from its services`,
+        `${saw}, and ${describeMembership(swarm)}: local clusters compete with the swarm's services for memory and disk`,
         'use an engine that is in no swarm',
       );
 }
@@ -42,22 +42,22 @@ export const describeMembership = ({ nodes }: NonNullable<EngineFacts['swarm']>)
   `is in a swarm${nodes === null ? '' : ` of ${plural(nodes, 'node')}`}`;
 
 const NO_ENGINE_HINT =
-  'without an engine everything but local clusters works: provider simulated, validate, plan --observed';
+  'only local clusters need an engine; provider simulated, validate and plan --observed work without one';
 
 function unreachableFinding({ why, refusesOurVersion }: Extract<EngineAnswer, { answers: false }>): Finding {
   if (refusesOurVersion)
     return trouble('api', `the Docker engine refuses every API version of skep (${why})`, 'use a newer skep');
   const cure = /EACCES|permission denied/i.test(why)
-    ? `let this user use the socket (${ON_SERVER.allowDocker('$USER')}, then log in again)`
+    ? `grant this user access to the socket (${ON_SERVER.allowDocker('$USER')}, then log in again)`
     : 'start Docker, or set DOCKER_HOST to the unix:// socket of an engine';
-  return trouble('engine', `no Docker engine answers (${why})`, `${cure}; ${NO_ENGINE_HINT}`);
+  return trouble('engine', `no Docker engine is reachable (${why})`, `${cure}; ${NO_ENGINE_HINT}`);
 }
 
 /** All API versions are 1.x. */
 const minor = (version: string): number => Number(version.split('.')[1] ?? 0);
 
 function checkApiVersion({ api: theirs, ourApi: ours }: EngineFacts): Finding {
-  const ranges = `the engine speaks ${theirs.lowest} to ${theirs.highest}, skep ${ours.lowest} to ${ours.highest}`;
+  const ranges = `the engine supports ${theirs.lowest} to ${theirs.highest}, skep ${ours.lowest} to ${ours.highest}`;
   if (minor(theirs.highest) < minor(ours.lowest))
     return trouble('api', `the engine is too old: ${ranges}`, 'use Docker 20.10 or later');
   if (minor(theirs.lowest) > minor(ours.highest))
@@ -70,7 +70,7 @@ function checkRootless({ rootless: is }: EngineFacts): Finding {
   if (!is) return ok('rootless', 'the engine runs as root');
   return warning(
     'rootless',
-    'the engine is rootless: its nodes have no more rights than its user, and ports below 1024 cannot be published',
+    "the engine is rootless: nodes have only its user's permissions, and ports below 1024 cannot be published",
     'if nodes do not run, or overlay networks do not work: use an engine that runs as root',
   );
 }
@@ -84,8 +84,8 @@ function checkCgroup(
     return [
       warning(
         'cgroup',
-        'cannot tell the cgroup version',
-        `${ON_CONTROLLER_HOST.showCgroup()} says cgroup2fs for version 2`,
+        'cannot determine the cgroup version',
+        `${ON_CONTROLLER_HOST.showCgroup()} prints cgroup2fs for version 2`,
       ),
     ];
   const host = `cgroup v${cgroupVersion}, driver ${cgroupDriver}`;
@@ -93,7 +93,7 @@ function checkCgroup(
     cgroupVersion === 1 && local.privileged && local.cgroup === 'private'
       ? trouble(
           'cgroup',
-          `${host}: privileged nodes cannot have a cgroup namespace of their own`,
+          `${host}: privileged nodes cannot have a private cgroup namespace`,
           'set spec.local.cgroup to host',
           cluster,
         )
@@ -105,16 +105,20 @@ function checkCgroup(
   );
 }
 
-const NAMESPACE = { host: "the host's cgroup namespace", private: 'a cgroup namespace of their own' } as const;
+const NAMESPACE = { host: "the host's cgroup namespace", private: 'a private cgroup namespace' } as const;
 
 function checkClock({ clockAheadMs, clockErrorMs }: EngineFacts): Finding {
   if (clockAheadMs === null)
-    return warning('clock', "cannot tell the engine's clock", 'compare date here and in a container');
+    return warning(
+      'clock',
+      "cannot read the engine's clock",
+      'compare the output of date on this host and in a container',
+    );
   const off = Math.max(0, Math.abs(clockAheadMs) - clockErrorMs);
   const which = clockAheadMs > 0 ? 'ahead of' : 'behind';
-  const saw = `the engine's clock is ${describeDuration(Math.round(off / 1_000) * 1_000)} ${which} this program's`;
-  const cure = 'set both by NTP (timedatectl; a VM may need a restart after sleep)';
-  if (off >= CLOCK_ERROR_MS) return trouble('clock', `${saw}: certificates of swarms will be refused`, cure);
+  const saw = `the engine's clock is ${describeDuration(Math.round(off / 1_000) * 1_000)} ${which} the local clock`;
+  const cure = 'synchronize both clocks with NTP (timedatectl; a VM may need a restart after sleep)';
+  if (off >= CLOCK_ERROR_MS) return trouble('clock', `${saw}: swarm certificates will be rejected`, cure);
   if (off >= CLOCK_WARNING_MS) return warning('clock', saw, cure);
-  return ok('clock', "the engine's clock agrees with this program's");
+  return ok('clock', "the engine's clock matches the local clock");
 }

@@ -20,8 +20,8 @@ export function checkEnvironment(
       : git === null
         ? warning(
             'git',
-            'no git program on the PATH',
-            'install git; without it skep cannot tell an older commit of the specs from a newer one',
+            'git not found on the PATH',
+            'install git, which skep needs to detect an outdated checkout of the specs',
           )
         : ok('git', git),
     ...directories.map(checkDirectory),
@@ -32,10 +32,10 @@ const hasFailed = (version: ProgramVersion): version is { readonly failure: stri
   typeof version === 'object' && version !== null;
 
 const unchecked = (check: Finding['check'], { failure }: { readonly failure: string }): Finding =>
-  warning(check, `not checked: ${failure}`, 'make sure that the program runs for this user');
+  warning(check, `not checked: ${failure}`, 'check that this user can run the binary');
 
 function checkDockerClient(version: string | null, hasStacks: boolean): Finding {
-  const none = 'no docker program on the PATH';
+  const none = 'docker not found on the PATH';
   if (!hasStacks)
     return version === null
       ? warning('docker-client', none, 'install docker-cli; only stacks, skep docker and connect need it')
@@ -44,7 +44,7 @@ function checkDockerClient(version: string | null, hasStacks: boolean): Finding 
   if (version !== null && major >= MIN_CLIENT_MAJOR_FOR_STACKS) return ok('docker-client', version);
   const cure = `install docker-cli ${MIN_CLIENT_MAJOR_FOR_STACKS} or later where skep runs`;
   if (version !== null && Number.isNaN(major))
-    return warning('docker-client', `${version}: cannot tell whether this version can deploy stacks`, cure);
+    return warning('docker-client', `${version}: cannot determine whether this version can deploy stacks`, cure);
   return trouble('docker-client', `${version ?? none}: no stack can be deployed`, cure);
 }
 
@@ -52,27 +52,30 @@ function checkDockerClient(version: string | null, hasStacks: boolean): Finding 
 const NETWORK_FILESYSTEMS = new Set(['nfs', 'smb', 'cifs', 'afs', 'ceph', '9p']);
 
 function checkDirectory({ role, path, writable, exists, filesystem }: DirectoryFacts): Finding {
-  const saw = `${role}: ${path}${exists ? '' : ' (not there yet)'}${filesystem === null ? '' : ` on ${filesystem}`}`;
+  const saw = `${role}: ${path}${exists ? '' : ' (not created yet)'}${filesystem === null ? '' : ` on ${filesystem}`}`;
   if (!writable && role !== 'specs')
     return trouble(
       'directories',
-      `${saw} cannot be written`,
-      `let this user write there, or name another directory: --${role}`,
+      `${saw} is not writable`,
+      `grant this user write permission, or specify another directory: --${role}`,
     );
   if (role !== 'specs' && filesystem !== null && NETWORK_FILESYSTEMS.has(filesystem)) {
-    const cure = `put it on a local disk: --${role}`;
+    const cure = `use a directory on a local disk: --${role}`;
     return trouble(
       'directories',
-      `${saw}: the lease and the history are SQLite files, and file locks are not reliable there`,
+      `${saw}: the lease and the history are SQLite files, and locking is unreliable on this file system`,
       cure,
     );
   }
   if (role !== 'specs' && filesystem === 'fuse') {
-    const doubt =
-      'the lease and the history are SQLite files, and skep cannot tell whether file locks are reliable there';
-    return warning('directories', `${saw}: ${doubt}`, `a local disk is safe: --${role}`);
+    const doubt = 'the lease and the history are SQLite files, and locking may be unreliable on this file system';
+    return warning('directories', `${saw}: ${doubt}`, `to be safe, use a local disk: --${role}`);
   }
   if (!writable)
-    return warning('directories', `${saw} cannot be written`, 'npm start, create and scale need to write there');
+    return warning(
+      'directories',
+      `${saw} is not writable`,
+      'npm start, create and scale need write permission for this directory',
+    );
   return ok('directories', saw);
 }

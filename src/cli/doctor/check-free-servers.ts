@@ -21,7 +21,7 @@ export function checkFreeServers(servers: readonly FreeServer[]): readonly Findi
             trouble(
               'host',
               why.startsWith(ssh) ? why : `${ssh}: ${why}`,
-              `until this works: ${ON_CONTROLLER_HOST.askEngine(`ssh ${sshCommandArguments(ssh)}`)}`,
+              `fix access until this command succeeds: ${ON_CONTROLLER_HOST.askEngine(`ssh ${sshCommandArguments(ssh)}`)}`,
             ),
           ],
     ),
@@ -55,8 +55,8 @@ function checkExistingMembership(
   const [first] = members;
   if (!first) return [];
   const names = listed(members.map(({ engine }) => engine.hostname));
-  const cure = `to see how that is, name one of its managers: ${SKEP.doctor(first.ssh)}`;
-  return [warning('host', `in a swarm already: ${names}`, cure)];
+  const cure = `to check that swarm, specify one of its managers: ${SKEP.doctor(first.ssh)}`;
+  return [warning('host', `already in a swarm: ${names}`, cure)];
 }
 
 /** Compares the servers with each other: hostnames, clocks and Docker versions. */
@@ -72,16 +72,16 @@ function checkConsistency(engines: readonly FreeEngine[]): readonly Finding[] {
     ...twice.map((name) =>
       warning(
         'host',
-        `several servers have the name ${name}, and nobody could tell them apart`,
-        'give each its own name',
+        `several servers have the hostname ${name} and cannot be distinguished`,
+        'give each server a unique hostname',
       ),
     ),
     ...(slow && fast && apartMs > MAX_CLOCK_SKEW_MS
       ? [
           warning(
             'clock',
-            `the clock of ${fast.hostname} is ${Math.round(apartMs / 1_000)} s ahead of that of ${slow.hostname}`,
-            'let a time service run on each: with an hour between them, certificates are refused',
+            `the clock of ${fast.hostname} is ${Math.round(apartMs / 1_000)} s ahead of ${slow.hostname}`,
+            'run NTP on each server: certificates are rejected at one hour of clock skew',
           ),
         ]
       : []),
@@ -89,8 +89,8 @@ function checkConsistency(engines: readonly FreeEngine[]): readonly Finding[] {
       ? [
           warning(
             'engine',
-            `Docker differs: ${versions.map((version) => `${version} on ${on(version)}`).join(', ')}`,
-            'install the newest of them on all',
+            `Docker versions differ: ${versions.map((version) => `${version} on ${on(version)}`).join(', ')}`,
+            'install the newest of these versions on all servers',
           ),
         ]
       : versions.map((version) => ok('engine', `Docker ${version} on ${listed(names)}`))),
@@ -111,8 +111,8 @@ function checkSwarmPorts(engines: readonly FreeEngine[]): readonly Finding[] {
       );
       return trouble(
         'network',
-        `TCP ${port} of ${closed.hostname} gives ${listed(by.map(({ hostname }) => hostname))} no answer`,
-        `on ${closed.hostname}, until it restarts: ${typed}; then open TCP 2377, TCP and UDP 7946 and UDP 4789 between the servers for good`,
+        `no answer on TCP ${port} of ${closed.hostname} when probed from ${listed(by.map(({ hostname }) => hostname))}`,
+        `on ${closed.hostname}, as a fix until the next reboot: ${typed}; then permanently open TCP 2377, TCP and UDP 7946 and UDP 4789 between the servers`,
       );
     });
   });

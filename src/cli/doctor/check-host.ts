@@ -17,8 +17,8 @@ const MIN_FREE_DISK = 1 * GB;
 export function checkHost(facts: EngineFacts, wanted: readonly LocalCluster[]): readonly Finding[] {
   const nodes = wanted.reduce((sum, one) => sum + one.nodes, 0);
   if (facts.host === null) {
-    const saw = `cannot tell kernel modules, inotify limits and disk: the engine runs under another kernel`;
-    const cure = `look there: ${ON_CONTROLLER_HOST.showLimitsOfEngine()}`;
+    const saw = `cannot check kernel modules, inotify limits or disk space: the engine runs on a different kernel`;
+    const cure = `check on the engine's host: ${ON_CONTROLLER_HOST.showLimitsOfEngine()}`;
     return [warning('modules', saw, cure), checkMemory(facts, nodes)];
   }
   return [
@@ -30,9 +30,9 @@ export function checkHost(facts: EngineFacts, wanted: readonly LocalCluster[]): 
 }
 
 const MODULE_PURPOSE: Readonly<Record<KernelModule, string>> = {
-  overlay: 'Docker stores images with it',
-  vxlan: 'overlay networks need it',
-  ip_vs: 'virtual addresses and published ports of services need it',
+  overlay: 'required for Docker image storage',
+  vxlan: 'required for overlay networks',
+  ip_vs: 'required for the virtual IPs and published ports of services',
 };
 
 /**
@@ -40,28 +40,33 @@ const MODULE_PURPOSE: Readonly<Record<KernelModule, string>> = {
  * module files.
  */
 function moduleFinding(name: KernelModule, state: HostFacts['modules'][KernelModule]): Finding {
-  const cure = `${ON_CONTROLLER_HOST.loadModule(name)}; to keep it: ${ON_CONTROLLER_HOST.keepModule(name)}`;
-  if (state === 'present') return ok('modules', `${name} is there`);
+  const cure = `${ON_CONTROLLER_HOST.loadModule(name)}; to load it at boot: ${ON_CONTROLLER_HOST.keepModule(name)}`;
+  if (state === 'present') return ok('modules', `${name} is available`);
   if (state === 'unknown')
-    return warning('modules', `cannot tell whether the kernel has ${name}: ${MODULE_PURPOSE[name]}`, cure);
+    return warning('modules', `cannot determine whether the kernel has ${name}: ${MODULE_PURPOSE[name]}`, cure);
   if (name === 'ip_vs') return warning('modules', `${name} is not loaded: ${MODULE_PURPOSE[name]}`, cure);
-  return ok('modules', `${name} is there, loaded when first used`);
+  return ok('modules', `${name} is available, loaded on first use`);
 }
 
 function checkInotify({ inotify: limits }: HostFacts, nodes: number): Finding {
-  if (limits === null) return warning('inotify', 'cannot tell the inotify limits', ON_CONTROLLER_HOST.showLimits());
-  const saw = `inotify limits of a user: ${limits.instances} instances, ${limits.watches} watches`;
+  if (limits === null)
+    return warning('inotify', 'cannot determine the inotify limits', ON_CONTROLLER_HOST.showLimits());
+  const saw = `per-user inotify limits: ${limits.instances} instances, ${limits.watches} watches`;
   if (!isInotifyShort(limits, nodes)) return ok('inotify', saw);
   const cure = ON_CONTROLLER_HOST.setLimits(Math.max(512, inotifyInstancesFor(nodes)), 524_288);
-  return warning('inotify', `${saw}; ${nodes} nodes and other programs may need more`, cure);
+  return warning('inotify', `${saw}; ${nodes} nodes and other processes may need more`, cure);
 }
 
 function checkDisk({ disk: room }: HostFacts, dataRoot: string, nodes: number): Finding {
   if (room === null)
-    return warning('disk', `cannot tell the room at ${dataRoot}`, ON_CONTROLLER_HOST.showRoom(dataRoot));
+    return warning(
+      'disk',
+      `cannot determine the free disk space at ${dataRoot}`,
+      ON_CONTROLLER_HOST.showRoom(dataRoot),
+    );
   const needed = MIN_FREE_DISK + nodes * NODE_DISK;
   const saw = `${inGb(room.free)} of ${inGb(room.total)} free at ${room.at ?? dataRoot}`;
-  const cure = `make room: ${ON_SERVER.showDiskUse()} shows what uses it`;
+  const cure = `free up disk space: ${ON_SERVER.showDiskUse()} shows the usage`;
   if (room.free < MIN_FREE_DISK) return trouble('disk', saw, cure);
   if (room.free < needed) return warning('disk', `${saw}; ${nodes} nodes may take ${inGb(needed)}`, cure);
   return ok('disk', saw);
@@ -71,8 +76,8 @@ function checkMemory({ host, memoryTotal }: EngineFacts, nodes: number): Finding
   const free = host?.memoryAvailable ?? null;
   const has = free ?? memoryTotal;
   const needed = nodes * NODE_MEMORY;
-  const saw = `${inGb(has)} of memory ${free === null ? 'in all (how much is free is not known)' : 'available'}`;
-  const much = `${nodes} nodes take about ${inGb(needed)} when idle`;
+  const saw = `${inGb(has)} of memory ${free === null ? 'in total (free memory unknown)' : 'available'}`;
+  const much = `${nodes} nodes use about ${inGb(needed)} when idle`;
   const cure = 'declare fewer nodes, or give the host more memory';
   if (has < needed) return trouble('memory', `${saw}; ${much}`, cure);
   if (has < 2 * needed) return warning('memory', `${saw}; ${much}`, cure);

@@ -14,7 +14,7 @@ export function checkTestNode(trial: NodeTestResult, { cluster, local }: LocalCl
       return trouble(
         'node',
         `the engine cannot run a node: ${trial.why}`,
-        'give the node what it lacks (spec.local: privileged, capAdd, securityOpt, binds), or use provider simulated',
+        'grant the node the access it needs (spec.local: privileged, capAdd, securityOpt, binds), or use provider simulated',
         cluster,
       );
     case 'unknown': {
@@ -31,7 +31,7 @@ export function checkTestNode(trial: NodeTestResult, { cluster, local }: LocalCl
           cluster,
         );
       }
-      const saw = `${local.image} is not on this engine, so no node was tried`;
+      const saw = `${local.image} is not on this engine, so no node was tested`;
       return warning('node', saw, `${ON_CONTROLLER_HOST.pull(local.image)}, then ${SKEP.doctor()} again`, cluster);
     }
   }
@@ -42,9 +42,9 @@ export function checkTestNode(trial: NodeTestResult, { cluster, local }: LocalCl
  * generates with working settings.
  */
 function unprivilegedOnlyFinding(further: Readonly<Record<string, unknown>>, cluster: string | null): Finding {
-  const saw = 'a node runs only without privileged';
+  const saw = 'a node runs only in unprivileged mode';
   const fields = Object.entries(further).map(([field, value]) => `${field}: ${inYaml(value)}`);
-  const cure = `write under spec.local: {${fields.join(', ')}}`;
+  const cure = `set in spec.local: {${fields.join(', ')}}`;
   return cluster === null ? warning('node', saw, cure) : trouble('node', saw, cure, cluster);
 }
 

@@ -14,8 +14,8 @@ export function checkPublishedPorts(facts: EngineFacts, wanted: readonly LocalCl
     if (found.length > 0) return found;
     const ports = asked.map(({ hostPort }) => hostPort).join(', ');
     if (facts.host === null || facts.host.listening === null) {
-      const saw = `no container holds port ${ports}; skep cannot tell whether another program does`;
-      return [warning('ports', saw, 'look where the engine runs: ss -ltn', one.cluster)];
+      const saw = `no container uses port ${ports}; skep cannot determine whether another process does`;
+      return [warning('ports', saw, "check on the engine's host: ss -ltn", one.cluster)];
     }
     return [ok('ports', `free to publish: ${ports}`, one.cluster)];
   });
@@ -36,7 +36,7 @@ function portConflict(
   const say = (who: string): Finding =>
     trouble(
       'ports',
-      `port ${hostPort} is taken by ${who}`,
+      `port ${hostPort} is already used by ${who}`,
       'free the port, or publish another one in spec.local.publish',
       one.cluster,
     );
@@ -46,10 +46,10 @@ function portConflict(
   const rival = wanted.find(
     (other) => other !== one && other.local.publish.some((text) => isSame(parsePublish(text), publish)),
   );
-  if (rival) return say(`the document of ${rival.cluster}`);
+  if (rival) return say(`the spec of ${rival.cluster}`);
   if (holders.length > 0) return null; // the cluster's own forwarder: docker-proxy listens for it
   const listener = facts.host?.listening?.find(({ address, port }) => collide(publish, at(address, port)));
-  return listener ? say('a program of the host') : null;
+  return listener ? say('a process on the host') : null;
 }
 
 const isSame = (a: Publish | null, b: Publish): boolean => a !== null && collide(a, b);

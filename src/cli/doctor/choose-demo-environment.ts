@@ -9,7 +9,7 @@ import { checkTestNode } from './check-node.ts';
 import { demoLocalCluster } from './examine.ts';
 
 /** Measured: 1.6–2.3 GB for 40 idle nodes. A node's disk usage is that of its images and tasks. */
-const COST = 'each node takes about 60 MB of memory idle, 1–4 s to come up, and the disk of what runs in it';
+const COST = 'each node needs about 60 MB of memory when idle, 1–4 s to start, and the disk of its images and tasks';
 
 /**
  * Chooses the provider for `npm start`: local, unless a `skep doctor` check fails or the engine is already in a swarm.
@@ -26,7 +26,7 @@ export async function chooseDemoEnvironment(paths: Paths, context: CliContext): 
     if (swarm !== null)
       return {
         provider: 'simulated',
-        reason: `the Docker engine here ${describeMembership(swarm)}, and a demo starts nothing beside its services. To see that swarm as a document, without any change: ${SKEP.adoptShow('USER@SERVER')}`,
+        reason: `the local Docker engine ${describeMembership(swarm)}, and the demo starts nothing alongside its services. To view that swarm as a cluster spec, without changing it: ${SKEP.adoptShow('USER@SERVER')}`,
       };
     const host = checkHost(answer.facts, [wanted]);
     if (firstProblem(host)) return simulated(host);
@@ -45,5 +45,5 @@ const firstProblem = (findings: readonly Finding[]): Finding | undefined =>
 
 const simulated = (findings: readonly Finding[]): DemoEnvironment => ({
   provider: 'simulated',
-  reason: firstProblem(findings)?.saw ?? 'skep cannot tell whether the Docker engine here can run a node',
+  reason: firstProblem(findings)?.saw ?? 'cannot determine whether the local Docker engine can run a node',
 });

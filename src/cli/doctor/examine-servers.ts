@@ -16,13 +16,10 @@ export async function examineServers(
 ): Promise<readonly Finding[]> {
   const wrong = servers.find((each) => !DESTINATION.test(each) || /\.(ya?ml|json)$/i.test(each));
   if (wrong !== undefined)
-    throw new Refusal(
-      `${wrong} is no server as you type it after ssh: of files and clusters, name one at a time`,
-      EXIT.badInput,
-    );
+    throw new Refusal(`${wrong} is not an SSH destination: check files and clusters one at a time`, EXIT.badInput);
   const provider = await context.provider('hosts', await ownerOf(null, paths, context), paths);
   try {
-    if (!provider.lookAtServers) throw new Error('this provider cannot go to a server');
+    if (!provider.lookAtServers) throw new Error('this provider cannot connect to servers');
     return checkFreeServers(await provider.lookAtServers([...new Set(servers)], ssh, context.signal));
   } finally {
     await provider.close();

@@ -28,9 +28,9 @@ export function parseChanges(assignments: readonly Assignment[], place?: Located
   return assignments.map(({ path, value }) => {
     if (path === 'metadata.name' && place?.document.name)
       throw badInput(
-        `${path} cannot change. To have the same cluster under another name: ${SKEP.create(value, place.file.path)}, and then: ${SKEP.rm(place.document.name)}`,
+        `${path} cannot change. To recreate the cluster under another name, run ${SKEP.create(value, place.file.path)}, then: ${SKEP.rm(place.document.name)}`,
       );
-    if (path === 'metadata.name') throw badInput(`${path} is the first word after create`);
+    if (path === 'metadata.name') throw badInput(`${path} is set by the first argument of create`);
     if (path === 'apiVersion' || path === 'kind') throw badInput(`${path} cannot change`);
     try {
       return { path, value: parse(value, { logLevel: 'error' }) as unknown };
@@ -51,8 +51,7 @@ export function changeText(
   let now = isWindows ? text.replaceAll('\r\n', '\n') : text;
   for (const { path, value } of changes) {
     const span = documentSpans(now).find((found) => found.name === name);
-    if (span === undefined)
-      throw badInput(`the document of ${name} cannot be edited: its metadata.name is not plain text`);
+    if (span === undefined) throw badInput(`cannot edit the spec of ${name}: metadata.name is not plain text`);
     const edited = setInText(now, span, path, value);
     edits.push(edited);
     now = edited.text;
@@ -100,6 +99,6 @@ export function expectNoRange(
   const known = pool === null ? spec.workers[0] : spec.workers.find((one) => one.name === pool);
   if (!known || typeof known.count === 'number') return;
   throw badInput(
-    `skep decides how many nodes ${known.name} has (${countText(known.count)}). To have at least ${count} for a while: ${SKEP.scale(name, known.name, count, '2h')}. To have ${count} for good: ${SKEP.update(name, `workers.${known.name}.count`, count)}`,
+    `pool ${known.name} is autoscaled (${countText(known.count)}). To run at least ${count} temporarily: ${SKEP.scale(name, known.name, count, '2h')}. To set a fixed count of ${count}: ${SKEP.update(name, `workers.${known.name}.count`, count)}`,
   );
 }

@@ -34,7 +34,10 @@ async function warnWithoutEngine(paths: Paths, context: CliContext): Promise<voi
   try {
     const answer = await exam.engine(context.signal);
     if (!answer.answers)
-      say(context, printable(`No Docker engine answers here yet (${answer.why}). What to do: ${SKEP.doctor()}`));
+      say(
+        context,
+        printable(`No Docker engine is reachable on this host yet (${answer.why}). To diagnose, run: ${SKEP.doctor()}`),
+      );
   } finally {
     exam.close();
   }

@@ -15,11 +15,11 @@ export async function findClusterSpec(name: string, { specs }: Paths): Promise<L
   const [place] = places;
   if (place === undefined) {
     const known = allLocatedSpecs(files).flatMap(({ document }) => document.name ?? []);
-    throw badInput(`no document declares ${name} in ${specs} (declared: ${known.join(', ') || 'none'})`);
+    throw badInput(`no cluster spec declares ${name} in ${specs} (declared: ${known.join(', ') || 'none'})`);
   }
   if (places.length > 1) {
     throw badInput(
-      `${places.length} documents are called ${name}: ${places.map(describeSpecLocation).join(', ')}; keep one`,
+      `${places.length} cluster specs are called ${name}: ${places.map(describeSpecLocation).join(', ')}; keep only one`,
     );
   }
   return place;

@@ -33,7 +33,7 @@ export interface NewSpecOptions {
 export async function createSpecFile(wanted: NewSpecOptions, { specs }: Paths, context: CliContext): Promise<Created> {
   const { name, from } = wanted;
   const [taken] = specsNamed(await readSpecDirectory(specs), name);
-  if (taken) throw badInput(`${name} is declared already, in ${describeSpecLocation(taken)}`);
+  if (taken) throw badInput(`${name} is already declared in ${describeSpecLocation(taken)}`);
   const shown = `${name}.yaml`;
   const path = join(specs, shown);
   const begin = from === null ? minimalSpec(wanted) : await copySpecFrom(from, wanted, context);
@@ -65,7 +65,7 @@ async function copySpecFrom(from: string, wanted: NewSpecOptions, { cwd }: CliCo
   const { spec } = document;
   if (spec === null) throw badInput(formatValidationErrors(document.complaints).join('\n'));
   const found = documentSpans(file.text).find(({ name }) => name === document.name);
-  if (found === undefined) throw badInput(`${from}: its metadata.name is not plain text`);
+  if (found === undefined) throw badInput(`${from}: metadata.name is not plain text`);
   const isFirst = documentSpans(file.text)[0]?.name === found.name;
   const chunk = file.text.slice(isFirst ? 0 : found.start, found.end).replace(/^---[ \t]*\n/, '');
   const [span] = documentSpans(chunk);
@@ -82,7 +82,9 @@ function pick(places: readonly LocatedSpec[], from: string, name: string): Locat
   if (first === undefined) throw badInput(`${from} declares no cluster`);
   const same = places.find(({ document }) => document.name === name);
   if (same === undefined && places.length > 1) {
-    throw badInput(`${from} declares ${places.length} clusters and none is called ${name}: give a file with one`);
+    throw badInput(
+      `${from} declares ${places.length} clusters and none is named ${name}: specify a file with a single cluster`,
+    );
   }
   return same ?? first;
 }

@@ -21,7 +21,7 @@ export async function saveSpec({ path, shown, before, after, name }: SaveSpecOpt
   const spec = checkSpec(shown, after, name);
   if (after === before) return spec;
   const there = await readText(path);
-  if (there !== null && before === null) throw badInput(`${shown} exists already. Nothing was written.`);
+  if (there !== null && before === null) throw badInput(`${shown} already exists. Nothing was written.`);
   if (there !== before) throw new Refusal(`${shown} changed while this command ran. Nothing was written: try again.`);
   await replaceFile(path, after);
   return spec;
@@ -38,7 +38,7 @@ export function checkSpec(shown: string, text: string, name: string): ClusterSpe
   const spec = mine[0]?.spec;
   if (!spec || mine.length > 1)
     throw badInput(
-      `${shown}: after this change ${mine.length} documents would be called ${name}. Nothing was written.`,
+      `${shown}: after this change, ${mine.length} cluster specs would be named ${name}. Nothing was written.`,
     );
   return spec;
 }

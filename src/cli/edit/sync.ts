@@ -13,8 +13,8 @@ export interface SyncFlags {
 
 export function withSync(command: Command, what = 'Ready'): Command {
   return command
-    .option('--sync', `wait until it is ${what}`)
-    .addOption(timeoutFlag('with --sync: give up after this long'));
+    .option('--sync', `wait until the cluster is ${what}`)
+    .addOption(timeoutFlag('with --sync: maximum time to wait'));
 }
 
 /** Call after an edit. With `--sync`, waits until exactly this version of the spec is Ready. */

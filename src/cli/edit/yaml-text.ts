@@ -39,7 +39,7 @@ export interface Edited {
 export function setInText(text: string, span: Span, path: string, value: unknown): Edited {
   const chunk = text.slice(span.start, span.end);
   const document = parse(chunk);
-  if (!isMap(document.contents)) throw badInput('the document is not a mapping');
+  if (!isMap(document.contents)) throw badInput('the YAML document is not a mapping');
   const steps = resolvePath(document, path);
   const shown = steps
     .reduce<string>((to, step) => to + (typeof step === 'number' ? `[${step}]` : `.${step}`), '')
@@ -51,16 +51,14 @@ export function setInText(text: string, span: Span, path: string, value: unknown
   try {
     wanted.setIn(at, inner);
   } catch {
-    throw badInput(`${shown} cannot be set: the key above it has a single value`);
+    throw badInput(`${shown} cannot be set: its parent key has a scalar value`);
   }
   for (const write of [replaceScalar, appendItems, replaceValue, insertKey, insertFlowKey, rewrite]) {
     const written = write(chunk, document, at, inner);
     if (written !== null && readsAs(written, wanted))
       return { text: text.slice(0, span.start) + written + text.slice(span.end), path: shown, before, after: value };
   }
-  throw badInput(
-    `${shown} shares its value with another place by an anchor (&) or an alias (*): write it out there first`,
-  );
+  throw badInput(`${shown} shares its value through a YAML anchor (&) or alias (*): expand the alias first`);
 }
 
 /** The value at `path` as written, without defaults. Undefined if unset. */

@@ -17,7 +17,7 @@ export function assertSqliteLoads(open: () => { close(): unknown } = () => new D
     const folder = dirname(createRequire(import.meta.url).resolve('better-sqlite3/package.json'));
     // Running a script explicitly needs no approval, wherever skep is installed.
     throw new Refusal(
-      `skep needs better-sqlite3, whose install script did not run for this Node. Run it:\nnpm run install --prefix '${folder}'`,
+      `skep requires better-sqlite3, whose install script has not run for this Node version. Run:\nnpm run install --prefix '${folder}'`,
     );
   }
 }

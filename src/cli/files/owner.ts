@@ -38,6 +38,6 @@ export async function ownerToRunAs(given: string | undefined, paths: Paths, cont
 /** The default owner. Hosts that share a table may have different paths, so there the operator must name the owner. */
 function ownerByPaths(paths: Paths, context: CliContext): string {
   if (paths.table !== undefined)
-    throw badInput(`--state dynamodb:// needs the name of the owner: set SKEP_OWNER, or give ${SKEP.runAs()}`);
+    throw badInput(`--state dynamodb:// requires an owner name: set SKEP_OWNER, or use ${SKEP.runAs()}`);
   return context.defaultOwner(paths);
 }

@@ -35,6 +35,6 @@ export function pathsOf(flags: PathFlags, { env, cwd }: CliContext): Paths {
   const paths = { specs: resolve(cwd, wanted('specs')), status: resolve(cwd, wanted('status')) };
   if (!state.startsWith(TABLE_SCHEME)) return { ...paths, state: resolve(cwd, state) };
   const table = state.slice(TABLE_SCHEME.length);
-  if (!TABLE_NAME.test(table)) throw badInput(`--state ${state}: allowed is dynamodb:// and the name of a table`);
+  if (!TABLE_NAME.test(table)) throw badInput(`--state ${state}: expected dynamodb:// followed by the name of a table`);
   return { ...paths, state: resolve(cwd, DEFAULTS.state), table };
 }

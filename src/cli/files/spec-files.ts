@@ -64,7 +64,7 @@ export async function readSpecArgument(asked: string, cwd: string, root = cwd): 
 
 /** The user is either new to skep or in the wrong directory. */
 const noneDeclared = (specs: string): string =>
-  `no cluster is declared here: there is no ${specs}. Of a swarm that you have, ${SKEP.adopt('root@SERVER', 'NAME')} writes the file; ${SKEP.runDemo()} makes one to try`;
+  `no cluster is declared here: there is no ${specs}. For an existing swarm, ${SKEP.adopt('root@SERVER', 'NAME')} writes the spec; ${SKEP.runDemo()} creates a demo cluster`;
 
 /** Compose files contain no cluster specs, which is not an error. */
 const isEmpty = ({ path, documents, complaints }: SpecFile): boolean =>
@@ -74,7 +74,7 @@ const emptyFileError = ({ shown: path }: SpecFile): SpecValidationError => ({
   path,
   line: 1,
   column: 1,
-  message: 'there is no document in this file (allowed: apiVersion skep/v1alpha1 and kind ClusterSpec)',
+  message: 'there is no cluster spec in this file (allowed: apiVersion skep/v1alpha1 and kind ClusterSpec)',
 });
 
 /** All spec files under the specs directory. Empty if the directory does not exist. */
@@ -129,7 +129,7 @@ export function duplicateNameErrors(places: readonly LocatedSpec[]): readonly Sp
     const before = name === null ? undefined : first.get(name);
     if (name !== null && !before) first.set(name, place);
     if (!before) return [];
-    const message = `${name} is also declared at ${describeSpecLocation(before)}, so neither document is in force`;
+    const message = `${name} is also declared at ${describeSpecLocation(before)}, so neither spec is applied`;
     return [{ path: place.file.shown, line, column: 1, message }];
   });
 }

@@ -44,7 +44,9 @@ export async function withCluster<T>(
 ): Promise<T> {
   const status = await readStatus(paths.status, name);
   if (status === null)
-    throw badInput(`no status of ${name} in ${paths.status}: is it declared, and did a controller run?`);
+    throw badInput(
+      `no status for ${name} in ${paths.status}: check that the cluster is declared and that a controller has run`,
+    );
   const { provider: kind } = status.status;
   if (kind === null) throw new Refusal(`${name} does not exist (${status.status.phase}).`);
   if (!isReadOnly && !isAlive(await readController(paths.status), context.clock.now())) {

@@ -20,7 +20,7 @@ export function describeChanges(before: Fleet | null, after: Fleet, nodes: boole
   return [
     ...printableDeep(complaints),
     ...lines,
-    ...printableDeep(gone).map((file) => `${file.metadata.name}  its status file is gone`),
+    ...printableDeep(gone).map((file) => `${file.metadata.name}  status file removed`),
   ];
 }
 

@@ -30,17 +30,17 @@ export async function runDemo(options: RunOptions, context: CliContext): Promise
       const log = join(options.paths.state, 'skep.log');
       print(
         context,
-        `No web page. What answers at ${host}:${port} is another program, or another skep: ${log} says why`,
+        `No web page: ${host}:${port} is in use by another process or another skep. See ${log} for details`,
       );
     }
-    print(context, 'Ctrl-C ends skep, not the clusters. To delete them, delete their files while skep runs.');
+    print(context, 'Ctrl-C stops skep, not the clusters. To delete them, delete their spec files while skep runs.');
     drawing = drawLive({ statusDir: status, stdout, env, clock, signal: over.signal, own: true });
   };
   let code: number = EXIT.trouble;
   try {
     code = await context.runController(options, signal, onPage);
     if (code !== EXIT.asWanted)
-      say(context, `Ended with trouble; the log says more: ${join(options.paths.state, 'skep.log')}`);
+      say(context, `Ended with errors; see the log: ${join(options.paths.state, 'skep.log')}`);
   } finally {
     over.abort();
     await drawing;
@@ -56,17 +56,17 @@ async function exitHints(statusDir: string, env: CliContext['env']): Promise<rea
   const [first] = living;
   const kept = first
     ? [
-        `skep has ended. Its clusters go on: ${nameList(living)}.`,
-        `  ${SKEP.run()}: keeps them again`,
+        `skep has exited. Its clusters keep running: ${nameList(living)}.`,
+        `  ${SKEP.run()}: resumes managing them`,
         `  ${SKEP.rm(first)} && ${SKEP.runOnce()}: deletes ${first}`,
       ]
-    : ['skep has ended, and left no cluster.'];
+    : ['skep has exited. No clusters remain.'];
   return [
     ...kept,
-    `  ${SKEP.doctor('root@SERVER')}: says how a swarm is that you have, and changes nothing`,
+    `  ${SKEP.doctor('root@SERVER')}: checks an existing swarm without changing it`,
     // `npm start` runs in a clone, where skep is not on the PATH.
     ...(env.npm_lifecycle_event === 'start'
-      ? ['In this clone, type node bin/skep.js for skep, or first: npm link']
+      ? ['In this clone, run node bin/skep.js instead of skep, or first run: npm link']
       : []),
   ].map(printable);
 }

@@ -58,7 +58,7 @@ export async function collectPlans(asked: PlanOptions, paths: Paths, context: Cl
   const wanted = kept === null || kept.isWhole ? subjects : subjects.filter(({ name }) => kept.worlds.has(name));
   if (kept !== null && !kept.isWhole && wanted.length === 0) {
     throw badInput(
-      `${asked.observed} is the status of ${[...kept.worlds.keys()]}, and no document given here declares that cluster`,
+      `${asked.observed} is the status of ${[...kept.worlds.keys()]}, but none of the given specs declares that cluster`,
     );
   }
   const complaints = [...files.flatMap(validationErrorsIn), ...duplicateNameErrors(places)];
@@ -182,13 +182,13 @@ const isRemoval = ({ kind }: { readonly kind: string }): boolean => kind === 're
 
 /** A warning is needed because the steps name only servers, which are not deleted. */
 const swarmDeletionWarning = (cluster: ClusterName): string =>
-  `this ends the swarm, with its services, secrets and configs; to take it back as it is: ${SKEP.release(cluster)}`;
+  `this deletes the swarm with its services, secrets and configs; to leave it running, unmanaged: ${SKEP.release(cluster)}`;
 
 /** Warns that the plan is hypothetical: it shows what skep would do after the swarm is adopted. */
 function notAdoptedWarning({ infrastructure }: Observed): string {
   const refused = infrastructure.ok ? (infrastructure.value.refused ?? []) : [];
   const one = refused.find(({ unkept }) => unkept);
-  return `this is a swarm that runs already. ${one?.id}: ${one?.why}. What stands here is what skep would do after that`;
+  return `this swarm is already running. ${one?.id}: ${one?.why}. This plan shows what skep would do after adoption`;
 }
 
 /** Notices where the swarm behaves differently from what the compose files specify. */

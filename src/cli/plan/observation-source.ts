@@ -155,5 +155,5 @@ async function stacksOf(
 /** The controller may still have the env file: CI checkouts lack files that git ignores. */
 const lacksValues = ({ desired }: ObservedStack): boolean =>
   desired?.ok === false && desired.problem.startsWith(MISSING_ENV_PREFIX);
-const VALUES_MISSING = 'its values are not here, so this plan does not know what changes in it';
-const NOT_COMPARED = 'there is no docker client here, so this plan does not know what changes in it';
+const VALUES_MISSING = 'its env file is not available here, so this plan cannot show changes to the stack';
+const NOT_COMPARED = 'there is no docker client here, so this plan cannot show changes to the stack';

@@ -93,7 +93,7 @@ export async function readObserved(path: string): Promise<{ readonly file: Statu
   const kept = file.status.observation as Partial<Observed> | null | undefined;
   if (!kept || ![kept.record, kept.infrastructure, kept.swarm].every(isResult)) {
     throw badInput(
-      `${path} holds no observation: take a status that a controller wrote after it looked at the cluster`,
+      `${path} contains no observation: use a status file that a controller wrote after observing the cluster`,
     );
   }
   const now = typeof kept.now === 'number' ? kept.now : (await stat(path)).mtimeMs;

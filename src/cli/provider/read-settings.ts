@@ -25,6 +25,6 @@ export async function readSettings(file: string, cwd: string): Promise<Readonly<
   const node = document.getIn(path.slice(0, 1), true) as { readonly range?: readonly number[] } | undefined;
   const what = path.length === 0 ? 'the settings' : path.join('.');
   throw badInput(
-    `${at(node?.range?.[0] ?? 0)}: ${what}: allowed are texts, numbers, true, false and lists, as in spec.cloud.machine`,
+    `${at(node?.range?.[0] ?? 0)}: ${what}: expected strings, numbers, true, false or lists, as in spec.cloud.machine`,
   );
 }

@@ -34,11 +34,11 @@ export async function testPlugin(trial: PluginTest, context: CliContext): Promis
       if (!signal.aborted) throw error;
     });
   } finally {
-    say(context, 'Removing what was made …');
+    say(context, 'Removing test resources …');
     left = await trial.clean(AbortSignal.timeout(CLEANUP_TIMEOUT_MS));
   }
-  for (const thing of left) say(context, printable(`Still there, and it may cost money: ${thing}`));
-  if (left.length === 0) print(context, 'Nothing is left of it.');
+  for (const thing of left) say(context, printable(`Still there, and may incur charges: ${thing}`));
+  if (left.length === 0) print(context, 'Nothing is left of the test resources.');
   const wrong = findings.filter(({ level }) => level === 'wrong').length;
   const skipped = findings.filter(({ level }) => level === 'skipped').length;
   if (signal.aborted) say(context, 'Interrupted.');

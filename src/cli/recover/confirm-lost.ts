@@ -18,9 +18,9 @@ export async function confirmLost(
     say(context, printable(`${why}. So a server lives there.`));
     if (said !== undefined) continue;
     const answer = await context.ask(
-      `Give up ${machine} only if it was reinstalled, or if its address belongs to another server now. Then type its name: `,
+      `Declare ${machine} lost only if it was reinstalled, or if its address now belongs to another server. To confirm, type its name: `,
     );
     if (answer?.trim() !== machine)
-      throw new Refusal(`You did not type ${machine}, so skep does not give it up. Nothing was done.`);
+      throw new Refusal(`You did not type ${machine}, so skep did not declare it lost. Nothing was done.`);
   }
 }

@@ -70,7 +70,7 @@ export async function restore(
     },
     context,
   );
-  say(context, `${machine}: skep restores the backup into it.`);
+  say(context, `${machine}: restoring the backup.`);
   const { provider, ref } = opened;
   const written = await provider.infrastructure.writeSwarmState(ref, machine, backup.state(), context.signal);
   if (!written.ok) throw new Refusal(`${machine}: ${describeProblem(written.problem)}`);
@@ -89,8 +89,9 @@ export async function openBackup(
   const { cluster, swarmId, address, machine, madeAt } = sealed.about;
   if (cluster !== name) throw new Refusal(`${path} is a backup of ${cluster}.`);
   const flaw = await validateSwarmArchive(sealed.state());
-  if (flaw !== null) throw new Refusal(`${path}: no swarm can be restored from it (${flaw}). Take an older backup.`);
-  const what = `the backup of ${machine} of ${madeAt}`;
+  if (flaw !== null)
+    throw new Refusal(`${path}: no swarm can be restored from this backup (${flaw}). Use an older backup.`);
+  const what = `the backup of ${machine} from ${madeAt}`;
   const restored = { swarmId, address, machine: restoreTargetOf(seen, machine), what };
   return { sealed, restored };
 }
@@ -119,6 +120,6 @@ function restoreTargetOf({ record, infrastructure }: ClusterView, read: MachineI
   const old = machines.flatMap(({ id, pool, engine }) => (pool === MANAGERS && engine !== null ? [id] : []));
   const orLeave = old.length === 0 ? '' : `, or run on ${old[0]}: ${ON_SERVER.forceLeaveSwarm()}`;
   throw new Refusal(
-    `no server with pool: managers can take the backup. One has to answer and be in no swarm: install Docker on one${orLeave}`,
+    `no server with pool: managers is available for the restore. One must be reachable and in no swarm: install Docker on one${orLeave}`,
   );
 }

@@ -40,7 +40,7 @@ export async function followIntent<T>(
     const seen = await look();
     const answer = done(seen, !isLeft && seen.record.intents.every((intent) => intent.id !== id));
     if (answer !== null) return answer;
-    if (clock.now() >= until) throw new Refusal(`${name}: not done in time. ${line}`);
+    if (clock.now() >= until) throw new Refusal(`${name}: timed out. ${line}`);
     await clock.sleep(POLL_MS, signal);
   }
 }

@@ -24,5 +24,5 @@ export function olderEngineWarning(
   const cure = usesExistingMachines(provider)
     ? `install Docker ${made} on ${taker}`
     : `declare an engine or image with Docker ${made}`;
-  return `The backup is from Docker ${made}, and ${taker} has ${version}, which may not read all of it. To be safe, ${cure} first.`;
+  return `The backup was created with Docker ${made}, but ${taker} has ${version}, which may not read all of it. To be safe, ${cure} first.`;
 }

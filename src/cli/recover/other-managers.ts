@@ -64,14 +64,14 @@ export function planOtherManagers(seen: ClusterView, { except, gone, inTheWay }:
     const { id } = machine;
     if (gone.includes(id))
       return [
-        `${id} counts as lost: if it ever comes back, skep makes it leave the swarm that it knew, and it joins again as a new node`,
+        `${id} is declared lost: if it ever returns, skep removes it from its old swarm, and it rejoins as a new node`,
       ];
     if (removes.includes(id))
       return [
-        `when the swarm answers, skep removes ${id} with its disk and all data on it, so that ${id} cannot come back`,
+        `when the swarm answers, skep deletes ${id} with its disk and all data on it, so that ${id} cannot return`,
       ];
     if (isExpired(machine))
-      return [`${id} joins again as a new node, because its certificate expired; its volumes stay`];
+      return [`${id} rejoins as a new node, because its certificate expired; its volumes are retained`];
     if (!machine.engine?.isManager) return [];
     // Its engine then restarts its swarm node, without the unlock key that it had.
     const first = record.security?.autolock
@@ -80,9 +80,7 @@ export function planOtherManagers(seen: ClusterView, { except, gone, inTheWay }:
     return [`${id} joins the recovered swarm: ${first} it is a manager again`];
   });
   const back = returnedServers(seen, gone).filter((id) => id !== except);
-  const left = back.map(
-    (id) => `${id} leaves the swarm as it knew it. To go on with that one instead: --survivor ${id}`,
-  );
+  const left = back.map((id) => `${id} leaves its old swarm. To go on with that swarm instead: --survivor ${id}`);
   const doubts = olds.flatMap(({ machine }) =>
     gone.includes(machine.id) && outageEvidenceOf(machine) === 'another'
       ? [{ machine: machine.id, why: describeUnreachableServers([machine], record.cluster).why }]
@@ -108,17 +106,17 @@ function validateLostServers(
   gone: readonly string[],
 ): string | null {
   if (gone.length > 0 && !usesExistingMachines(record.spec.spec.provider))
-    return '--lost is only for servers of your own. For this cluster, remove the machine of a manager that stays silent, and run this again.';
+    return '--lost applies only to your own servers. For this cluster, remove the machine of a manager that stays unreachable, and run this again.';
   const before = lostManagersIn(record).map(({ machine }) => machine);
   for (const name of gone) {
     const old = olds.find(({ id }) => id === name);
-    if (old?.engine) return `${name} answers, so it is not lost: run this without it.`;
+    if (old?.engine) return `${name} is reachable, so it is not lost: run this again without declaring it lost.`;
     if (old && outageEvidenceOf(old) === 'nothing') {
       const { why, cure } = describeUnreachableServers([old], record.cluster);
-      return `nothing shows that ${name} is off for good: ${why}. First ${cure}. If it is to be given up all the same, switch it off, and run this again.`;
+      return `there is no evidence that ${name} is permanently down: ${why}. First ${cure}. If the server must be given up anyway, power it off and run this again.`;
     }
     if (old === undefined && !before.some((id) => id === name))
-      return `${name} is not another manager of ${record.cluster} (these are: ${olds.map(({ id }) => id).join(', ') || 'none'}).`;
+      return `${name} is not one of the other managers of ${record.cluster} (other managers: ${olds.map(({ id }) => id).join(', ') || 'none'}).`;
   }
   return null;
 }
@@ -129,11 +127,13 @@ function splitBrainRefusal(
   olds: readonly Machine[],
   isSaved: boolean,
 ): RecoveryRefusal {
-  const why = `an old manager may come back (${dangers.join('; ')}), and its old swarm would then run beside the recovered one`;
+  const why = `an old manager may come back (${dangers.join('; ')}), and its old swarm would then run alongside the recovered one (split brain)`;
   if (!usesExistingMachines(record.spec.spec.provider))
-    return { refusal: `${why}. Run this again when the old managers answer: ${unreachableManagerAdvice(isSaved)}.` };
+    return {
+      refusal: `${why}. Run this again when the old managers are reachable: ${unreachableManagerAdvice(isSaved)}.`,
+    };
   const silent = olds.filter(({ engine }) => engine === null);
-  const refusal = `${why}. What to do: ${describeUnreachableServers(silent, record.cluster).cure}. Run this again when they answer.`;
+  const refusal = `${why}. What to do: ${describeUnreachableServers(silent, record.cluster).cure}. Run this again when the old managers are reachable.`;
   const mayBeLost = silent.every((machine) => outageEvidenceOf(machine) === 'off');
   return { refusal, ...(mayBeLost && { ifLost: silent.map(({ id }) => id) }) };
 }

@@ -52,11 +52,11 @@ export function proposeSurvivor(
     };
   const survivor = named === undefined ? first : answering.find((id) => id === named);
   if (survivor === undefined)
-    return { refusal: `${named} is not a manager that answers (these are: ${answering.join(', ')}).` };
+    return { refusal: `${named} is not a manager that responds (available: ${answering.join(', ')}).` };
   const others = answering.filter((id) => id !== survivor);
   const choice =
     named === undefined && others.length > 0
-      ? `. skep cannot tell which manager knows most: to take ${others.join(' or ')} instead, give --survivor`
+      ? `. skep cannot determine which manager has the latest state: to use ${others.join(' or ')} instead, specify --survivor`
       : '';
   const old = planOtherManagers(seen, { except: survivor, gone });
   if ('refusal' in old) return old;
@@ -70,15 +70,15 @@ export function proposeSurvivor(
     },
     steps: [
       ...(seen.infrastructure.machines.some((m) => m.id === survivor && isExpired(m))
-        ? [`skep restarts ${survivor}, so that it gets a new certificate: its old one expired while it was off`]
+        ? [`skep restarts ${survivor} to renew its certificate, which expired while the node was down`]
         : []),
       ...(back.includes(survivor)
-        ? [`skep starts ${survivor}, which was given up as lost: it does not know what changed in the swarm since then`]
+        ? [`skep starts ${survivor}, which was given up as lost: its state lacks all changes to the swarm since then`]
         : []),
       ...(canUnlock
-        ? [`skep unlocks the keys on the disk of ${survivor}; autolock is on again when the swarm answers`]
+        ? [`skep unlocks the keys on the disk of ${survivor}; autolock is re-enabled when the swarm answers`]
         : []),
-      `${survivor} becomes the only manager of swarm ${lost.swarmId} (docker swarm init --force-new-cluster): services, secrets and nodes stay as it knows them, and the tasks on it start again${choice}`,
+      `${survivor} becomes the only manager of swarm ${lost.swarmId} (docker swarm init --force-new-cluster): services, secrets and nodes are retained as stored on that manager, and the tasks on it restart${choice}`,
       ...old.steps,
       replaceManagersStep(seen),
     ],
@@ -98,32 +98,31 @@ function noSurvivorRefusal(
   if (locked !== undefined) {
     const cure = REMEDIATION_COMMANDS.unlock(locked, seen.record.spec.spec.provider);
     return {
-      refusal: `${locked} holds the swarm and is locked (autolock): ${cure}. Only if the other managers are lost for good: ${SKEP.recover(name, { unlockKeyFile: 'FILE' })}.`,
+      refusal: `${locked} has the swarm state and is locked (autolock): ${cure}. Only if the other managers are permanently lost: ${SKEP.recover(name, { unlockKeyFile: 'FILE' })}.`,
     };
   }
   const others = planOtherManagers(seen, { gone });
   if ('refusal' in others) return others;
-  const ways =
-    '--from FILE restores a backup, and --start-over begins a new swarm without anything that was in this one';
+  const ways = '--from FILE restores a backup, and --start-over begins a new swarm with none of the current state';
   const stopped = others.removes.filter((id) => !gone.includes(id));
   const away = lostManagersIn(seen.record).flatMap(({ machine }) => (gone.includes(machine) ? [] : [machine]));
   const last =
     away.length > 0
-      ? ` ${away.join(' and ')} may still have the swarm as it was before: start one of them if you can, and run this again.`
+      ? ` ${away.join(' and ')} may still have an earlier swarm state: start one of them if you can, and run this again.`
       : '';
   const doubted = others.doubts.map(({ machine }) => machine);
   if (doubted.length > 0) {
     const living = seen.infrastructure.machines.filter(({ id }) => doubted.includes(id));
     const { why, cure } = describeUnreachableServers(living, name);
     return {
-      refusal: `no manager answers: ${why}. First ${cure}, and run this again.${last} Only if all managers are lost for good: ${ways}.`,
+      refusal: `no manager answers: ${why}. First ${cure}, and run this again.${last} Only if all managers are permanently lost: ${ways}.`,
     };
   }
   return {
     refusal:
       stopped.length === 0
-        ? `no manager answers.${last} If all managers are lost for good: ${ways}.`
-        : `no manager answers, and the disk of ${stopped.join(' and ')} holds the swarm. Start it again; ${SKEP.explain(name)} says why it is off. Only if it never starts again: ${ways}.`,
+        ? `no manager answers.${last} If all managers are permanently lost: ${ways}.`
+        : `no manager answers, but the disk of ${stopped.join(' and ')} has the swarm state. Start that machine; ${SKEP.explain(name)} shows why it is stopped. Only if it can never start again: ${ways}.`,
   };
 }
 
@@ -133,7 +132,7 @@ export const UNLOCK_KEY_REQUIRED =
 
 /** For a provider that gives skep no access to the disks. */
 const cannotUnlockMessage = ({ record }: ClusterView, survivor: MachineId): string =>
-  `autolock is on, and skep cannot reach the locked keys, so the swarm is back only when enough managers are. Only if they never come back: ${REMEDIATION_COMMANDS.leave(survivor, record.spec.spec.provider)} gives the swarm up; then ${SKEP.recover(record.cluster, { startOver: true })}.`;
+  `autolock is on, and skep cannot access the locked keys, so the swarm recovers only when a quorum of managers returns. Only if they never return: ${REMEDIATION_COMMANDS.leave(survivor, record.spec.spec.provider)} abandons the swarm; then ${SKEP.recover(record.cluster, { startOver: true })}.`;
 
 /** Proposes a new swarm after all managers were lost. */
 export function proposeNewSwarm(seen: ClusterView, gone: readonly string[] = []): Proposal {
@@ -146,8 +145,8 @@ export function proposeNewSwarm(seen: ClusterView, gone: readonly string[] = [])
     recovery: { how: 'start-over', swarmId, removes: old.removes },
     steps: [
       `every node leaves swarm ${swarmId}: all tasks stop, and local volumes stay on the disks`,
-      `skep gives up swarm ${swarmId}: its services, secrets, configs and networks are lost, and you have to deploy them again`,
-      'skep starts a new swarm, and every node joins it',
+      `skep abandons swarm ${swarmId}: its services, secrets, configs and networks are lost, and you must redeploy them`,
+      'skep creates a new swarm, and every node joins it',
       ...old.steps,
     ],
     doubts: old.doubts,
@@ -172,16 +171,17 @@ export function proposeRestore(seen: ClusterView, backup: Restored, gone: readon
   });
   if ('refusal' in old) return old;
   const { machine, address, swarmId, what } = backup;
-  const other = swarmId === lost.swarmId ? '' : `. That is not the present swarm, ${lost.swarmId}, which skep gives up`;
+  const other =
+    swarmId === lost.swarmId ? '' : `. This differs from the current swarm, ${lost.swarmId}, which skep abandons`;
   return {
     recovery: { how: 'restore', machine, address, restored: swarmId, swarmId: lost.swarmId, removes: old.removes },
     steps: [
       ...(inPlace && inPlace.state !== 'stopped' ? [`skep stops ${inPlace.id}, which has the address ${address}`] : []),
       isTheirs
-        ? `skep stops the engine of ${machine}; nodes that knew no manager at its address have to join again as new nodes`
-        : `skep makes a new manager, ${machine}, at ${address}, where the other nodes look for a manager, and stops its engine`,
-      `skep restores ${what} into it: swarm ${swarmId}${other}`,
-      `skep starts ${machine} as the only manager (docker swarm init --force-new-cluster): the swarm is as it was when the backup was made`,
+        ? `skep stops the engine of ${machine}; nodes that knew of no manager at its address must rejoin as new nodes`
+        : `skep creates a new manager, ${machine}, at ${address}, where the other nodes expect a manager, and stops its engine`,
+      `skep restores ${what} onto that machine: swarm ${swarmId}${other}`,
+      `skep starts ${machine} as the only manager (docker swarm init --force-new-cluster): the swarm returns to its state at the time of the backup`,
       ...old.steps,
       replaceManagersStep(seen),
     ],
@@ -206,13 +206,13 @@ interface LostSwarm {
 function inspectLostSwarm({ record, infrastructure, swarm }: ClusterView): LostSwarm | string {
   const name = record.cluster;
   if (swarm.ok && swarm.value !== null)
-    return 'its swarm answers, so there is nothing to recover. A status that says otherwise is from before: skep looks again within a minute.';
+    return 'the swarm is responding, so there is nothing to recover. A status that shows otherwise is stale: skep looks again within a minute.';
   const { machines, refused = [] } = infrastructure;
   if (record.swarmId === null) {
     const lost = lostManagersIn(record).map(({ machine }) => machine);
-    if (lost.length === 0) return 'it never had a swarm, so there is nothing to recover.';
+    if (lost.length === 0) return 'the cluster never had a swarm, so there is nothing to recover.';
     const why = refused.filter(({ id }) => lost.includes(id)).map((one) => `${one.id}: ${one.why}`);
-    return `its swarm was given up, and no new one has begun. skep takes the old one back when one of ${lost.join(', ')} answers with it. ${why.join('. ')}.`;
+    return `the swarm was given up, and no new one has been created. skep takes the old one back when one of ${lost.join(', ')} answers with it. ${why.join('. ')}.`;
   }
   const managers = machines.filter((m) => m.pool === MANAGERS);
   // A manually promoted worker also counts, after the managers of the pool.
@@ -230,17 +230,17 @@ function requireAllManagersLost(seen: ClusterView): LostSwarm | string {
   if (typeof lost !== 'object') return lost;
   const { name, answering } = lost;
   if (answering.length > 0)
-    return `${answering.join(', ')} still answers as a manager, so the swarm is not lost: ${SKEP.recover(name)} goes on with it.`;
+    return `${answering.join(', ')} still responds as a manager, so the swarm is not lost: ${SKEP.recover(name)} recovers it.`;
   const [locked] = lost.locked;
   if (locked !== undefined)
-    return `${locked} is locked and holds the swarm: ${SKEP.recover(name, { unlockKeyFile: 'FILE' })} goes on with it. Only if that key is lost for good, and the swarm with it: ${REMEDIATION_COMMANDS.leave(locked, seen.record.spec.spec.provider)} gives the swarm up; then run this again.`;
+    return `${locked} is locked and has the swarm state: ${SKEP.recover(name, { unlockKeyFile: 'FILE' })} recovers the swarm. Only if that key, and therefore the swarm, is permanently lost: ${REMEDIATION_COMMANDS.leave(locked, seen.record.spec.spec.provider)} abandons the swarm; then run this again.`;
   const [asleep] = lost.asleep;
   if (asleep === undefined) return lost;
   const away = usesExistingMachines(seen.record.spec.spec.provider)
     ? `run on ${asleep}: ${ON_SERVER.setSwarmAside()}`
     : 'remove its machine';
-  return `the disk of ${asleep} holds the swarm: ${SKEP.recover(name)} goes on with it. Only if that fails again and again: ${away}, then run this again.`;
+  return `the disk of ${asleep} has the swarm state: ${SKEP.recover(name)} recovers the swarm. Only if that fails repeatedly: ${away}, then run this again.`;
 }
 
 const replaceManagersStep = ({ record }: ClusterView): string =>
-  `skep makes new managers until there are ${record.spec.spec.managers.count}, as declared`;
+  `skep creates new managers until there are ${record.spec.spec.managers.count}, as declared`;

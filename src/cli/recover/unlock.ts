@@ -14,7 +14,7 @@ const ENCRYPTED_PEM_MARKERS = ['-----BEGIN ENCRYPTED', 'Proc-Type: 4,ENCRYPTED']
 /** The file may contain the whole output of `docker swarm unlock-key`. */
 export async function readUnlockKey(path: string): Promise<string> {
   const [key] = UNLOCK_KEY.exec(await readFile(path, 'utf8')) ?? [];
-  if (key === undefined) throw badInput(`${path} holds no unlock key (SWMKEY-1-…)`);
+  if (key === undefined) throw badInput(`${path} contains no unlock key (SWMKEY-1-…)`);
   return key;
 }
 

@@ -33,5 +33,5 @@ export function summarizeFindings(findings: readonly Pick<Finding, 'level'>[]): 
     count('trouble') > 0 ? plural(count('trouble'), 'problem') : '',
     count('warning') > 0 ? plural(count('warning'), 'warning') : '',
   ].filter((part) => part !== '');
-  return parts.length === 0 ? 'Nothing is wrong.' : `${parts.join(', ')}.`;
+  return parts.length === 0 ? 'No problems found.' : `${parts.join(', ')}.`;
 }

@@ -27,12 +27,12 @@ export function explainText(raw: StatusFile, facts: ExplainFacts, width: number,
   const file = printableDeep(raw);
   const sections = [
     headlineLines(file, facts),
-    section('What is wrong', problemLines(file)),
-    section('What is held', holdLines(file, facts)),
-    section('Worth knowing', noticeLines(file)),
-    section('What comes next', nextStepLines(file)),
+    section('Problems', problemLines(file)),
+    section('Holds', holdLines(file, facts)),
+    section('Notices', noticeLines(file)),
+    section('Next steps', nextStepLines(file)),
     section('What you can do', remediationLines(file, facts)),
-    section('What happened last', historyLines(file, facts)),
+    section('Recent changes', historyLines(file, facts)),
   ];
   return sections
     .filter((lines) => lines.length > 0)
@@ -77,12 +77,12 @@ function problemLines({ status }: StatusFile): string[] {
     ...status.complaints,
     ...(managers && managers.margin < 0
       ? [
-          `the quorum is lost: ${managers.reachable} of ${managers.members} managers answer, ${managers.quorum} are needed`,
+          `quorum is lost: ${managers.reachable} of ${managers.members} managers answer, ${managers.quorum} are required`,
         ]
       : []),
     ...sick.map((node) => `node ${node.name} is ${node.state}${node.message ? `: ${node.message}` : ''}`),
     ...status.servicesBelowStrength.map(
-      ({ name, declared, running }) => `service ${name}: ${running} of ${declared} tasks run`,
+      ({ name, declared, running }) => `service ${name}: ${running} of ${declared} tasks running`,
     ),
     ...(status.unreached ?? []).map(({ what, since }) => `${what}, since ${formatUtcTime(fromIsoTime(since))}`),
     ...[...new Set(status.pendingTasks.map(({ service, detail }) => `service ${service} waits: ${detail}`))],
@@ -91,7 +91,7 @@ function problemLines({ status }: StatusFile): string[] {
     ),
     ...healthProblemsOf({ ...status, stacks: [], servicesBelowStrength: [], drift: [] }).map(({ message }) => message),
     ...status.drift.map(describeDrift),
-    ...status.strangers.map(({ what, why }) => `not skep's, and left alone: ${what} (${why})`),
+    ...status.strangers.map(({ what, why }) => `unmanaged resource, ignored: ${what} (${why})`),
     ...(status.lastProblem && describeLostQuorum(status) === null ? [`the last problem: ${status.lastProblem}`] : []),
   ];
 }
@@ -123,7 +123,9 @@ function remediationLines({ metadata: { name }, status }: StatusFile, { alive }:
   const broken =
     status.complaints.length === 0
       ? []
-      : [`correct the file${status.observedSpecHash ? '; until then the last good version stays in force' : ''}`];
+      : [
+          `correct the spec file${status.observedSpecHash ? '; until then the last valid version stays in effect' : ''}`,
+        ];
   const list = [
     ...new Set([
       ...broken,
@@ -133,12 +135,13 @@ function remediationLines({ metadata: { name }, status }: StatusFile, { alive }:
       ...(status.notices ?? []).map(({ cure }) => cure),
     ]),
   ];
-  if (status.deletesAt) list.unshift(`put its document back, or keep it without one: ${SKEP.pause(name)}`);
+  if (status.deletesAt)
+    list.unshift(`restore the cluster spec, or retain the cluster without one: ${SKEP.pause(name)}`);
   if (status.phase === 'Orphaned' && usesExistingMachines(status.provider))
-    list.push(`take the swarm back as it is: ${SKEP.release(name)}`);
+    list.push(`release the swarm unchanged: ${SKEP.release(name)}`);
   const isBlind = status.conditions.some(({ reason }) => reason === 'LookFailed');
   if (isBlind && status.provider !== null && TRAITS[status.provider].needsOwnEngine)
-    list.push(`start Docker; what it lacks here is told by: ${SKEP.doctor()}`);
+    list.push(`start Docker; to see what is missing on this host: ${SKEP.doctor()}`);
   if (!alive) list.push(`start the controller: ${SKEP.run()}`);
   if (status.phase === 'Ready') {
     list.push(`use it: ${SKEP.docker(name, 'node ls')}`);
@@ -153,8 +156,8 @@ function stackRemediation(
   cluster: string,
   { name, because, change }: NonNullable<StatusFile['status']['stacks']>[number],
 ) {
-  if (change !== undefined) return [`agree to what stack ${name} waits for: ${SKEP.confirm(cluster, change)}`];
-  return because.includes(SKEP.retry(cluster)) ? [`try stack ${name} once more: ${SKEP.retry(cluster)}`] : [];
+  if (change !== undefined) return [`approve the held change to stack ${name}: ${SKEP.confirm(cluster, change)}`];
+  return because.includes(SKEP.retry(cluster)) ? [`retry stack ${name}: ${SKEP.retry(cluster)}`] : [];
 }
 
 const historyLines = ({ status }: StatusFile, { now }: ExplainFacts): string[] =>
@@ -167,5 +170,5 @@ const historyLines = ({ status }: StatusFile, { now }: ExplainFacts): string[] =
 function describeChange(change: string): string {
   const [, generation, reason] = /^generation (\d+) \((\w+)\)$/.exec(change) ?? [];
   if (generation === undefined) return change;
-  return reason === 'Updating' ? `changed as version ${generation} of its file says` : `Ready again, after ${reason}`;
+  return reason === 'Updating' ? `updated to version ${generation} of the spec` : `Ready again, after ${reason}`;
 }

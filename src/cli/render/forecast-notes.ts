@@ -21,7 +21,7 @@ export function describeBatch(batch: readonly ForecastStep[]): string {
   const parts = [
     ...(waitMs > 0 ? [`after ${formatEstimate(waitMs)}`] : []),
     ...(takesMs >= MIN_SHOWN_MS ? [`takes about ${formatEstimate(takesMs)}`] : []),
-    ...(isMembership && marginAfter !== null ? [`margin ${marginAfter} after it`] : []),
+    ...(isMembership && marginAfter !== null ? [`manager fault tolerance ${marginAfter} afterwards`] : []),
     ...(blinks.length > 0
       ? [`${nameList(blinks, MAX_SERVICES_NAMED)} ${blinks.length === 1 ? 'blinks' : 'blink'}`]
       : []),
@@ -40,11 +40,11 @@ export function describeEstimate({ estimate, isCut }: Pick<Forecast, 'estimate' 
     basis === 'seen'
       ? 'estimated from earlier steps in this cluster'
       : 'estimated from defaults: no earlier steps are known';
-  const total = `in all ${isCut ? 'more than' : 'about'} ${formatEstimate(totalMs)}, ${by}`;
+  const total = `${isCut ? 'more than' : 'about'} ${formatEstimate(totalMs)} in total, ${by}`;
   if (withoutToleranceMs === 0) return [total];
   return [
     total,
-    `${formatEstimate(withoutToleranceMs)} of it without tolerance: if a manager fails then, the quorum is lost`,
+    `${formatEstimate(withoutToleranceMs)} of that without fault tolerance: if a manager fails then, quorum is lost`,
   ];
 }
 

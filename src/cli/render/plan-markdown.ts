@@ -32,11 +32,13 @@ export function planMarkdown(plans: readonly Planned[], complaints: readonly str
   ];
   const whole = [...title, ...plans.flatMap((plan) => clusterMarkdown(plan, true))];
   if (fits(whole)) return whole;
-  const withoutSteps = [...without('the steps are left out'), ...plans.flatMap((plan) => clusterMarkdown(plan, false))];
+  const withoutSteps = [...without('the steps are omitted'), ...plans.flatMap((plan) => clusterMarkdown(plan, false))];
   if (fits(withoutSteps)) return withoutSteps;
   const sums = plans.map((plan) => `* ${clusterHeading(plan)}: ${describeOutcome([plan])}`);
   const brief = [...without('each cluster has one line'), '', ...sums];
-  return fits(brief) ? brief : [...without('only names are left'), '', plans.map(({ name }) => code(name)).join(', ')];
+  return fits(brief)
+    ? brief
+    : [...without('only cluster names are listed'), '', plans.map(({ name }) => code(name)).join(', ')];
 }
 
 function validationErrorsMarkdown(complaints: readonly string[]): string[] {
@@ -55,13 +57,13 @@ const fits = (lines: readonly string[]): boolean => lines.join('\n').length <= M
 
 function clusterHeading({ name, provider, place }: Planned): string {
   const mark = isSimulated(provider) ? ` ${SIMULATED}` : '';
-  return `${code(name)}${mark} — ${place === null ? 'its document is gone' : code(place)}`;
+  return `${code(name)}${mark} — ${place === null ? 'spec removed' : code(place)}`;
 }
 
 function clusterMarkdown(plan: Planned, withForecast: boolean): string[] {
   const forecast = shownForecast(plan.forecast);
   const lines = ['', `#### ${clusterHeading(plan)}`];
-  for (const what of plan.blind) lines.push('', `**Could not look:** ${code(what)}`);
+  for (const what of plan.blind) lines.push('', `**Could not observe:** ${code(what)}`);
   for (const warning of plan.warnings) lines.push('', `**Warning:** ${code(warning)}`);
   const diff = forecast.differences.map(({ sign, subject, change }) => `${sign} ${subject}  ${change}`);
   if (diff.length > 0) lines.push('', ...fenced('diff', diff));

@@ -26,7 +26,7 @@ export function planText(plans: readonly Planned[], width: number, paint: Paint,
   const isDeclared = plans.every(({ forecast }) => forecast.meanwhile.length === 0);
   const none = isDeclared
     ? 'No changes: all is as declared.'
-    : 'Nothing to do now, but not all is as declared: see above.';
+    : 'Nothing to do now, but the actual state differs from the spec: see above.';
   const whole = outcome === NO_CHANGES ? none : `Plan: ${outcome}.`;
   const sum = isPart ? `Plan: ${outcome}. Some files have errors, see above.` : whole;
   return [...plans.flatMap((plan) => [...clusterText(plan, width, paint), '']), ...wrap(sum, width)];
@@ -39,8 +39,8 @@ function clusterText(plan: Planned, width: number, paint: Paint): string[] {
       i === 0 ? paint(tone, lead) + line : ' '.repeat(columnsOf(lead)) + line,
     );
   const mark = isSimulated(plan.provider) ? SIMULATED : plan.provider;
-  const lines = fold('', `${plan.name}  ${mark}  ${plan.place ?? 'its document is gone'}`);
-  for (const what of plan.blind) lines.push(...fold('  ✗ ', `could not look: ${what}`, 'bad'));
+  const lines = fold('', `${plan.name}  ${mark}  ${plan.place ?? 'spec removed'}`);
+  for (const what of plan.blind) lines.push(...fold('  ✗ ', `could not observe: ${what}`, 'bad'));
   for (const { sign, subject, change } of forecast.differences) {
     lines.push(...fold(`  ${sign} `, `${subject}  ${change}`, SIGN_TONE[sign]));
   }

@@ -37,26 +37,26 @@ function clusterText(cluster: SimulatedCluster, width: number, paint: Paint): st
   fact('ended', cluster.ends.map(({ phase, schedules: n }) => `${phase} ${n}`).join(', '));
   fact('steps', `${cluster.steps.median} (median), ${cluster.steps.max} (most)`);
   const margin = cluster.lowestMargin;
-  if (margin !== null) fact('lowest margin', describeMargin(margin), margin < 0 ? 'warn' : 'plain');
+  if (margin !== null) fact('min tolerance', describeMargin(margin), margin < 0 ? 'warn' : 'plain');
   for (const { name: service, wanted, least, blinkedIn } of cluster.services) {
-    const often = `ran ${least} of ${times(wanted, 'task')} at worst, fewer than all in ${times(blinkedIn, 'schedule')}`;
-    fact(service, blinkedIn === 0 ? 'never blinked' : often);
+    const often = `ran ${least} of ${times(wanted, 'task')} at worst, degraded in ${times(blinkedIn, 'schedule')}`;
+    fact(service, blinkedIn === 0 ? 'never disrupted' : often);
   }
   const holds = cluster.holds.map(({ reason, schedules: n }) => `${reason} in ${n}`).join(', ');
-  fact('holds met', holds === '' ? 'none' : holds);
+  fact('holds', holds === '' ? 'none' : holds);
   if (broken.length === 0) fact('invariants', 'none broken', 'good');
   for (const { seed: of, invariant, at, why } of broken) {
     const rule = isRule(invariant) ? ` (${RULES[invariant]})` : '';
     fact('✗ broken', `${invariant}, seed ${of}, at ${length(at)}: ${why}${rule}`, 'bad');
   }
   lines.push('', ...drawTimeline(timeline, broken.length > 0, width, paint));
-  if (trace !== null) lines.push('', '  The trace:', ...trace.map((line) => `  ${printable(line)}`));
+  if (trace !== null) lines.push('', '  Trace:', ...trace.map((line) => `  ${printable(line)}`));
   return lines;
 }
 
 function describeMargin(margin: number): string {
-  if (margin < 0) return `${margin}: the managers had no majority for a while`;
-  return margin === 0 ? '0: a majority, with none to spare' : `${margin} beyond the majority`;
+  if (margin < 0) return `${margin}: the managers temporarily lost quorum`;
+  return margin === 0 ? '0: quorum, with no manager to spare' : `${margin} above quorum`;
 }
 
 function fold(lead: string, text: string, width: number, paint: Paint, leadTone: Tone, tone: Tone = 'plain'): string[] {

@@ -101,14 +101,14 @@ export function sumSummaries(summaries: readonly Summary[]): Summary {
 }
 
 const describeSummary = ({ make, change, takeAway }: Summary): string =>
-  `${make} to make, ${change} to change, ${takeAway} to take away`;
+  `${make} to create, ${change} to change, ${takeAway} to remove`;
 
 export const NO_CHANGES = 'no changes';
 
 /** Summarizes the plans in a few words. */
 export function describeOutcome(plans: readonly Planned[]): string {
   if (plans.some(isPending)) return describeSummary(sumSummaries(plans.map(({ forecast }) => summarise(forecast))));
-  if (plans.some(({ blind }) => blind.length > 0)) return 'not known, since skep could not look at everything';
+  if (plans.some(({ blind }) => blind.length > 0)) return 'unknown, because skep could not observe everything';
   if (plans.some(({ forecast }) => forecast.holds.length > 0)) return 'nothing until the holds are released';
   return NO_CHANGES;
 }

@@ -33,7 +33,7 @@ export function swarmText(
   const address = members.find(({ id }) => id === seen.self)?.address ?? 'SERVER';
   const manager = seen.servers.find(({ node }) => node === seen.self)?.ssh ?? at?.at ?? '';
   const isHere = at?.socket !== undefined;
-  const head = `${cluster ?? (isHere ? 'This swarm' : at?.at)}: ${size}. Looked for ${Math.max(1, Math.round(tookMs / 1_000))} s and changed nothing.`;
+  const head = `${cluster ?? (isHere ? 'This swarm' : at?.at)}: ${size}. Checked in ${Math.max(1, Math.round(tookMs / 1_000))} s; nothing was changed.`;
   const typed = (text: string): string => (cluster === null ? onManager(text) : withName(text, cluster));
 
   const block = ({ level, saw, effect, cures = [] }: SwarmFinding): readonly string[] => {
@@ -58,11 +58,11 @@ export function swarmText(
     ...good.flatMap(block),
     '',
     summarizeFindings(findings),
-    ...(at && isTyped && !isHere ? [`Type commands of docker on a manager:  ssh ${sshCommandArguments(manager)}`] : []),
+    ...(at && isTyped && !isHere ? [`Run docker commands on a manager:  ssh ${sshCommandArguments(manager)}`] : []),
     ...(at && seen.keptBy === null
-      ? [`To have skep keep it (it asks first):  ${SKEP.adopt(isHere ? address : manager, 'prod')}`]
+      ? [`To manage this swarm (asks first):  ${SKEP.adopt(isHere ? address : manager, 'prod')}`]
       : []),
-    ...(cluster === null ? [] : [`What skep does about it:  ${SKEP.explain(cluster)}`]),
+    ...(cluster === null ? [] : [`To see what skep is doing:  ${SKEP.explain(cluster)}`]),
   ];
 }
 

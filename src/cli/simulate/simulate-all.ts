@@ -33,7 +33,7 @@ export async function simulateAll(
   }
   for (const line of complaints) say(context, line);
   if (complaints.length > 0) return null;
-  if (places.length === 0) throw badInput(`${asked.join(', ')}: no document found`);
+  if (places.length === 0) throw badInput(`${asked.join(', ')}: no cluster spec found`);
   const clusters: SimulatedCluster[] = [];
   for (const versions of byName(places)) clusters.push(await simulateOne(versions, options, context));
   return { apiVersion: 'skep/v1alpha1', kind: 'SimulationReport', simulated: true, clusters };

@@ -24,7 +24,7 @@ export async function withComposeFiles(spec: ClusterSpec, document: string, cont
   const found = await Promise.all(
     stacks.map(async (stack) => {
       const rendered = await renderer.render(stack.name, stack, document, signal);
-      if (!rendered.ok) return { why: `stack ${stack.name} is left out: ${rendered.problem}` };
+      if (!rendered.ok) return { why: `stack ${stack.name} is skipped: ${rendered.problem}` };
       const { services } = rendered.value.file;
       return { stack: { ...stack, compose: [JSON.stringify({ services })], env: null } };
     }),

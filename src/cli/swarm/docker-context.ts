@@ -17,7 +17,7 @@ export async function createContext(cluster: string, socket: string, context: Cl
   if (old.code === 0) {
     const { description, host } = describeContext(old.stdout);
     if (description !== CONTEXT_OF_A_CLUSTER)
-      throw new Refusal(`The docker context ${name} exists, and skep did not make it: remove it first.`);
+      throw new Refusal(`The docker context ${name} already exists and was not created by skep: remove it first.`);
     if (await isListening(host))
       throw new Refusal(`Another ${SKEP.connect(cluster)} is running: use its context ${name}.`);
     await removeContext(cluster, context);

@@ -19,9 +19,11 @@ export interface OpenCluster {
 export async function openProvider(name: string, paths: Paths, context: CliContext): Promise<OpenCluster> {
   const status = await readStatus(paths.status, name);
   if (status === null)
-    throw badInput(`no status of ${name} in ${paths.status}: is it declared, and did a controller run?`);
+    throw badInput(
+      `no status for ${name} in ${paths.status}: check that the cluster is declared and that a controller has run`,
+    );
   const { provider: kind, phase } = status.status;
-  if (isSimulated(kind)) throw new Refusal(`${name} is simulated: there is no engine to talk to.`);
+  if (isSimulated(kind)) throw new Refusal(`${name} is simulated: there is no engine to connect to.`);
   if (kind === null || phase === 'Deleted') throw new Refusal(`${name} does not exist (${phase}).`);
   return { provider: await context.provider(kind, await ownerOf(status, paths, context), paths), file: status };
 }

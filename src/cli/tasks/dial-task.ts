@@ -36,7 +36,7 @@ export function createTaskDial(
     last = { task, engine: engineOf(provider, cluster, task.machine, clock) };
     const address = await addressOf(last.engine, task.container, signal);
     if (address) return { ...task, address };
-    throw new Error(`${task.container} has just ended`);
+    throw new Error(`${task.container} has just exited`);
   }
 
   return {

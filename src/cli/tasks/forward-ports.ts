@@ -14,7 +14,7 @@ export function parsePair(text: string): PortPair {
   const [, here, there] = /^(?:(\d{1,5}):)?(\d{1,5})$/.exec(text) ?? [];
   const pair = { here: Number(here ?? there), there: Number(there) };
   if (there !== undefined && pair.there > 0 && pair.there <= 65_535 && pair.here <= 65_535) return pair;
-  throw badInput(`${text}: allowed is a port such as 5432, or HERE:THERE such as 15432:5432`);
+  throw badInput(`${text}: expected a port such as 5432, or HERE:THERE such as 15432:5432`);
 }
 
 export interface Forwarding {
@@ -64,7 +64,7 @@ export class PortUnavailableError extends Error {}
 function listen(server: Server, port: number): Promise<void> {
   return new Promise((resolve, reject) => {
     server.once('error', ({ code, message }: NodeJS.ErrnoException) => {
-      const why = { EADDRINUSE: 'is in use', EACCES: 'is only for root' }[code ?? ''];
+      const why = { EADDRINUSE: 'is in use', EACCES: 'requires root' }[code ?? ''];
       reject(why ? new PortUnavailableError(`port ${port} ${why} here`) : new Error(message));
     });
     server.listen(port, '127.0.0.1', resolve);

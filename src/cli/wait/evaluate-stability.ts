@@ -42,11 +42,11 @@ export function evaluateStability(
   const answer = (judgement: WaitResult) => ({ stay, judgement });
   if (stay.wellSince !== null) {
     const isOver = monotonic - stay.wellSince >= wellForMs;
-    return answer(isOver ? { kind: 'done' } : waiting(`is ${target.for}, and has to stay so`));
+    return answer(isOver ? { kind: 'done' } : waiting(`is ${target.for}, and must remain so`));
   }
   if (judgement.kind === 'failed') return answer(judgement);
   if (before.wasWell && file?.status.specHash && judgement.kind === 'waiting' && judgement.isUnseen)
-    return answer(failed('its files have changed since, so nobody can tell how this version does'));
+    return answer(failed('the files have changed since then, so the health of this version cannot be determined'));
   const [trouble] = troubles;
   if (!trouble) return answer(judgement);
   const lastedMs = monotonic - (stay.troubledSince ?? monotonic);
@@ -57,9 +57,9 @@ export function evaluateStability(
 function evaluateCurrentHealth(file: StatusFile | null, isKept: boolean, target: WaitTarget): WaitResult {
   const judgement = evaluateWait(file, target);
   if (judgement.kind !== 'done') return judgement;
-  if (!isKept) return waiting('no controller runs, so nobody knows whether it is still well');
+  if (!isKept) return waiting('no controller is running, so nobody knows whether the cluster is still healthy');
   const since = file?.status.staleSince;
-  return since ? waiting(`skep has not seen it since ${since}`) : judgement;
+  return since ? waiting(`skep has not observed the cluster since ${since}`) : judgement;
 }
 
 /** Drops the `simulated` flag, so that waiting for a simulated cluster also reports problems of its stacks. */

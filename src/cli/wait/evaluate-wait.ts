@@ -78,15 +78,15 @@ function evaluateReady(file: StatusFile | null, specHash: string | null): WaitRe
   if (!isSeen) return unseen('the document');
   // The deletion is certain only once this timestamp is set. Until then, the file may come back.
   if (metadata.deletionTimestamp !== undefined && status.phase !== 'Deleted') {
-    return failed(`it is being deleted: ${status.because}`);
+    return failed(`the cluster is being deleted: ${status.because}`);
   }
   if (status.phase === 'Deleted')
-    return waiting('an earlier cluster of that name was deleted, and skep has not begun this one yet');
-  if (status.phase === 'Orphaned') return failed(`it has no document: ${status.because}`);
+    return waiting('an earlier cluster with this name was deleted, and skep has not started creating this one yet');
+  if (status.phase === 'Orphaned') return failed(`the cluster has no spec: ${status.because}`);
   const stop = blockedReasonOf(file);
   if (stop !== null) return failed(stop);
   if (status.phase === 'Deleting') return waiting(status.because);
-  if (status.observedSpecHash !== wanted) return waiting(`this version is not in force yet: ${status.because}`);
+  if (status.observedSpecHash !== wanted) return waiting(`this version is not applied yet: ${status.because}`);
   if (metadata.generation !== status.observedGeneration) return waiting(status.because);
   const isTrue = (type: string) => status.conditions.some((c) => c.type === type && c.status === 'True');
   const isReady = status.phase === 'Ready' && isTrue('Ready') && !isTrue('Reconciling');
@@ -104,7 +104,7 @@ function blockedReasonOf({ status }: StatusFile): string | null {
 function evaluateDeleted(file: StatusFile | null): WaitResult {
   if (file === null || file.status.phase === 'Deleted') return { kind: 'done' };
   const { status } = file;
-  if (status.phase === 'Orphaned') return failed(`it is kept: ${status.because}`);
+  if (status.phase === 'Orphaned') return failed(`the cluster is retained: ${status.because}`);
   const hold = status.holds.find(({ reason }) => reason === 'DeletionHeld');
   if (hold) return failed(`its deletion is held: ${hold.why}; what ends it: ${hold.release}`);
   if (status.phase === 'Deleting') {
@@ -114,6 +114,6 @@ function evaluateDeleted(file: StatusFile | null): WaitResult {
   return waiting(
     status.specHash === null
       ? status.because
-      : 'its document is still there, or the controller has not seen yet that it is gone',
+      : 'the cluster spec is still there, or the controller has not noticed its removal yet',
   );
 }

@@ -57,12 +57,12 @@ export async function waitFor(
       return EXIT.asWanted;
     }
     if (judgement.kind === 'failed') {
-      const what = stay.wasWell ? `did not stay ${target.for}` : `will not be ${target.for} by itself`;
+      const what = stay.wasWell ? `did not stay ${target.for}` : `will not be ${target.for} without intervention`;
       tell(`${what}: ${judgement.because}`);
       return EXIT.trouble;
     }
     const isWell = stay.wellSince !== null;
-    const goal = isWell ? ` for ${describeDuration(wellForMs)} from now on` : '';
+    const goal = isWell ? ` for the next ${describeDuration(wellForMs)}` : '';
     tell(
       `${file ? headlineOf(file.status).label : 'waiting'}  ${judgement.because.replace(/; looks again .*$/, '')}${goal}`,
     );

@@ -49,7 +49,7 @@ const REASONS: Readonly<Record<string, Reason>> = {
     if (!view.vanished) return null;
     // git removes a directory together with its last file. An operator who confirms the cluster by name knows which
     // case this is.
-    return { why: 'the specs directory itself is gone', cure: 'bring it back (is a mount missing?)' };
+    return { why: 'the specs directory itself is gone', cure: 'restore the directory (is a mount missing?)' };
   },
 
   'its place cannot be read': ({ path, accepted, view }) => {
@@ -59,20 +59,20 @@ const REASONS: Readonly<Record<string, Reason>> = {
     if (place === undefined) return null;
     // A directory may contain other specs, so do not suggest removing it.
     const isItsFile = place === path || place === accepted.path;
-    const cure = isItsFile ? `put that right, or remove ${place}` : 'put that right';
+    const cure = isItsFile ? `fix that error, or remove ${place}` : 'fix that error';
     return { why: `${describeDirectory(place)}: ${view.unread.get(place)}`, cure, isBlind: true };
   },
 
   'another commit is checked out, which does not descend from the one that had it': async ({ strayed }) => {
     const why = await strayed();
-    return why === null ? null : { why, cure: 'check out a commit that has the document' };
+    return why === null ? null : { why, cure: 'check out a commit that contains the cluster spec' };
   },
 
   'a directory was emptied from which several clusters lived': ({ path, emptied }) => {
     const folder = ancestorDirectories(path).find((at) => (emptied.get(at) ?? 0) > 1);
     if (folder === undefined) return null;
     return {
-      why: `${describeDirectory(folder)} is empty, and ${emptied.get(folder)} clusters had their documents in it`,
+      why: `${describeDirectory(folder)} is empty, and ${emptied.get(folder)} clusters had their specs there`,
       cure: RESTORE_SPEC_ADVICE,
     };
   },
@@ -88,22 +88,22 @@ const REASONS: Readonly<Record<string, Reason>> = {
     });
     if (folder === undefined) return null;
     const why = `${describeDirectory(folder)} is empty, and is not the directory that the document was in`;
-    return { why, cure: 'bring that directory back (is a mount missing?)' };
+    return { why, cure: 'restore that directory (is a mount missing?)' };
   },
 
   'its file is there and declares nothing': ({ path, view }) => {
     const file = view.files.get(path);
     if (!file || file.documents.some(({ kind }) => kind !== 'other')) return null;
     const what =
-      file.documents.length > 0 ? 'holds something other than a ClusterSpec' : 'is there and has no document';
+      file.documents.length > 0 ? 'contains something other than a ClusterSpec' : 'is there and has no document';
     return { why: `${path} ${what}`, cure: `${RESTORE_SPEC_ADVICE}, or remove the file` };
   },
 
   'its file still names it': ({ path, accepted, view }) =>
     view.files.get(path)?.mentions?.includes(accepted.name)
       ? {
-          why: `${path} still names it, in a comment or as something else`,
-          cure: `${RESTORE_SPEC_ADVICE}, or remove that too`,
+          why: `${path} still mentions the cluster, in a comment or as something else`,
+          cure: `${RESTORE_SPEC_ADVICE}, or remove that mention too`,
         }
       : null,
 
@@ -117,7 +117,7 @@ const REASONS: Readonly<Record<string, Reason>> = {
   'it may be in a file with mistakes': ({ view }) => {
     const [file] = view.hiding;
     if (file === undefined) return null;
-    return { why: `its document is missing, and may be in ${file}, which has mistakes`, cure: `correct ${file}` };
+    return { why: `the cluster spec is missing, and may be in ${file}, which has errors`, cure: `correct ${file}` };
   },
 };
 

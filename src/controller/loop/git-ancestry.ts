@@ -36,7 +36,7 @@ export const gitAncestry: AncestryOf = async (gitDir, commit, other) => {
   // Older git versions fail on this option. That is treated as a shallow clone, so nothing is concluded.
   const isWhole = (await git(gitDir, 'rev-parse', '--is-shallow-repository')) === 'false';
   if (older === 'no') return { kind: 'beside', isWhole };
-  return { ...unknown('this repository does not have both'), isWhole };
+  return { ...unknown('this repository does not contain both commits'), isWhole };
 };
 
 const unknown = (because: string) => ({ kind: 'unknown', isWhole: false, because }) as const;

@@ -74,7 +74,7 @@ const hasDiverged = (age: Ancestry): boolean => (age.kind === 'beside' || age.ki
 function whyOlder(age: Ancestry, commit: string, accepted: string): string | null {
   const [one, other] = [short(commit), short(accepted)];
   if (age.kind === 'older') return `the checkout is at commit ${one}, which is older than ${other}, accepted before`;
-  if (age.kind === 'silent') return `whether commit ${one} is older than ${other} is not known: ${age.because}`;
+  if (age.kind === 'silent') return `cannot determine whether commit ${one} is older than ${other}: ${age.because}`;
   return null;
 }
 

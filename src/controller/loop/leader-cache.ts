@@ -145,7 +145,7 @@ export function createLeaderCache(options: LeaderCacheOptions): LeaderCache {
   }
 
   function listing(): SourceView {
-    if (!view) throw new Error('nothing was listed yet');
+    if (!view) throw new Error('the specs directory has not been listed yet');
     return view;
   }
 

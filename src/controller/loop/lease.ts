@@ -96,7 +96,7 @@ async function lead(
     isInDoubt = !(await swap());
     if (!isInDoubt) renewedAt = begunAt;
     else if (await adopt()) isInDoubt = false;
-    else lose('another took it, or it was removed or replaced', 0);
+    else lose('another controller acquired the lease, or it was removed or replaced', 0);
   }
 
   /**
@@ -153,6 +153,6 @@ async function lead(
     );
     if (swapped) sink.emit('SKP405', { term });
     else
-      sink.emit('SKP404', { term, what: 'could not be released: the next controller waits until the lease runs out' });
+      sink.emit('SKP404', { term, what: 'could not be released: the next controller waits until the lease expires' });
   }
 }

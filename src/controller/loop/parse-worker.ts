@@ -40,7 +40,7 @@ const MAX_TIMEOUT_FACTOR = 10;
 /** Minimum interval between two checks of the CPU time. */
 const MIN_CPU_POLL_MS = 10;
 
-const CLOSED = 'is not parsed: the parser is closed';
+const CLOSED = 'was not parsed: the parser is closed';
 
 /** At its densest, 1 MiB of YAML produces about 200 MiB of tokens and nodes. */
 const RESOURCE_LIMITS: ResourceLimits = { maxOldGenerationSizeMb: 384, maxYoungGenerationSizeMb: 64 };
@@ -109,12 +109,12 @@ async function nextAnswer(worker: Worker, signal?: AbortSignal): Promise<ParseAn
   try {
     const [answer] = await Promise.race([
       once(worker, 'message', options) as Promise<[ParseAnswer]>, // rejects at 'error' too
-      once(worker, 'exit', options).then(([code]) => [`breaks the parser: its thread ended with ${code}`]),
+      once(worker, 'exit', options).then(([code]) => [`crashed the parser: the parser thread ended with ${code}`]),
     ]);
     return answer ?? '';
   } catch (error) {
     const { code, message } = error as NodeJS.ErrnoException;
-    return code === 'ERR_WORKER_OUT_OF_MEMORY' ? 'takes too much memory to parse' : `breaks the parser: ${message}`;
+    return code === 'ERR_WORKER_OUT_OF_MEMORY' ? 'takes too much memory to parse' : `crashed the parser: ${message}`;
   }
 }
 
@@ -154,7 +154,7 @@ function processCpuMs(): number {
 export function abortedParse(path: string, message: string): Parsed {
   return {
     documents: [],
-    complaints: [{ path, line: 1, column: 1, message: `the file ${message}; skep tries it again` }],
+    complaints: [{ path, line: 1, column: 1, message: `the file ${message}; skep will retry` }],
     isRefused: true,
   };
 }

@@ -109,7 +109,7 @@ const expanded = new WeakMap<object, Desired>();
 function desiredOf(document: Claim['document'], source: Source): Desired {
   const known = expanded.get(document);
   if (known && known.source.commit === source.commit && known.source.path === source.path) return known;
-  if (!document.spec) throw new Error('a good document has a spec');
+  if (!document.spec) throw new Error('a valid document must have a spec');
   const desired = expand(document.spec, source);
   const merged = { ...desired, warnings: [...new Set([...document.warnings, ...desired.warnings])] };
   expanded.set(document, merged);

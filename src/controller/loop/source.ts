@@ -60,7 +60,12 @@ const PARSE_BACKOFF_MS = { atFirst: 10_000, atMost: 300_000 } as const;
 /** While git holds its lock, the files may be from either commit, so none is used. */
 const LOCKED = {
   files: [],
-  troubles: new Map([['.', 'git has its index locked: it is at work there; if no git runs, remove .git/index.lock']]),
+  troubles: new Map([
+    [
+      '.',
+      'git has its index locked: a git operation is in progress; if no git process is running, remove .git/index.lock',
+    ],
+  ]),
   steady: false,
 } satisfies Partial<Walk>;
 
@@ -143,7 +148,7 @@ export function createSource({ directory, files, parser, ageOf, authorOf, clock 
         }
         const parsed = await parser
           .parse(path, bytes)
-          .catch((error) => abortedParse(path, `breaks the parser: ${describeError(error)}`));
+          .catch((error) => abortedParse(path, `crashed the parser: ${describeError(error)}`));
         const givenUp = parsed.isRefused ? giveUp(isSame ? known : undefined) : null;
         next.set(path, { hash, parsed, stamp, times: 1, givenUp });
         return { path, parsed };

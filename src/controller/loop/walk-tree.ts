@@ -136,7 +136,7 @@ export async function walkTree(
       if (codeOf(error) !== 'ENOENT') throw error;
       isLoose = true;
       remember(at, access.realpath, '');
-      troubles.set(path, 'is a link that leads nowhere');
+      troubles.set(path, 'is a dangling symlink');
       return null;
     }
   }
@@ -145,7 +145,7 @@ export async function walkTree(
     const { stat, bytes } = isKnown(path, before.stamp)
       ? { stat: before, bytes: null }
       : await access.readFile(real, MAX_FILE_BYTES);
-    if (stat.kind !== 'file') return void troubles.set(path, 'is no regular file');
+    if (stat.kind !== 'file') return void troubles.set(path, 'is not a regular file');
     return { path, size: stat.size, stamp: stat.stamp, bytes } satisfies WalkedFile;
   }
 

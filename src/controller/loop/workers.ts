@@ -77,7 +77,7 @@ async function reconcileSafely<K extends string>(
     if (signal.aborted) return { nextMs: null, failed: false, rest: null };
     const what = describeError(error);
     sink.emit('SKP409', { cluster: taken.key, what, stack: error instanceof Error ? error.stack : undefined });
-    return { nextMs: null, failed: true, rest: { ok: false, because: `fault of this program: ${what}` } };
+    return { nextMs: null, failed: true, rest: { ok: false, because: `internal error: ${what}` } };
   }
 }
 

@@ -66,7 +66,7 @@ export function manualAvailabilityHold({ member, stage, pool }: Node, what: stri
     {
       reason: 'Paused',
       what,
-      why: `availability of ${hostname} is ${availability} by hand, and no other node can be spared until it is active`,
+      why: `availability of ${hostname} was set to ${availability} by hand, and no other node can be taken out of service until it is active`,
       release: `${REMEDIATION_COMMANDS.activate(hostname)}, or health.undoManualDrain: true`,
     },
   ];
@@ -108,7 +108,7 @@ export function planTerminatingNodes(leaving: readonly Node[], { nodes, desired 
     const [hold] = left + aside.length < cost ? [] : aside;
     const announced = {
       isUrgent: isUrgent(node),
-      after: waits ? `others of ${pool} serve in its place` : null,
+      after: waits ? `other nodes of ${pool} can take over` : null,
       ...(hold && { hold }),
     };
     return [{ node, why: describeLeaving(notice), intent: 'replace', replaced: true, announced }];

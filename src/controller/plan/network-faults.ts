@@ -28,19 +28,19 @@ export const isPathFault = ({ kind }: TrackedFault): boolean =>
 export function remedyForFault({ kind, service }: TrackedFault): string {
   switch (kind) {
     case 'PacketsLost':
-      return 'let UDP 4789, TCP 7946 and UDP 7946 pass between these servers';
+      return 'allow UDP 4789, TCP 7946 and UDP 7946 between these servers';
     case 'EncryptedLost':
-      return 'let IP protocol 50 pass between these servers, and load the kernel module esp4 on them';
+      return 'allow IP protocol 50 (ESP) between these servers, and load the kernel module esp4 on them';
     case 'ConnectionsLost':
-      return 'switch the checksum offload of their network cards off';
+      return 'disable checksum offload on their network interfaces';
     case 'PacketsTooLarge':
       return 'recreate the overlay networks, including ingress, with a smaller com.docker.network.driver.mtu';
     case 'WayLost':
     case 'NameLost':
       return service
-        ? `restart its tasks, one after the other: ${REMEDIATION_COMMANDS.startAnew(service.name)}`
+        ? `restart the service's tasks one at a time: ${REMEDIATION_COMMANDS.startAnew(service.name)}`
         : RESTART_TASKS;
   }
 }
 
-const RESTART_TASKS = `restart the tasks of each service, one after the other: ${REMEDIATION_COMMANDS.startAnew('SERVICE')}`;
+const RESTART_TASKS = `restart the tasks of each service one at a time: ${REMEDIATION_COMMANDS.startAnew('SERVICE')}`;

@@ -75,30 +75,42 @@ interface Joined extends Omit<Node, 'stage' | 'member'> {
  * member as listed by the swarm.
  */
 const MACHINE_STAGES = [
-  ['unseen', 'the look at its machine failed', ({ state }) => state === 'unknown'],
+  ['unseen', 'its machine could not be observed', ({ state }) => state === 'unknown'],
   ['stopped', 'its machine is stopped', ({ state }) => state === 'stopped'],
-  ['booting', 'its machine boots', ({ state }) => state === 'booting'],
+  ['booting', 'its machine is booting', ({ state }) => state === 'booting'],
   ['silent', 'its machine runs and its engine does not answer', ({ engine }) => engine === null],
 ] as const satisfies readonly Row<Machine>[];
 
 const MEMBER_STAGES = [
-  ['down', 'the swarm does not hear of it', ({ member }) => member.state === 'down' || member.state === 'disconnected'],
-  ['unsure', 'the swarm has a new leader and has not heard of it yet', ({ member }) => member.state === 'unknown'],
+  [
+    'down',
+    'the swarm reports it as down or disconnected',
+    ({ member }) => member.state === 'down' || member.state === 'disconnected',
+  ],
+  [
+    'unsure',
+    'the swarm has a new leader, which has no heartbeat from it yet',
+    ({ member }) => member.state === 'unknown',
+  ],
   ['joining', 'it joined and skep has not admitted it yet', ({ member }) => isJoining(member)],
   [
     'unreachable',
-    'it is a manager that the others do not reach',
+    'it is a manager that the other managers cannot reach',
     ({ member }) => member.role === 'manager' && member.manager?.reachability !== 'reachable',
   ],
-  ['demoted', 'it was a manager and is out of raft', ({ member, pool }) => pool?.role === 'manager' && !member.manager],
-  ['leaving', 'skep drains it, and then it goes', ({ member }) => hasRemovalIntent(member)],
+  ['demoted', 'it was a manager and has left Raft', ({ member, pool }) => pool?.role === 'manager' && !member.manager],
+  ['leaving', 'skep is draining it before removal', ({ member }) => hasRemovalIntent(member)],
   [
     'apart',
-    'its engine says that it takes no part in the swarm, which has not noticed yet',
+    'its engine reports that it is not in the swarm, which has not detected this yet',
     ({ machine }) => machine.engine !== null && machine.engine.swarm !== 'active',
   ],
-  ['held-back', 'it is outdated, serves, and takes no new tasks', ({ member }) => intentOf(member) === HOLD_BACK],
-  ['unsettled', 'its labels are not those of its pool yet', (node) => isUnsettled(node)],
+  [
+    'held-back',
+    'it is outdated and runs its tasks, but accepts no new ones',
+    ({ member }) => intentOf(member) === HOLD_BACK,
+  ],
+  ['unsettled', 'its labels do not match its pool yet', (node) => isUnsettled(node)],
   [
     'aside',
     'an operator drained or paused it',
@@ -214,7 +226,7 @@ export const memberRemovalReason = ({ spec }: ClusterSpec): string =>
 /** Describes a running machine whose engine is unreachable. */
 export function describeUnreachableEngine(machine: Machine): string {
   const { id, detail, isPaused, silence } = machine;
-  if (isPaused) return `${id} is paused, and ${REMEDIATION_COMMANDS.unpause(id)} ends that`;
+  if (isPaused) return `${id} is paused; to resume it: ${REMEDIATION_COMMANDS.unpause(id)}`;
   if (silence) return describeUnreachableServers([machine], '').why;
   return `the engine of ${id} does not answer${detail ? ` (${detail})` : ''}`;
 }

@@ -64,7 +64,7 @@ function decideNodes(at: Situation) {
  * The fallback wait when no other part reports what is missing. Rechecked at about the rate of a failed observation.
  */
 const INCOMPLETE_WAIT: Wait = {
-  what: 'the machines are not those that are declared, or not all in the swarm',
+  what: 'the machines do not match the spec, or not all have joined the swarm',
   recheckMs: 1_000,
 };
 
@@ -224,7 +224,7 @@ export function progressOf(at: Situation): readonly Wait[] {
     (m) => m.manager === null && isManagedMember(m, at.record.spec) && (m.state !== 'down' || holdLabelOf(m) === null),
   );
   const gone = left.map(({ hostname, state }) => ({
-    what: `the swarm forgets ${hostname}: ${memberRemovalReason(at.record.spec)}, and the swarm still calls it ${state}`,
+    what: `${hostname} is removed from the node list: ${memberRemovalReason(at.record.spec)}, but the swarm still reports it as ${state}`,
     recheckMs: SLOW_RECHECK_MS,
   }));
   return [...waits, ...gone];
@@ -249,7 +249,7 @@ function memberWaits({ machine, member, pool }: Node, { record, now }: Situation
   const isNew = isJoining(member) || record.firstReadyAt === null;
   const inHandMs = rollout?.state === 'moving' ? recheckAfter(now - rollout.since) : SLOW_RECHECK_MS;
   const recheckMs = isNew ? recheckAfter(now - machine.createdAt) : inHandMs;
-  if (member.state === 'unknown') return [{ what: `the swarm has not heard of ${id} yet`, recheckMs }];
+  if (member.state === 'unknown') return [{ what: `the swarm has no heartbeat from ${id} yet`, recheckMs }];
   if (member.state !== 'ready') return [];
   if (member.role === 'manager' && member.manager?.reachability !== 'reachable')
     return [{ what: `${id} becomes a reachable manager`, recheckMs }];

@@ -81,8 +81,8 @@ export function planCluster(declared: Declared, observed: Observed, facts: PlanF
   const takesOver = isTakeover(record, facts);
   if (intents === record.intents && !takesOver) return plan;
   const why = takesOver
-    ? 'this controller keeps it from now on'
-    : 'its document is there: older confirmations are void';
+    ? 'this controller now manages the cluster'
+    : 'the cluster spec exists: earlier confirmations no longer apply';
   const step = recordStep(stamp({ ...record, intents }, facts), why);
   return { ...plan, batch: [step, ...plan.batch] };
 }
@@ -107,13 +107,14 @@ function planInOrder(declared: Declared, observed: Observed, facts: PlanFacts): 
   if (!observed.record.ok && observed.record.problem.kind === 'unreadable') {
     return { ...EMPTY, holds: [unreadableRecord(observed.record.problem)] };
   }
-  if (!observed.record.ok) return waiting(`its record cannot be read: ${describeProblem(observed.record.problem)}`);
+  if (!observed.record.ok)
+    return waiting(`cannot read the cluster record: ${describeProblem(observed.record.problem)}`);
   const record = observed.record.value;
   if (record === null) return planCreation(declared, observed, facts);
   const foreign = otherWriter(record, facts);
   if (foreign) return { ...EMPTY, holds: [foreign] };
   if (!observed.infrastructure.ok) {
-    return waiting(`the look at its machines failed: ${describeProblem(observed.infrastructure.problem)}`);
+    return waiting(`cannot observe the machines: ${describeProblem(observed.infrastructure.problem)}`);
   }
   const infrastructure = observed.infrastructure.value;
   if (record.deletion !== null) return { ...EMPTY, ...planDeletion(record, record.deletion.because, infrastructure) };
@@ -211,7 +212,7 @@ function planCreation(declared: Declared, observed: Observed, facts: PlanFacts):
   const harmful = harmfulEngineHold(desired, null);
   if (harmful) return { ...EMPTY, differences, holds: [harmful] };
   if (!observed.infrastructure.ok) {
-    return waiting(`the look at its machines failed: ${describeProblem(observed.infrastructure.problem)}`);
+    return waiting(`cannot observe the machines: ${describeProblem(observed.infrastructure.problem)}`);
   }
   return { ...EMPTY, differences, batch: [recordStep(firstRecord(desired, facts), ACCEPTED)] };
 }

@@ -98,7 +98,7 @@ export function pruneIntents(
 const confirmableDigestsOf = ({ underWay, held = [] }: SharedInfrastructure): ReadonlySet<string> | null =>
   underWay ? null : new Set(held.map(({ digest }) => digest));
 
-export const ACCEPTED = 'its document was accepted';
+export const ACCEPTED = 'the cluster spec was accepted';
 
 /** The initial record, with the owner and the accepted spec. It is the first resource created for a cluster. */
 export function firstRecord(desired: Desired, facts: PlanFacts): ClusterRecord {

@@ -193,7 +193,7 @@ export const isEmpty = ({ steps, holds, waits }: Part): boolean => steps.length 
 export const labelHold = (what: string, hostname: string, why: string): Hold => ({
   reason: 'Paused',
   what,
-  why: `the node carries skep.hold=${why}`,
+  why: `the node has the label skep.hold=${why}`,
   release: REMEDIATION_COMMANDS.takeHoldOff(hostname),
 });
 

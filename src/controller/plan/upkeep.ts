@@ -199,7 +199,7 @@ export function retiredLabelKeys(pool: DesiredPool, { applied }: ClusterRecord):
 function manualAvailabilityDrift(pool: DesiredPool, member: Member, wanted: Availability): Upkeep {
   if (pool.availability === 'drain' || wanted === 'active') return NO_UPKEEP;
   const { hostname, availability } = member;
-  const answer = `skep keeps it so; what ends it: ${REMEDIATION_COMMANDS.activate(hostname)}, or health.undoManualDrain: true`;
-  const difference = `availability is ${availability} by hand`;
+  const answer = `skep leaves this unchanged; to undo it: ${REMEDIATION_COMMANDS.activate(hostname)}, or health.undoManualDrain: true`;
+  const difference = `availability is ${availability}, set by hand`;
   return { ...NO_UPKEEP, drift: [{ what: `node ${hostname}`, difference, answer, count: 0 }] };
 }

@@ -41,9 +41,9 @@ type Values = Readonly<Record<string, string>>;
 
 /** Service options that `docker stack` rejects, with the alternative for each. */
 const UNSUPPORTED_OPTIONS: Values = {
-  extends: 'write its options into the service, or name several files under compose',
-  volume_driver: 'name the driver under the top-level volumes',
-  volumes_from: 'share a volume of the top-level volumes',
+  extends: 'copy the options into the service, or list several files under compose',
+  volume_driver: 'set the driver under the top-level volumes key',
+  volumes_from: 'share a volume declared under the top-level volumes key',
   cpu_quota: 'use deploy.resources.limits.cpus',
   cpu_shares: 'use deploy.resources.limits.cpus',
   cpuset: 'use deploy.resources.limits.cpus',
@@ -77,7 +77,9 @@ export function readCompose(text: string, path: string): ComposeText {
       const option = isScalar(key) ? String(key.value) : '';
       const cure = Object.hasOwn(UNSUPPORTED_OPTIONS, option) ? UNSUPPORTED_OPTIONS[option] : undefined;
       if (cure)
-        mistakes.push(`${path}:${lineOf(key as Node)}: service ${name} has ${option}, which a swarm refuses: ${cure}`);
+        mistakes.push(
+          `${path}:${lineOf(key as Node)}: service ${name} uses ${option}, which Swarm does not support: ${cure}`,
+        );
     }
   const variables = new Map<string, Variable>();
   const begun: string[] = [];
@@ -186,11 +188,11 @@ export const missingVariableErrors = (
     const value = values[name];
     if (demand === null || (value !== undefined && (demand.mayBeEmpty || value !== ''))) return [];
     const words = demand.why === '' ? '' : ` (${demand.why})`;
-    return `${path}:${line}: ${name} needs a value${words}: ${missingVariableAdvice(env)}`;
+    return `${path}:${line}: ${name} requires a value${words}: ${missingVariableAdvice(env)}`;
   });
 
 const missingVariableAdvice = (env: string | null): string =>
-  env === null ? 'name a file that has it under env of the stack' : `write it into ${env}`;
+  env === null ? "set the stack's env to a file that defines it" : `set it in ${env}`;
 
 /** Lists the unset variables with their locations. */
 export const unsetVariables = ({ variables }: ComposeText, path: string, values: Values): readonly string[] =>

@@ -13,7 +13,7 @@ export function describeDockerError(
   { said, stderr = said }: CommandOutput,
   values: Readonly<Record<string, string>> = {},
 ): string {
-  if (stderr.length >= MAX_STDERR) return 'docker refuses it, in more words than can be passed on';
+  if (stderr.length >= MAX_STDERR) return 'docker failed, and its error output is too long to show';
   const lines = redactVariableValues(withRemediation(stderr), values).split('\n');
   return lines
     .flatMap((line) => line.trim() || [])
@@ -32,14 +32,14 @@ export const withRemediation = (problem: string): string =>
   problem
     .replace(
       /failed to update (config|secret) (\S+): .*only updates to Labels are allowed.*/,
-      '$1 $2 has another content now, and Docker cannot change it: give it another name, or leave `name:` out',
+      'the content of $1 $2 changed, and Docker cannot update it: rename it, or omit `name:`',
     )
     // The engine's error quotes the whole value, and parts of it.
     .replace(
       /(?:Error response from daemon: )?(?:rpc error: .*? desc = )?expanding env failed: expanding env "([^="]*).*/,
-      'Docker takes the {{ in a value of $1 for a template: for a plain {{ write {{"{{"}}',
+      'Docker treats {{ in the value of $1 as a template: for a literal {{ write {{"{{"}}',
     )
     .replace(
       /.*(API version \S+ is not supported by this client|client version \S+ is too (?:new|old)).*/,
-      '$& Install another docker client where skep runs: 28, or 29.3 and later',
+      '$& Install docker client 28, or 29.3 or later, on the host that runs skep',
     );

@@ -73,15 +73,14 @@ export function* envAssignments(bytes: Buffer, file: string): Generator<EnvAssig
     take(EXPORT);
     const name = take(NAME)?.[1];
     if (!name && quoted.line === nameAt.line) {
-      const reason = `the value of ${quoted.name} ends at its second quote, and there is more: write \\ before a quote within it`;
+      const reason = `unexpected text after the closing quote in the value of ${quoted.name}: escape quotes inside the value with \\`;
       throw new EnvFileError(file, nameAt, reason);
     }
-    if (!name) throw new EnvFileError(file, nameAt, 'a line has the form NAME=value');
+    if (!name) throw new EnvFileError(file, nameAt, 'expected NAME=value');
     const valueAt = here();
     const quote = take(QUOTE)?.[0] ?? '';
     const inner = quote ? take(quote === '"' ? DOUBLE : SINGLE)?.[1] : take(REST_OF_LINE)?.[0].trimEnd();
-    if (inner === undefined)
-      throw new EnvFileError(file, valueAt, `the value of ${name} begins with a quote and has no end`);
+    if (inner === undefined) throw new EnvFileError(file, valueAt, `unterminated quote in the value of ${name}`);
     if (quote) quoted = { name, line };
     const written = inner.replace(/\\(.)/gs, (pair, char) => (char === quote ? char : pair));
     yield { name, written, quote, nameAt, valueAt };
@@ -120,10 +119,10 @@ const DOUBLE = /([^\\"]*(?:\\.[^\\"]*)*)"/sy;
 const SINGLE = /([^\\']*(?:\\.[^\\']*)*)'/sy;
 
 function decoded(bytes: Buffer, file: string): string {
-  if (!isText(bytes)) throw new Error(`${file} is no UTF-8 text`);
+  if (!isText(bytes)) throw new Error(`${file} is not UTF-8 text`);
   const text = decodeText(bytes);
   const zero = text.indexOf('\0');
-  if (zero !== -1) throw new Error(`${file}:${lineAt(text, zero)}: there is a zero byte in the text`);
+  if (zero !== -1) throw new Error(`${file}:${lineAt(text, zero)}: unexpected NUL byte`);
   return text;
 }
 
@@ -164,7 +163,7 @@ function interpolateValue(value: string, context: Context): string {
     const known = what === '$' ? '$' : values[what];
     if (known === undefined)
       remark(
-        `the value of ${name} keeps a $ before a word that is no variable; docker compose would drop both: write $$`,
+        `the value of ${name} has a $ before an undefined variable name; skep keeps both, but docker compose would drop them: write $$`,
       );
     done += known ?? whole;
     rest = rest.slice(at + whole.length);
@@ -175,7 +174,7 @@ function interpolateValue(value: string, context: Context): string {
 const REFERENCE = /\$(\$|\{|[_a-z][_a-z0-9]*)/i;
 
 const noVariable = (name: string): string =>
-  `the value of ${name} has a \${ that begins no variable; for a plain $ write $$`;
+  `the value of ${name} has a \${ that is not a valid variable reference; for a literal $ write $$`;
 
 /** The index of the brace that closes the one at `from`. */
 function endOfBraces(text: string, from: number): number | null {
@@ -201,7 +200,9 @@ function expandBracedReference(inner: string, context: Context): string {
   if (sign === '+') return isThere ? interpolateValue(word, context) : (known ?? '');
   if (isThere) return known;
   if (sign === '-') return interpolateValue(word, context);
-  if (sign === '?') throw mistake(`the value of ${name} needs ${key}, which has none further up in this file`);
-  remark(`the value of ${name} names a variable that is not further up in this file, and gets nothing in its place`);
+  if (sign === '?') throw mistake(`the value of ${name} requires ${key}, which has no value earlier in this file`);
+  remark(
+    `the value of ${name} references a variable that is not defined earlier in this file; substituting an empty string`,
+  );
   return '';
 }

@@ -25,8 +25,8 @@ export async function executeSimulatedStackStep(
     return removed.ok ? null : describeProblem(removed.problem);
   }
   const rendered = await render(ref, step.stack, signal);
-  if (!rendered?.ok) return rendered?.problem ?? 'the document does not name it any more';
-  if (rendered.value.desired.hash !== step.hash) return 'its files changed meanwhile';
+  if (!rendered?.ok) return rendered?.problem ?? 'the stack is no longer in the cluster spec';
+  if (rendered.value.desired.hash !== step.hash) return 'the stack files changed during the deployment';
   const freed = await stacks.remove(cluster, step.stack, step.first, signal);
   if (!freed.ok) return describeProblem(freed.problem);
   const deployed = await stacks.deploy(cluster, stackServices(rendered.value, step), signal);

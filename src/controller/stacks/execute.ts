@@ -76,12 +76,12 @@ export function createStackStepExecutor({ run, env, unseal, render }: StackStepE
   ): Promise<WorkResult> {
     const { stack, hash, services: names, kept } = step;
     const rendered = await render(ref, stack, signal);
-    if (rendered === null) return failed('the document does not name it any more');
+    if (rendered === null) return failed('the stack is no longer in the cluster spec');
     if (!rendered.ok) return failed(rendered.problem);
     const file = await copied(rendered.value.file, folder, signal);
     // Check the hash after copying, to ensure that the copies match it.
     const now = await render(ref, stack, signal);
-    if (!now?.ok || now.value.desired.hash !== hash) return failed('its files changed meanwhile');
+    if (!now?.ok || now.value.desired.hash !== hash) return failed('the stack files changed during the deployment');
     await restoreStackLabels(
       engine,
       stack,
@@ -157,7 +157,7 @@ export function createStackStepExecutor({ run, env, unseal, render }: StackStepE
 
   async function clean(ref: ClusterRef, stack: string, engine: Engine, signal: AbortSignal): Promise<WorkResult> {
     const rendered = await render(ref, stack, signal);
-    if (!rendered?.ok) return failed(rendered?.problem ?? 'the document does not name it any more');
+    if (!rendered?.ok) return failed(rendered?.problem ?? 'the stack is no longer in the cluster spec');
     const left = await removeUnused(engine, stack, namesIn(stack, rendered.value.file), signal);
     return left.length === 0 ? DONE : failed(`docker still uses ${left.join(', ')}`);
   }
@@ -181,8 +181,7 @@ export function createStackStepExecutor({ run, env, unseal, render }: StackStepE
       async docker(args, input = '', values = {}) {
         const all = [...clientArgs(socket.path, folder), ...args];
         const ran = await run('docker', all, { env: {}, input, limitMs: DOCKER_CLI_TIMEOUT_MS }, signal);
-        const problem =
-          ran.code === 0 ? null : describeDockerError(ran, values) || 'the docker client did not end in time';
+        const problem = ran.code === 0 ? null : describeDockerError(ran, values) || 'the docker client timed out';
         return { problem, stderr: ran.stderr ?? '' };
       },
       async logIn(images) {

@@ -39,7 +39,7 @@ export function describeImmutableChanges(stack: string, file: StackFile, living:
     ...fileReasons('secret', file.secrets, living.secrets),
   ];
   if (reasons.length === 0) return null;
-  return `${reasons.join('; ')}. Docker cannot change that: give it another name in the compose file (name: …)`;
+  return `${reasons.join('; ')}. Docker cannot update this in place: rename the resource in the compose file (name: …)`;
 }
 
 function networkDifference(
@@ -47,15 +47,16 @@ function networkDifference(
   { Driver, Internal = false, Attachable = false, Options }: ExistingNetwork,
 ) {
   const { driver = 'overlay', internal = false, attachable = false, driver_opts: wanted = {} } = declared;
-  if (driver !== Driver) return `has the driver ${Driver}, and its file says ${driver}`;
-  if (internal !== Internal) return `is ${Internal ? '' : 'not '}internal, and its file says otherwise`;
-  if (attachable !== Attachable) return `is ${Attachable ? '' : 'not '}attachable, and its file says otherwise`;
+  if (driver !== Driver) return `uses driver ${Driver}, but the compose file specifies ${driver}`;
+  if (internal !== Internal) return `is ${Internal ? '' : 'not '}internal, but the compose file specifies otherwise`;
+  if (attachable !== Attachable)
+    return `is ${Attachable ? '' : 'not '}attachable, but the compose file specifies otherwise`;
   const options = Options ?? {};
   // Docker adds its own options, such as the overlay's VXLAN IDs.
   const different = Object.keys({ ...wanted, ...('encrypted' in options && { encrypted: '' }) }).filter(
     (key) => (wanted[key] === undefined ? undefined : String(wanted[key])) !== options[key],
   );
-  return different.length === 0 ? null : `has other driver_opts than its file: ${different.join(', ')}`;
+  return different.length === 0 ? null : `has driver_opts that differ from the compose file: ${different.join(', ')}`;
 }
 
 function fileReasons(
@@ -70,6 +71,6 @@ function fileReasons(
     if (content !== undefined && content !== one.labels?.[LABEL.content])
       return `${kind} ${one.name} has another content`;
     const isSame = (there.Templating?.Name ?? '') === (one.template_driver ?? '');
-    return isSame ? [] : `${kind} ${one.name} has another template_driver`;
+    return isSame ? [] : `${kind} ${one.name} has a different template_driver`;
   });
 }

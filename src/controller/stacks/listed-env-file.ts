@@ -23,10 +23,10 @@ export function describeEnvFileError(bytes: Buffer, file: string): string {
 }
 
 function envLineError(line: Buffer): string | null {
-  if (!isUtf8(line)) return ' is no UTF-8 text';
+  if (!isUtf8(line)) return ' is not UTF-8 text';
   if (line.length >= MAX_LINE_BYTES) return ' is longer than 64 kB';
   const text = line.toString().trimStart();
   const [name = ''] = text.split('=');
   if (text === '' || text.startsWith('#') || (name !== '' && !/\s/.test(name))) return null;
-  return ': a line has the form NAME=value, without export, and a value ends with its line';
+  return ': expected NAME=value on a single line, without export';
 }

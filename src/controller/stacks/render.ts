@@ -74,12 +74,12 @@ export function createRenderer(specs: string, run: RunProgram, unseal: DecryptFi
     async function note(path: string): Promise<void> {
       stamps.set(path, await stampOf(path));
       if (!path.startsWith(root + sep))
-        throw new Error(`${path} is outside of ${root}, and a stack may read no other files`);
+        throw new Error(`${path} is outside of ${root}; a stack may only read files in that directory`);
     }
     const read = async (path: string): Promise<Buffer> => {
       await note(path);
       return readFile(path).catch((error: NodeJS.ErrnoException) => {
-        throw error.code === 'EISDIR' ? new Error(`${path} is a folder, and no file`) : error;
+        throw error.code === 'EISDIR' ? new Error(`${path} is a directory, not a file`) : error;
       });
     };
     const files = [];
@@ -89,7 +89,7 @@ export function createRenderer(specs: string, run: RunProgram, unseal: DecryptFi
       const text = decodeText(bytes);
       // UTF-16 without a BOM is valid UTF-8 with a NUL next to each letter. Docker reports both cases as "control
       // characters".
-      if (!isText(bytes) || text.includes('\0')) return fail(`${shown} is no UTF-8 text: save it as UTF-8`);
+      if (!isText(bytes) || text.includes('\0')) return fail(`${shown} is not UTF-8 text: save it as UTF-8`);
       files.push({ path, shown, text });
     }
     const remarks: string[] = [];
@@ -152,7 +152,7 @@ export function createRenderer(specs: string, run: RunProgram, unseal: DecryptFi
       const result = await renderAnew(stack, dirname(document), stamps, signal).catch((error) =>
         fail(describeStackError(error)),
       );
-      if (signal.aborted) return fail('skep stops');
+      if (signal.aborted) return fail('skep is shutting down');
       known.set(key, { asked, stamps, result });
       return result;
     },
@@ -193,6 +193,6 @@ async function digestOf(bytes: Buffer, isSecret: boolean): Promise<string> {
 export function describeStackError(error: unknown): string {
   if (isNoClient(error)) return NO_CLIENT;
   const { code, path, message } = error as NodeJS.ErrnoException;
-  if (typeof code === 'string' && code.startsWith('ERR_')) return `node refused a name or a value (${code})`;
+  if (typeof code === 'string' && code.startsWith('ERR_')) return `Node.js rejected a name or value (${code})`;
   return code === 'ENOENT' && path ? `there is no file ${path}` : message;
 }

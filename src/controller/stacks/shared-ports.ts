@@ -18,7 +18,9 @@ export function withoutSharedPorts(looks: readonly ObservedStack[]): readonly Ob
       const { name, port, owner } = shared;
       return {
         ...look,
-        desired: fail(`${name} publishes port ${port}, as ${owner?.service} of the stack ${owner?.stack} does`),
+        desired: fail(
+          `${name} publishes port ${port}, which ${owner?.service} in stack ${owner?.stack} also publishes`,
+        ),
       };
     }
     for (const { name, port } of all) owners.set(port, { stack: look.name, service: name });
@@ -34,8 +36,7 @@ export function takenPort(stack: string, ports: readonly string[], living: reado
       ({ PublishedPort, Protocol = 'tcp' }) => `${PublishedPort}/${Protocol}`,
     );
     const port = ports.find((one) => taken.includes(one));
-    if (port)
-      return `port ${port} is in use by the service ${Spec.Name}: give one of them another port, or remove that service`;
+    if (port) return `port ${port} is in use by service ${Spec.Name}: change one of the ports, or remove that service`;
   }
   return null;
 }

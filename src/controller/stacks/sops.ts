@@ -22,9 +22,9 @@ export function createSopsDecryptor(run: RunProgram, env: Readonly<Record<string
       signal,
     ).catch((error: NodeJS.ErrnoException) => {
       if (error.code !== 'ENOENT') throw error;
-      throw new Error(`${path} is encrypted with sops, and there is no sops program where skep runs: install it`);
+      throw new Error(`${path} is encrypted with sops, but there is no sops binary where skep runs: install sops`);
     });
-    if (ran.code !== 0) throw new Error(`sops cannot decrypt ${path}: ${ran.said || 'it did not end in time'}`);
+    if (ran.code !== 0) throw new Error(`sops cannot decrypt ${path}: ${ran.said || 'timed out'}`);
     return ran.stdout;
   };
 }

@@ -35,7 +35,7 @@ export interface ComposeFiles {
 
 /** `docker stack config` takes about 20 ms and does not contact an engine. */
 const CONFIG_TIMEOUT_MS = 20_000;
-const TIMEOUT_MESSAGE = 'docker stack config did not end in time';
+const TIMEOUT_MESSAGE = 'docker stack config timed out';
 /** Transient errors, which are not caused by the files. */
 export const TRANSIENT_ERRORS: readonly string[] = [TIMEOUT_MESSAGE, NO_CLIENT];
 /** The command needs neither an engine nor credentials. */
@@ -89,12 +89,12 @@ export async function stackConfig(
   const changed = firstChanged(printed, again.code === 0 ? again.stdout.toString() : printed);
   if (changed !== null) {
     const place = placeIn(texts, changed.split('.'));
-    return fail(`${place}: docker does not get ${changed} as it stands there: pass it on in a config or a secret`);
+    return fail(`${place}: ${changed} cannot be passed to docker unchanged: put the value in a config or a secret`);
   }
   if (again.code !== 0)
-    return fail(`docker refuses what it made of these files itself: ${describeDockerError(again, values)}`);
+    return fail(`docker rejected its own merged version of these files: ${describeDockerError(again, values)}`);
   const empty = texts.flatMap(({ read, shown }) => unsetVariables(read, shown, values));
-  const notices = empty.length === 0 ? [] : [`variables without a value are empty: ${empty.join(', ')}`];
+  const notices = empty.length === 0 ? [] : [`unset variables default to an empty string: ${empty.join(', ')}`];
   const services = texts.map(({ read }) => read.services());
   const written = Object.fromEntries(
     Object.keys(file.services).map((key) => [key, services.map((all) => all[key]).filter((one) => one !== undefined)]),
@@ -116,8 +116,8 @@ export async function stackConfig(
 
   function described(said: string): string {
     const field = /invalid interpolation format for (\S+): /.exec(said)?.[1];
-    if (field) return `${field} has a $ that begins no variable; for a plain $ write $$`;
+    if (field) return `${field} has a $ that is not a valid variable reference; for a literal $ write $$`;
     const isNewer = /Additional property|must be a|is not allowed/.test(said);
-    return isNewer ? `${said}; docker stack takes version 3 of the Compose format only` : said;
+    return isNewer ? `${said}; docker stack supports only version 3 of the Compose format` : said;
   }
 }

@@ -31,7 +31,7 @@ export function updateGapsIn(
   if (cures.size === 0) return [];
   const names = [...new Set([...cures.values()].flat())];
   return [
-    `requests to ${names.join(', ')} may fail at each update. What ends it:`,
+    `requests to ${names.join(', ')} may fail during updates. To fix this, set:`,
     ...[...cures].map(([cure, own]) => `  ${cure}${own.length < names.length ? ` (${own.join(', ')})` : ''}`),
   ];
 }
@@ -51,10 +51,10 @@ function zeroDowntimeAdviceFor(service: ComposeService): readonly string[] {
   return [
     ...(replicas === 1 && update.order !== 'start-first' ? ['order: start-first under deploy.update_config'] : []),
     ...(healthcheck === undefined
-      ? [`healthcheck: {test: ${test}, interval: 5s}, if its image has wget and no check of its own`]
+      ? [`healthcheck: {test: ${test}, interval: 5s}, if the image has wget and no HEALTHCHECK`]
       : []),
     ...(typeof grace === 'string' && durationMs(grace) < durationMs(GRACE)
-      ? [`stop_grace_period: ${GRACE} or more, for requests that take long`]
+      ? [`stop_grace_period: ${GRACE} or more, for long-running requests`]
       : []),
   ];
 }

@@ -38,7 +38,7 @@ function fileIn(path: string, text: string, values: Values, folder: string): Fie
   } catch (error) {
     throw new Error(`${path}: ${(error as Error).message.split('\n')[0]}`);
   }
-  if (!isFields(file)) throw new Error(`${path}: a compose file has fields, such as services`);
+  if (!isFields(file)) throw new Error(`${path}: a compose file must be a mapping, with keys such as services`);
   const { services, configs, secrets, ...rest } = interpolateDeep(file, values) as Fields;
   const placed = (all: unknown) =>
     mapFields(all, (one) => (typeof one.file === 'string' ? { ...one, file: resolve(folder, one.file) } : one));

@@ -19,7 +19,7 @@ export function conditionsOf(
   if (reason === 'Unhealthy')
     list.push(withTransitionTime({ type: 'Remediating', status: 'True', reason, message }, ask));
   const invalid = reason === 'SpecInvalid' || reason === 'NameConflict';
-  const good = { status: 'True', reason: 'Accepted', message: 'its document is good' } as const;
+  const good = { status: 'True', reason: 'Accepted', message: 'the cluster spec is valid' } as const;
   list.push(withTransitionTime({ type: 'SpecValid', ...(invalid ? { status: 'False', reason, message } : good) }, ask));
   const readiness = readinessOf(stacks);
   if (readiness) list.push(withTransitionTime(readiness, ask));

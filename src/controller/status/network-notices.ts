@@ -13,8 +13,8 @@ export function networkNotices({ infrastructure, now }: Observed): readonly Noti
     ...low.map(({ name, size, isFull }) => ({
       kind: 'AddressesLow' as const,
       what: isFull
-        ? `the network ${name} has no free address: new tasks wait, or are rejected`
-        : `the network ${name} is nearly full: few of its ${size} addresses are free, and an update needs some`,
+        ? `the network ${name} has no free IP addresses: new tasks wait or are rejected`
+        : `the network ${name} is nearly full: few of its ${size} IP addresses are free, and updates need spare addresses`,
       cure: 'run fewer tasks on it, or move services to a network with a larger subnet',
     })),
     ...large.map((fault) => ({ kind: 'PacketsTooLarge' as const, what: fault.saw, cure: remedyForFault(fault) })),

@@ -73,5 +73,5 @@ function pinningAdviceFor({
   const bind = isOurs
     ? `${LABEL.data}: home to its deploy.labels`
     : `node.hostname==${hostname} to its deploy.placement.constraints`;
-  return `in the stack's file of ${name}, add ${bind}, or ${LABEL.data}: discard to its deploy.labels if its data may go`;
+  return `in the compose file of ${name}, add ${bind}, or ${LABEL.data}: discard to its deploy.labels if its data may go`;
 }

@@ -134,9 +134,7 @@ export function unmanagedMembers(
   swarm: SwarmView | null,
 ): readonly UnmanagedResource[] {
   if (spec === null || swarm === null) return [];
-  const way = usesExistingMachines(spec.spec.provider)
-    ? ': add its line to spec.hosts.machines, and skep keeps it too'
-    : '';
+  const way = usesExistingMachines(spec.spec.provider) ? ': add it to spec.hosts.machines so that skep manages it' : '';
   return membersWithoutMachine(nodesOf(infrastructure, swarm), swarm)
     .filter((m) => !isManagedMember(m, spec))
     .map((m) => ({ what: `member ${m.hostname}`, why: `it belongs to no machine of this cluster${way}` }));

@@ -70,12 +70,12 @@ function noMargin(observed: Observed, desired: Desired | null, record: ClusterRe
   const swarm = swarmOf(observed);
   const declared = desired?.spec.spec.managers.count ?? 0;
   if (swarm === null || declared < 3 || !record?.firstReadyAt || raftOf(swarm.members).margin !== 0) return [];
-  const what = 'the managers have no margin: if one more is lost, the swarm can no longer be changed';
+  const what = 'no manager fault tolerance: if one more manager fails, the swarm loses quorum and cannot be changed';
   return [
     {
       kind: 'NoMargin',
       what,
-      cure: `see what is missing and what skep does about it: ${SKEP.explain(observed.cluster)}`,
+      cure: `to see what is missing and what skep is doing about it: ${SKEP.explain(observed.cluster)}`,
     },
   ];
 }
@@ -83,16 +83,16 @@ function noMargin(observed: Observed, desired: Desired | null, record: ClusterRe
 function rootCertificate(observed: Observed): Notice[] {
   const end = swarmOf(observed)?.security?.rootExpiresAt ?? null;
   if (end === null || end - observed.now > ROOT_NOTICE_MS) return [];
-  const what = `the swarm's root certificate ${end < observed.now ? 'ended' : 'ends'} on ${formatUtcTime(end).slice(0, 10)}, and the nodes' certificates end with it`;
+  const what = `the swarm's root certificate ${end < observed.now ? 'expired' : 'expires'} on ${formatUtcTime(end).slice(0, 10)}, and the node certificates expire with it`;
   return [{ kind: 'RootCertificate', what, cure: withName(REMEDIATION_COMMANDS.rotateRoot(), observed.cluster) }];
 }
 
 function autolock(observed: Observed): Notice[] {
   if (!swarmOf(observed)?.security?.autolock) return [];
   const what =
-    'autolock is on: a manager that was restarted waits for the unlock key, and a lost quorum cannot be recovered without it; skep does not keep it';
+    'autolock is enabled: a manager that restarts waits for the unlock key, and a lost quorum cannot be recovered without it; skep does not store the key';
   const cure = withName(
-    `keep the key at hand: ${REMEDIATION_COMMANDS.showUnlockKey()}; or ${REMEDIATION_COMMANDS.endAutolock()}`,
+    `save the unlock key: ${REMEDIATION_COMMANDS.showUnlockKey()}; or ${REMEDIATION_COMMANDS.endAutolock()}`,
     observed.cluster,
   );
   return [{ kind: 'Autolock', what, cure }];
@@ -114,8 +114,10 @@ function engineOfImage(observed: Observed, desired: Desired | null): Notice[] {
   const members = swarmOf(observed)?.members ?? [];
   if (!image || !members.some(({ engineVersion }) => engineVersionMismatch({ version: engineVersion }, wanted)))
     return [];
-  const what = `Docker ${wanted} is declared, and its nodes run the one of their image, ${image}`;
-  return [{ kind: 'OtherEngine', what, cure: `declare an image that has it: spec.local.image: docker:${wanted}-dind` }];
+  const what = `the spec declares Docker ${wanted}, but the nodes run the version in their image, ${image}`;
+  return [
+    { kind: 'OtherEngine', what, cure: `use an image with that version: spec.local.image: docker:${wanted}-dind` },
+  ];
 }
 
 function harmfulEngines(observed: Observed, desired: Desired | null): Notice[] {
@@ -128,9 +130,9 @@ function harmfulEngines(observed: Observed, desired: Desired | null): Notice[] {
     const better = harm.better ?? harm.until;
     const who = having.slice(0, MAX_NAMES_LISTED).map(({ hostname }) => hostname);
     const more = having.length - who.length;
-    const what = `Docker ${version} ${harm.what}; it runs on ${who.join(', ')}${more > 0 ? ` and ${more} more` : ''}`;
+    const what = `Docker ${version} ${harm.what}; affected nodes: ${who.join(', ')}${more > 0 ? ` and ${more} more` : ''}`;
     const cure = isLocal ? `spec.local.image: docker:${better}-dind` : `spec.engine.version: ${better}`;
-    return [{ kind: 'HarmfulEngine', what, cure: `declare ${cure}, or a newer one` }];
+    return [{ kind: 'HarmfulEngine', what, cure: `set ${cure}, or a newer version` }];
   });
 }
 
@@ -141,7 +143,7 @@ function networksLost(observed: Observed, desired: Desired | null): Notice[] {
   const members = swarm?.members.filter(({ id }) => swarm.withoutNetworks?.includes(id)) ?? [];
   return members.map(({ hostname }) => ({
     kind: 'NetworksLost',
-    what: `Docker on ${hostname} takes no part in the networks of the swarm, and starts no task that is on one`,
+    what: `Docker on ${hostname} is disconnected from the swarm's overlay networks and cannot start tasks that use them`,
     cure: isContainer ? REMEDIATION_COMMANDS.restartNode(hostname) : `on ${hostname}: ${ON_SERVER.restartEngine()}`,
   }));
 }
@@ -155,10 +157,10 @@ function unknownHashes({ infrastructure }: Observed, desired: Desired | null, re
   });
   if (unknown.length === 0) return [];
   const names = unknown.map((m) => m.id).join(', ');
-  const what = `another version of skep made ${names}, and its record does not say from what values: no change of the spec replaces them`;
+  const what = `another version of skep created ${names} and did not record the values it used: spec changes will not replace these machines`;
   const isLast = desired?.spec.spec.managers.count === 1 && unknown.some(({ pool }) => pool === MANAGERS);
-  const first = isLast ? 'declare three managers first, since the only one holds the swarm; then ' : '';
-  const cure = `${first}remove these machines one after the other: others take their places`;
+  const first = isLast ? 'declare three managers first, because the only manager holds the swarm state; then ' : '';
+  const cure = `${first}remove these machines one at a time: skep replaces them`;
   return [{ kind: 'MachineHashUnknown', what, cure }];
 }
 
@@ -166,8 +168,8 @@ function olderAgents({ infrastructure }: Observed): Notice[] {
   const machines = infrastructure.ok ? infrastructure.value.machines : [];
   const older = machines.filter(({ engine, things }) => engine !== null && things === undefined).map(({ id }) => id);
   if (older.length === 0) return [];
-  const what = `the agents of ${older.join(', ')} are older than this skep and do not say what data is there: skep may remove a node with a volume whose task has moved away`;
-  const cure = `see that there is none (${ON_SERVER.listVolumes()} on the node), or exchange the agent there, before nodes are replaced`;
+  const what = `the agents on ${older.join(', ')} are older than this skep and do not report local data: skep may remove a node that still has the volume of a rescheduled task`;
+  const cure = `before nodes are replaced, check that there is no such volume (${ON_SERVER.listVolumes()} on the node), or upgrade the agent there`;
   return [{ kind: 'OlderAgent', what, cure }];
 }
 
@@ -195,8 +197,8 @@ function excludedHostNotices({ infrastructure, cluster }: Observed): Notice[] {
   const aside = infrastructure.ok ? (infrastructure.value.benched ?? []) : [];
   return aside.map((id) => ({
     kind: 'HostAside',
-    what: `skep took ${id} out because it looked bad, and does not take it again by itself`,
-    cure: `when it is well: ${SKEP.retry(cluster)}`,
+    what: `skep excluded ${id} because it appeared unhealthy, and will not reuse it automatically`,
+    cure: `once the host is healthy: ${SKEP.retry(cluster)}`,
   }));
 }
 
@@ -212,7 +214,7 @@ function closedPorts({ infrastructure, swarm }: Observed, desired: Desired | nul
   const refused = followed.refused.map((one) => ({ ...one, cure: 'publish another port' }));
   return [...tried, ...refused].map(({ port, services, why, cure }) => ({
     kind: 'PortClosed',
-    what: `${services.join(', ')} cannot be reached at port ${port} of ${ports.at ?? 'the balancer'}: ${why}`,
+    what: `${services.join(', ')} cannot be reached on port ${port} of ${ports.at ?? 'the load balancer'}: ${why}`,
     cure,
   }));
 }
@@ -222,11 +224,11 @@ function hostLimitNotices({ host: room, infrastructure }: Observed): Notice[] {
   const notices: Notice[] = [];
   if (room?.disk && isDiskLow(room.disk)) {
     const what = "the disk with the Docker engine's data is nearly full";
-    notices.push({ kind: 'DiskLow', what, cure: `make room: ${ON_SERVER.showDiskUse()} shows what uses it` });
+    notices.push({ kind: 'DiskLow', what, cure: `free up disk space: ${ON_SERVER.showDiskUse()} shows the usage` });
   }
   if (room?.inotify && isInotifyShort(room.inotify, nodes)) {
     const what = `the inotify limits of this host are low for ${nodes} nodes`;
-    notices.push({ kind: 'InotifyLow', what, cure: `${SKEP.doctor()} says what to set` });
+    notices.push({ kind: 'InotifyLow', what, cure: `${SKEP.doctor()} shows the values to set` });
   }
   return notices;
 }

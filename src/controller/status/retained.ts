@@ -12,12 +12,13 @@ export function describeRetained(
   { cluster, spec }: ClusterRecord,
   { infrastructure }: Pick<Observed, 'infrastructure'>,
 ): string {
-  const kept = 'its document is gone and deletionPolicy is Retain: skep keeps the cluster and no longer manages it';
+  const kept =
+    'the cluster spec was removed and deletionPolicy is Retain: the cluster is retained but no longer managed';
   const isTheirs = usesExistingMachines(spec.spec.provider);
   const end = isTheirs
-    ? `to take the swarm back as it is: ${SKEP.release(cluster)}`
-    : 'to end it put the document back with deletionPolicy Delete, wait until it is Ready, and remove it';
-  if (!infrastructure.ok) return `${kept}; what of it still runs is not known now; ${end}`;
+    ? `to release the swarm unchanged: ${SKEP.release(cluster)}`
+    : 'to delete the cluster, restore its spec with deletionPolicy Delete, wait until it is Ready, then remove the spec';
+  if (!infrastructure.ok) return `${kept}; skep cannot currently tell which resources are still running; ${end}`;
   const { machines } = infrastructure.value;
   const pools = expand(spec, { path: '', line: 1, commit: null }).pools;
   const types = new Map<string, number>();
@@ -27,6 +28,6 @@ export function describeRetained(
     types.set(type, (types.get(type) ?? 0) + 1);
   }
   const which = [...types].map(([type, count]) => `${count} ${type}`).join(', ');
-  const paid = isPaidFor ? 'Still paid for' : 'Still there';
+  const paid = isPaidFor ? 'Still billed' : 'Still there';
   return `${kept}. ${paid}: ${machines.length} ${isTheirs ? 'server' : 'machine'}(s)${which && ` (${which})`}, which skep neither heals nor upgrades; ${end}`;
 }

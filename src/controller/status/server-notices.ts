@@ -49,18 +49,18 @@ function rebootsByItself(shown: readonly MachineCondition[], managers: number): 
   const lost = shown.filter(({ machine }) => machine.pool === MANAGERS).length;
   const danger =
     managers > 1 && managers - lost < majority(managers)
-      ? 'together, the managers among them would take the quorum of the swarm with them'
-      : 'nothing drains them before';
+      ? 'the swarm would lose quorum if the managers among them rebooted together'
+      : 'they are not drained first';
   const named = list(shown, ({ what }) => what && `at ${what}`);
-  const what = `these servers restart by themselves after updates, and ${danger}: ${named}`;
+  const what = `these servers reboot automatically after updates, and ${danger}: ${named}`;
   return [{ kind: 'RebootsByItself', what, cure: onEach(shown, ON_SERVER.keepFromRestarting) }];
 }
 
 function engineMayRestart(shown: readonly MachineCondition[]): readonly Notice[] {
   if (shown.length === 0) return [];
   const packages = [...new Set(shown.flatMap(({ sign }) => sign.what.split(' ')))].join(' ');
-  const what = `unattended-upgrades may upgrade and so restart Docker on these servers, all in the same night: ${list(shown)}`;
-  const cure = `run on each: ${ON_SERVER.keepFromUpgrades(packages)}; or declare spec.engine.version, and skep upgrades one after the other`;
+  const what = `unattended-upgrades may upgrade and restart Docker on all these servers on the same night: ${list(shown)}`;
+  const cure = `run on each: ${ON_SERVER.keepFromUpgrades(packages)}; or set spec.engine.version so that skep upgrades them one at a time`;
   return [{ kind: 'EngineMayRestart', what, cure }];
 }
 
@@ -94,13 +94,13 @@ function rebootAdviceFor({ machine: { id } }: MachineCondition, cluster: string,
   if (!spec || !usesExistingMachines(spec.provider))
     return `one at a time: ${drain(id)}; restart it; ${REMEDIATION_COMMANDS.activate(id)}`;
   if (spec.care?.reboot === 'WhenNeeded')
-    return `skep restarts them one after the other; at once: ${SKEP.reboot(cluster)}`;
-  return `${SKEP.reboot(cluster)}; to have skep do that from now on: ${SKEP.update(cluster, 'spec.care.reboot', 'WhenNeeded')}`;
+    return `skep reboots them one at a time; to start now: ${SKEP.reboot(cluster)}`;
+  return `${SKEP.reboot(cluster)}; to enable automatic reboots: ${SKEP.update(cluster, 'spec.care.reboot', 'WhenNeeded')}`;
 }
 
 function updatesWait(shown: readonly MachineCondition[]): readonly Notice[] {
   if (shown.length === 0) return [];
-  const what = `nothing installs security updates on these servers: ${list(shown, ({ what: count }) => `${count} wait`)}`;
+  const what = `security updates are not installed automatically on these servers: ${list(shown, ({ what: count }) => `${count} pending`)}`;
   return [{ kind: 'UpdatesWait', what, cure: onEach(shown, ON_SERVER.installUpdates) }];
 }
 
@@ -135,7 +135,7 @@ const GB = 1_000_000_000;
 /** Rounds to one significant digit, so that small changes do not produce a new notice each time. */
 const roughGigabytes = (bytes: number): number => Number((bytes / GB).toPrecision(1));
 
-const makeRoom = `make room: ${ON_SERVER.showDiskUse()} there shows what uses it`;
+const makeRoom = `free up disk space: ${ON_SERVER.showDiskUse()} on the server shows the usage`;
 const volumesOn = ({ things }: Machine): string =>
   (things ?? [])
     .flatMap(({ kind, name }) => (kind === 'volume' ? [name] : []))
@@ -147,29 +147,35 @@ const HOST_CONDITION_MESSAGES: Partial<
   Record<HostConditionName, (sign: HostCondition, machine: Machine) => readonly [string, string]>
 > = {
   DiskFull: ({ what }) => [`the disk with ${what || "Docker's data"} is nearly full`, makeRoom],
-  InodesFull: ({ what }) => [`the disk with ${what || "Docker's data"} can hardly take more files`, makeRoom],
+  InodesFull: ({ what }) => [`the disk with ${what || "Docker's data"} is nearly out of inodes`, makeRoom],
   DiskReadOnly: ({ what }, { id }) => [
-    `its file system at ${what}, with Docker's data, can only be read`,
-    `${drain(id)}; then see what is wrong with its disk`,
+    `the file system at ${what}, which holds Docker's data, is read-only`,
+    `${drain(id)}; then check the server's disk`,
   ],
   DiskFails({ what }, machine) {
     const volumes = volumesOn(machine);
-    const copy = volumes ? `copy what only lies there (${volumes}), then ` : '';
-    return [`its disk ${what} fails`, `${copy}${drain(machine.id)}, and replace the disk`];
+    const copy = volumes ? `copy the data that exists only on this server (${volumes}), then ` : '';
+    return [`disk ${what} is failing`, `${copy}${drain(machine.id)}, and replace the disk`];
   },
   MemoryLow: ({ what }) => [
-    what ? `its kernel ended ${what}, since no memory was left` : 'hardly any memory is left',
-    'limit the memory of its services, or give it more',
+    what ? `out of memory: the OOM killer terminated ${what}` : 'nearly out of memory',
+    'set memory limits on the services, or add memory to the server',
   ],
-  ClockOff: () => ['its clock differs from the others, and at an hour its certificate fails', ON_SERVER.setClock()],
-  UnitFailed: ({ what }) => [`${what} failed there`, `${ON_SERVER.showUnit(what)} there says why`],
+  ClockOff: () => [
+    'clock skew against the other nodes; at one hour of skew, its certificate is rejected',
+    ON_SERVER.setClock(),
+  ],
+  UnitFailed: ({ what }) => [
+    `systemd unit ${what} failed`,
+    `${ON_SERVER.showUnit(what)} on the server shows the cause`,
+  ],
   ContainersOff: ({ what }) => [
-    `${what.split(' ').join(', ')} ran there before skep stopped Docker, and cannot start again`,
-    `${ON_SERVER.startContainers(what)} there says why`,
+    `${what.split(' ').join(', ')} ran before skep stopped Docker and cannot be restarted`,
+    `${ON_SERVER.startContainers(what)} on the server shows the cause`,
   ],
   CertificateEnds: ({ what }, { id }) => [
-    `Docker has not renewed its certificate, which ends on ${what.slice(0, 10)}`,
-    `${drain(id)}; then there: ${ON_SERVER.restartEngine()}; ${REMEDIATION_COMMANDS.activate(id)}`,
+    `Docker has not renewed the node certificate, which expires on ${what.slice(0, 10)}`,
+    `${drain(id)}; then on the server: ${ON_SERVER.restartEngine()}; ${REMEDIATION_COMMANDS.activate(id)}`,
   ],
 };
 
@@ -186,5 +192,5 @@ function list(shown: readonly MachineCondition[], more: (sign: HostCondition) =>
 /** The command for each package manager that these servers use. */
 function onEach(shown: readonly MachineCondition[], command: (system: 'apt' | 'dnf') => string): string {
   const systems = new Set(shown.map(({ sign }) => sign.system ?? 'apt'));
-  return `run on each: ${[...systems].sort().map(command).join('; where there is dnf: ')}`;
+  return `run on each: ${[...systems].sort().map(command).join('; on servers with dnf: ')}`;
 }

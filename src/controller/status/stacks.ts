@@ -23,7 +23,7 @@ export function stacksOf({ plan, before, observed }: StatusInput): Stacks {
 
 /** A failed observation says nothing about a stack, so show its last known state. */
 const asLastSeen = (before: Stacks[number], why: string): Stacks[number] =>
-  before.because.startsWith(why) ? before : { ...before, because: `${why}; before that: ${before.because}` };
+  before.because.startsWith(why) ? before : { ...before, because: `${why}; last known state: ${before.because}` };
 
 /** States that need an operator's action. */
 const STUCK = ['Failed', 'RolledBack', 'Held'];

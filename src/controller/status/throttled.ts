@@ -22,8 +22,8 @@ export function statusWhileThrottled(ask: StatusInput): CarriedOverStatus | null
   const isSame = specHash === (declared.kind === 'document' ? declared.desired.specHash : null);
   if (!isSame || observed.now - fromIsoTime(staleSince) >= MAX_THROTTLED_STATUS_MS) return null;
   const known = conditions.find(({ type }) => type === 'Ready')?.message ?? phase;
-  const [who = 'skep was asked to send fewer requests'] = problems.flatMap((p) => ('what' in p && p.what) || []);
-  const because = `${known}, as last seen; waits, since ${who}; looks again ${describeNextReconcile(ask)}.`;
+  const [who = 'skep is being rate limited'] = problems.flatMap((p) => ('what' in p && p.what) || []);
+  const because = `${known}, as last observed; waiting because ${who}; looks again ${describeNextReconcile(ask)}.`;
   return { phase, because, conditions: conditions.map(unverified), holds, drift, staleSince };
 
   function unverified(condition: Condition): Condition {

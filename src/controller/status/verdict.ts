@@ -68,7 +68,7 @@ export function evaluateCluster(
   const going = plan.waits.find(({ deletesAt }) => deletesAt !== undefined);
   if (going) return reconcilingVerdict('Deleting', DOCUMENT_MISSING, going.what);
   if (broken.length > 0) {
-    const message = `its file has errors (${broken.length}), first at ${broken[0]?.path}:${broken[0]?.line}:${broken[0]?.column}: ${broken[0]?.message}${record ? '; the last good spec stays in force' : ''}; what ends it: correct the file`;
+    const message = `the spec file has errors (${broken.length}), first at ${broken[0]?.path}:${broken[0]?.line}:${broken[0]?.column}: ${broken[0]?.message}${record ? '; the last valid spec remains in effect' : ''}; what ends it: correct the file`;
     return { ...NO_CONDITIONS, phase: record ? 'Held' : 'Pending', reason: 'SpecInvalid', message, stalled: true };
   }
   const paused = plan.holds.find((h) => h.reason === 'Paused' && h.what === PAUSED_WHOLE);
@@ -76,7 +76,7 @@ export function evaluateCluster(
     return { ...NO_CONDITIONS, phase: 'Paused', reason: 'Paused', message: holdMessage(paused), stalled: true };
   const refused = told.failed.find((f) => f.problem.kind === 'refused' && !isOptionalStep(f.step));
   if (refused) {
-    const message = `could not ${describeStep(refused.step)}: ${describeProblem(refused.problem)}; skep tries again with growing pauses, and at once when the file changes`;
+    const message = `could not ${describeStep(refused.step)}: ${describeProblem(refused.problem)}; skep retries with backoff, and immediately when the file changes`;
     return {
       ...NO_CONDITIONS,
       phase: record?.firstReadyAt == null ? 'Creating' : 'Degraded',
@@ -107,7 +107,7 @@ export function evaluateCluster(
     const message = now === null ? known : `${known}; ${now}`;
     return { ...NO_CONDITIONS, phase: 'Ready', reason: 'AsDeclared', message, ready: true };
   }
-  const busy = describeActivity(told) ?? 'updates its record, then goes on';
+  const busy = describeActivity(told) ?? 'updating the cluster record before continuing';
   if (record === null || record.firstReadyAt === null) return reconcilingVerdict('Creating', 'Creating', busy);
   return isIntendedChange(told, before)
     ? reconcilingVerdict('Updating', 'Updating', busy)
@@ -131,12 +131,12 @@ function unreadableRecordVerdict(told: VerdictInput, before: Phase | null): Verd
   const [hold] = told.plan.holds;
   if (hold) return { ...NO_CONDITIONS, phase: 'Held', reason: hold.reason, message: holdMessage(hold), stalled: true };
   const phase = before === null ? 'Pending' : before === 'Deleting' ? before : 'Degraded';
-  const what = describeActivity(told) ?? 'its record cannot be read';
+  const what = describeActivity(told) ?? 'the cluster record cannot be read';
   const isHere = told.declared.kind === 'document' && traitsOf(told.declared.desired.spec).needsOwnEngine;
   return reconcilingVerdict(
     phase,
     'LookFailed',
-    isHere ? `${what}; to see what Docker lacks here: ${SKEP.doctor()}` : what,
+    isHere ? `${what}; to check Docker on this host: ${SKEP.doctor()}` : what,
   );
 }
 
@@ -159,7 +159,7 @@ function deletingVerdict(told: VerdictInput): Verdict {
     const goesOn = told.plan.batch.length + told.plan.waits.length > 0;
     return { ...reconcilingVerdict('Deleting', hold.reason, holdMessage(hold)), reconciling: goesOn, stalled: !goesOn };
   }
-  return reconcilingVerdict('Deleting', 'Deleting', describeActivity(told) ?? 'the last of it is removed');
+  return reconcilingVerdict('Deleting', 'Deleting', describeActivity(told) ?? 'removing the remaining resources');
 }
 
 /** @param last the record before this reconciliation */
@@ -175,10 +175,10 @@ function deletedMessage(before: Before | null, last: ClusterRecord | null): stri
   if (said) return said;
   const isTheirs = usesExistingMachines(before?.provider ?? last?.spec.spec.provider ?? null);
   const isEnded = last?.deletion != null || (before?.phase === 'Deleting' && before.deletesAt === undefined);
-  if (!isTheirs) return 'deleted; nothing of it is left';
+  if (!isTheirs) return 'deleted; no resources remain';
   return isEnded
-    ? 'deleted: its swarm ended with its services, secrets and configs; its servers are where they were, with the volumes on their disks'
-    : `${RELEASED_PREFIX}: its swarm goes on as it is, and skep leaves it alone`;
+    ? 'deleted: the swarm ended with its services, secrets and configs; the servers and the volumes on their disks remain'
+    : `${RELEASED_PREFIX}: the swarm keeps running, and skep no longer manages it`;
 }
 
 const holdMessage = (hold: Hold): string => `held: ${hold.what}, because ${hold.why}; what ends it: ${hold.release}`;
@@ -190,12 +190,12 @@ function describeActivity({ plan, failed, observed }: VerdictInput): string | nu
   const trouble = unsettled.find(({ problem }) => problem.kind !== 'throttled') ?? unsettled[0];
   if (trouble) {
     const said = `${describeStep(trouble.step)}: ${describeProblem(trouble.problem)}`;
-    return trouble.problem.kind === 'throttled' ? `waits to ${said}` : `could not ${said}; tries again`;
+    return trouble.problem.kind === 'throttled' ? `waiting to ${said}` : `could not ${said}; tries again`;
   }
   for (const look of [observed.record, observed.infrastructure, observed.swarm]) {
     // When the swarm is unreachable, a wait is more informative than the observation error.
     if (look === observed.swarm && plan.waits.length > 0) break;
-    if (!look.ok && plan.batch.length === 0) return `a look failed: ${describeProblem(look.problem)}; looks again`;
+    if (!look.ok && plan.batch.length === 0) return `observation failed: ${describeProblem(look.problem)}; looks again`;
   }
   const steps = plan.batch.filter((s) => s.kind !== 'write-record');
   if (steps.length > 0) return listed(steps.map(describeDoing));

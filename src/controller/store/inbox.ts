@@ -67,7 +67,7 @@ export function createInbox(
       const size = await disk.size(path);
       if (size > MAX_BYTES) throw new Error(`${size} bytes (allowed: ${MAX_BYTES})`);
       const { id, cluster, intent } = fileSchema.parse(JSON.parse(await disk.readText(path)));
-      if (`${id}.json` !== name || intent.id !== id) throw new Error('its name is not its id');
+      if (`${id}.json` !== name || intent.id !== id) throw new Error('the file name does not match the id');
       return { cluster: cluster as ClusterName, intent };
     } catch (error) {
       if (error instanceof Error && 'code' in error && error.code === 'ENOENT') return null;

@@ -25,18 +25,22 @@ export function validateBindings(
   const wrong: string[] = [];
   const odd: string[] = [];
   for (const [name, value] of Object.entries(parameters)) {
-    if (!(name in Parameters)) wrong.push(`it has no parameter ${name}${allowed(Parameters)}`);
+    if (!(name in Parameters)) wrong.push(`the template has no parameter ${name}${allowed(Parameters)}`);
     else if (typeof value === 'object' && String(Parameters[name]?.NoEcho) !== 'true')
-      odd.push(`parameter ${name} has no NoEcho: CloudFormation shows its value to everybody who may see the stack`);
+      odd.push(
+        `parameter ${name} does not set NoEcho: CloudFormation shows its value to anyone who can view the stack`,
+      );
   }
   for (const [pool, { group, countParameter }] of Object.entries(pools)) {
     if (!(countParameter in Parameters))
-      wrong.push(`pool ${pool}: it has no parameter ${countParameter}${allowed(Parameters)}`);
+      wrong.push(`pool ${pool}: the template has no parameter ${countParameter}${allowed(Parameters)}`);
     const resource = Resources[group];
     if (resource?.Type === GROUP) odd.push(...groupWarnings(group, resource, countParameter));
     else {
       const groups = Object.keys(Resources).filter((name) => Resources[name]?.Type === GROUP);
-      wrong.push(`pool ${pool}: ${group} is no Auto Scaling group of it (allowed: ${groups.join(', ') || 'none'})`);
+      wrong.push(
+        `pool ${pool}: ${group} is not an Auto Scaling group in the template (allowed: ${groups.join(', ') || 'none'})`,
+      );
     }
   }
   return { wrong, odd };
@@ -49,15 +53,17 @@ function groupWarnings(group: string, { Properties = {}, UpdatePolicy }: Resourc
   const say = (text: string): void => void list.push(`${group}: ${text}`);
   if (UpdatePolicy !== undefined)
     say(
-      'its UpdatePolicy has CloudFormation replace machines without draining them; skep holds changes that would begin it',
+      'UpdatePolicy lets CloudFormation replace machines without draining them; skep holds changes that would trigger it',
     );
   if (Properties.HealthCheckType === 'ELB')
-    say('Auto Scaling takes away what a load balancer calls unhealthy; skep suspends that (ReplaceUnhealthy)');
+    say(
+      'Auto Scaling terminates instances that fail load balancer health checks; skep suspends that (ReplaceUnhealthy)',
+    );
   const { DesiredCapacity, MinSize } = Properties;
   if (DesiredCapacity === undefined)
-    say(`it has no DesiredCapacity, so ${countParameter} does not change how many machines there are`);
+    say(`DesiredCapacity is not set, so ${countParameter} does not change how many machines there are`);
   else if (JSON.stringify(DesiredCapacity) !== JSON.stringify({ Ref: countParameter }))
-    say(`its DesiredCapacity is not {"Ref": "${countParameter}"}: a change of the stack may set another number`);
-  if (String(MinSize) !== '0') say('its MinSize is not 0: no machine is taken away below it');
+    say(`DesiredCapacity is not {"Ref": "${countParameter}"}: a stack update may change the number of machines`);
+  if (String(MinSize) !== '0') say('MinSize is not 0: the group cannot scale in below MinSize');
   return list;
 }

@@ -28,7 +28,7 @@ export function readTemplate(written: string): Template {
   const text = written.replace(/^\uFEFF/, '');
   const template = isJson(text) ? fromJson(text) : fromYaml(text);
   if (typeof template !== 'object' || template === null || !('Resources' in template))
-    throw new Error('no template: it has no Resources');
+    throw new Error('not a template: Resources is missing');
   return template as Template;
 }
 

@@ -27,7 +27,7 @@ export function validateCustomTemplate(text: string, declared: DeclaredTemplate)
     const body = minify(template);
     const bytes = new TextEncoder().encode(body).length;
     const limit = declared.bucket === null ? MAX_BODY_BYTES : MAX_STORED_BYTES;
-    const more = declared.bucket === null ? '; with spec.aws.template.bucket 1000000' : '';
+    const more = declared.bucket === null ? '; 1000000 with spec.aws.template.bucket' : '';
     const tooLong = `${bytes} bytes without white space and comments (allowed: ${limit}${more})`;
     const { wrong, odd } = validateBindings(template, declared.pools, declared.parameters);
     return { body, isStored: bytes > MAX_BODY_BYTES, wrong: [...(bytes > limit ? [tooLong] : []), ...wrong], odd };

@@ -7,33 +7,30 @@ const port = () => z.int().min(1).max(65_535);
 const CERTIFICATE = /^arn:aws[a-z-]*:(acm|iam):\S+:(certificate|server-certificate)\/\S+$/;
 
 const listener = z.strictObject({
-  port: port().describe('Port of the balancer'),
-  to: port().describe('Port of the nodes'),
+  port: port().describe('Load balancer port'),
+  to: port().describe('Target port on the nodes'),
   certificate: z
     .string()
     .regex(CERTIFICATE, 'the ARN of a certificate')
     .nullable()
     .default(null)
-    .describe('ARN of a certificate: the balancer ends TLS with it. Default: it passes TCP on'),
-  proxyProtocol: z
-    .boolean()
-    .default(false)
-    .describe('true: it tells nodes the address of the client (PROXY protocol 2)'),
+    .describe('ARN of a certificate for TLS termination. Default: TCP passthrough'),
+  proxyProtocol: z.boolean().default(false).describe('true: send the client address to the nodes (PROXY protocol 2)'),
 });
 
 export const awsBalancerSchema = z.strictObject({
-  follow: z.boolean().default(false).describe('true: ports that services publish are ports of the balancer'),
-  listeners: z.array(listener).default([]).describe('Ports of your own. They go before those of services'),
-  from: z.array(network()).min(1).default(['0.0.0.0/0']).describe('IPv4 networks that reach the balancer'),
+  follow: z.boolean().default(false).describe('true: add a listener for each port that a service publishes'),
+  listeners: z.array(listener).default([]).describe('Custom listeners. These take precedence over service ports'),
+  from: z.array(network()).min(1).default(['0.0.0.0/0']).describe('IPv4 networks allowed to reach the balancer'),
   scheme: z
     .enum(['internet-facing', 'internal'])
     .default('internet-facing')
-    .describe('internal: it has private addresses only. Cannot change on a balancer that is there'),
+    .describe('internal: private addresses only. Cannot change on an existing load balancer'),
   subnetIds: z
     .array(idOf('subnet', 'a subnet'))
     .default([])
     .describe(
-      'With network.vpcId: subnets for the balancer, one in each zone, and public ones unless it is internal. Default: those of the machines',
+      "With network.vpcId: subnets for the load balancer, one per zone, public unless the scheme is internal. Default: the machines' subnets",
     ),
   pools: z
     .array(z.string().min(1).max(20))
@@ -44,14 +41,14 @@ export const awsBalancerSchema = z.strictObject({
       name: z
         .string()
         .regex(/^(\*\.)?([a-z0-9_-]+\.)+[a-z0-9-]+$/, 'a DNS name such as shop.example.org')
-        .describe('Name that leads to the balancer'),
+        .describe('DNS name for the load balancer'),
       zoneId: z
         .string()
-        .regex(/^Z[A-Z0-9]{1,31}$/, 'the id of a hosted zone')
+        .regex(/^Z[A-Z0-9]{1,31}$/, 'a hosted zone ID')
         .meta({ examples: ['Z0123456789ABCDEFGHIJ'] })
-        .describe('Hosted zone of Route 53 that the name is in'),
+        .describe('Route 53 hosted zone that contains the name'),
     })
     .nullable()
     .default(null)
-    .describe('A name in Route 53, which goes with the balancer'),
+    .describe('Route 53 record, managed with the load balancer'),
 });

@@ -28,8 +28,5 @@ export const managerMachineSchema = z.strictObject({ instanceType, disk });
 export const workerMachineSchema = z.strictObject({
   instanceType,
   disk,
-  spot: z
-    .boolean()
-    .default(false)
-    .describe('true: spot instances, which Amazon may take back. A change replaces machines'),
+  spot: z.boolean().default(false).describe('true: Spot Instances, which AWS may reclaim. A change replaces machines'),
 });

@@ -42,7 +42,9 @@ const allow = z.strictObject({
     .int()
     .min(1)
     .max(65_535)
-    .describe("Port of every node: published ports of services answer on all. The swarm's own ports are refused"),
+    .describe(
+      "Port to open on every node; published service ports listen on all nodes. Swarm's own ports are rejected",
+    ),
   protocol: z.enum(['tcp', 'udp']).default('tcp').describe('Protocol of that port'),
   from: z.array(network()).min(1).describe('IPv4 networks'),
 });
@@ -54,32 +56,32 @@ export const awsNetworkSchema = z.strictObject({
     .refine(isWideEnough, { error: 'not between /16 and /22 (allowed: such as 172.20.0.0/16)' })
     .meta({ examples: [DEFAULT_CIDR] })
     .default(DEFAULT_CIDR)
-    .describe('Addresses of the VPC that is made for the cluster. Cannot change'),
+    .describe('CIDR block of the VPC created for the cluster. Cannot change'),
   vpcId: idOf('vpc', 'a VPC')
     .nullable()
     .default(null)
-    .describe('An existing VPC, instead of one for this cluster alone. Cannot change'),
+    .describe('Existing VPC to use instead of a dedicated one. Cannot change'),
   subnetIds: z
     .array(idOf('subnet', 'a subnet'))
     .default([])
-    .describe('With vpcId: subnets for the machines. From there machines must reach AWS and the servers of images'),
+    .describe('With vpcId: subnets for the machines. They must be able to reach AWS and image registries'),
   securityGroupIds: z
     .array(idOf('sg', 'a security group'))
     .max(MAX_SECURITY_GROUPS)
     .default([])
-    .describe("With vpcId: security groups for machines, beside skep's. A change replaces machines"),
+    .describe('With vpcId: additional security groups for the machines. A change replaces machines'),
   allow: z.array(allow).default([]).describe('Ports that are open to other networks'),
 });
 
-const oneLine = (what: string) => z.string().regex(/^[^\r\n\0]{1,1000}$/, `${what} in one line`);
+const oneLine = (what: string) => z.string().regex(/^[^\r\n\0]{1,1000}$/, `${what} on a single line`);
 
 export const awsAccessSchema = z.strictObject({
   ssh: z
     .strictObject({
-      from: z.array(network()).default([]).describe('IPv4 networks from which port 22 is reached'),
+      from: z.array(network()).default([]).describe('IPv4 networks allowed to reach port 22'),
       user: z
         .string()
-        .regex(/^[A-Za-z_][\w.-]{0,31}$/, 'the name of a user')
+        .regex(/^[A-Za-z_][\w.-]{0,31}$/, 'a user name')
         .nullable()
         .default(null)
         .describe("User name with which skep logs in to the instances. Default: ssh's own"),
@@ -87,13 +89,13 @@ export const awsAccessSchema = z.strictObject({
         .nullable()
         .default(null)
         .describe(
-          "Private key file on the machine where skep runs; ~ is the home directory there. Default: ssh's own, and its agent's",
+          "Private key file on the host that runs skep; ~ is the home directory there. Default: ssh's default keys and agent",
         ),
       proxyCommand: oneLine('a command')
         .nullable()
         .default(null)
         .describe(
-          'Command by which ssh reaches an instance, run by your shell. %h: instance, %n: private address, %p: port',
+          'SSH ProxyCommand for reaching an instance, run by your shell. %h: instance, %n: private address, %p: port',
         ),
     })
     .prefault({})

@@ -35,7 +35,7 @@ export const awsSchema = z.strictObject({
     .string()
     .regex(/^[a-z]{2,4}(-[a-z]+)+-\d$/, 'a region such as eu-west-3')
     .meta({ examples: ['eu-west-3'] })
-    .describe('The region that skep itself works in (AWS_REGION). Cannot change'),
+    .describe('The region that skep itself uses (AWS_REGION). Cannot change'),
   roleArn: z
     .string()
     .regex(/^arn:aws[a-z-]*:iam::\d{12}:role\/[\w+=,.@/-]{1,512}$/, 'the ARN of a role')
@@ -43,21 +43,21 @@ export const awsSchema = z.strictObject({
     .nullable()
     .default(null)
     .describe(
-      "Role that skep assumes for this cluster, e.g. in another account. Default: its own. The role's account cannot change",
+      "Role that skep assumes for this cluster, e.g. in another account. Default: skep's own identity. The role's account cannot change",
     ),
   externalId: z
     .string()
-    .regex(/^[\w+=,.@:/-]{2,1224}$/, 'what the role asks for: 2 to 1224 of A-Z, a-z, 0-9 and +=,.@:/_-')
+    .regex(/^[\w+=,.@:/-]{2,1224}$/, "the role's external ID: 2 to 1224 characters from A-Z, a-z, 0-9 and +=,.@:/_-")
     .nullable()
     .default(null)
-    .describe('External id with which skep assumes that role'),
+    .describe('External ID that skep uses to assume roleArn'),
   keyName: z
     .string()
     .min(1)
     .max(255)
     .nullable()
     .default(null)
-    .describe('EC2 key pair put on machines. A change replaces machines'),
+    .describe('EC2 key pair for the machines. A change replaces machines'),
   image: z
     .strictObject({
       id: z
@@ -69,80 +69,75 @@ export const awsSchema = z.strictObject({
         .describe('An image with systemd, curl and Python 3. A change replaces machines'),
       ssm: z
         .string()
-        .regex(/^\/[A-Za-z0-9_./:-]{1,1000}$/, 'a parameter of Systems Manager that names an image')
+        .regex(/^\/[A-Za-z0-9_./:-]{1,1000}$/, 'a Systems Manager parameter that contains an image ID')
         .nullable()
         .default(null)
         .describe(
-          'Instead of id: the parameter that names the image. Resolved once; a newer image is reported, and taken when you write it as id. A change replaces machines',
+          'Instead of id: SSM parameter with the image ID. Resolved once; a newer image is reported, and used once you set it as id. A change replaces machines',
         ),
       rootDevice: z
         .string()
         .regex(/^\/dev\/[a-z0-9]+$/, 'a device such as /dev/xvda')
         .default('/dev/xvda')
-        .describe('Disk that the image boots from: /dev/xvda, or /dev/sda1 for Ubuntu'),
+        .describe('Root device of the image: /dev/xvda, or /dev/sda1 for Ubuntu'),
     })
     .optional()
-    .describe('What machines boot from. Required without template'),
+    .describe('Machine image (AMI). Required without template'),
   agent: z
     .strictObject({
       source: z
         .string()
         .regex(/^https?:\/\/[A-Za-z0-9._~:/?#@!&*+,;=%-]+$/, 'an http or https URL')
         .max(MAX_VALUE)
-        .describe("Where machines fetch the agent's archive from"),
+        .describe('URL that machines download the agent archive from'),
       sha256: z
         .string()
-        .regex(/^[0-9a-f]{64}$/, '64 digits, 0-9 and a-f')
-        .describe('SHA-256 of that archive'),
+        .regex(/^[0-9a-f]{64}$/, '64 hex digits, 0-9 and a-f')
+        .describe('SHA-256 of the archive'),
     })
     .optional()
     .describe("skep's agent for the machines. A change replaces machines. Required without template"),
   userData: z
     .strictObject({
-      before: ownScript().describe('Run as root before what skep does at boot. A change replaces machines'),
+      before: ownScript().describe("Runs as root before skep's boot script. A change replaces machines"),
       after: ownScript().describe(
-        'Run as root once the engine runs, before the machine joins. A change replaces machines',
+        'Runs as root after Docker starts, before the machine joins. A change replaces machines',
       ),
     })
     .prefault({})
-    .describe('Scripts of yours, run once at boot; each begins with #! and the program that reads it'),
+    .describe('Custom scripts, run once at boot; each starts with #! and its interpreter'),
   enableCloudWatchLogs: z
     .boolean()
     .default(false)
     .describe(
-      "true: containers log to the group /skep/<cluster> of CloudWatch, by Docker's awslogs driver. A change replaces machines",
+      "true: containers log to the CloudWatch log group /skep/<cluster> with Docker's awslogs driver. A change replaces machines",
     ),
-  network: awsNetworkSchema.prefault({}).describe('Network of the machines, and what it lets in'),
+  network: awsNetworkSchema.prefault({}).describe('Machine network and ingress rules'),
   balancer: awsBalancerSchema.optional().describe('A network load balancer for the cluster. Default: none'),
   access: awsAccessSchema.prefault({}).describe('How operators reach the machines'),
   templateVersion: z
     .literal([1, 2])
     .default(1)
-    .describe(
-      'Version of the templates that new stacks are made from: 2 for a new cluster. Stacks that are there keep theirs',
-    ),
+    .describe('Template version for new stacks; use 2 for a new cluster. Existing stacks retain their version'),
   nodePolicies: z
     .array(z.string().regex(/^arn:aws[a-z-]*:iam::(aws|\d{12}):policy\/[\w+=.@/-]{1,512}$/, 'the ARN of a policy'))
     .max(MAX_POLICIES)
     .default([])
-    .describe('Policies of IAM for the machines, such as one to pull from ECR. With templateVersion 2'),
+    .describe('IAM policies for the machines, e.g. to pull from ECR. Requires templateVersion 2'),
   parameters: awsParametersSchema,
-  template: awsTemplateSchema
-    .nullable()
-    .default(null)
-    .describe("A CloudFormation template of your own, instead of skep's"),
+  template: awsTemplateSchema.nullable().default(null).describe("Custom CloudFormation template, instead of skep's"),
   tableName: z
     .string()
-    .regex(/^[A-Za-z0-9_.-]{3,255}$/, "a table's name: 3 to 255 of A-Z, a-z, 0-9 and _.-")
+    .regex(/^[A-Za-z0-9_.-]{3,255}$/, 'a table name: 3 to 255 characters from A-Z, a-z, 0-9 and _.-')
     .nullable()
     .default(null)
     .describe(
-      "Name of the table in the cluster's account and region, one for all clusters there. Default: that of skep's own. Cannot change",
+      "DynamoDB table shared by all clusters in the cluster's account and region. Default: the name of skep's own table. Cannot change",
     ),
   terminationProtection: z.boolean().default(true).describe('true: CloudFormation refuses to delete the stacks'),
   onStackFailure: z
     .enum(['Rollback', 'Keep'])
     .default('Rollback')
-    .describe('Keep: a stack that could not be made or changed stays as it failed, for you to look at, and is held'),
+    .describe('Keep: a stack that could not be created or updated is held for inspection instead of being rolled back'),
   tags: awsTagsSchema,
 });

@@ -13,7 +13,7 @@ export const MAX_TAGS = 45;
  * any case.
  */
 export const TAG_KEY = /^(?![Aa][Ww][Ss]:|skep:)[\p{L}\p{Z}\p{N}_.:/=+@-]{1,127}$/u;
-export const KEY_ALLOWED = '1 to 127 letters, digits, spaces and _.:/=+@-, beginning neither with aws: nor with skep:';
+export const KEY_ALLOWED = '1 to 127 letters, digits, spaces and _.:/=+@-, not beginning with aws: or skep:';
 export const TAG_VALUE = /^(?![Aa][Ww][Ss]:)[\p{L}\p{Z}\p{N}_.:/=+@-]{1,256}$/u;
 export const VALUE_ALLOWED = '1 to 256 letters, digits, spaces and _.:/=+@-, not beginning with aws:';
 
@@ -25,8 +25,8 @@ export const METADATA_KEY = /^(?!(\.{1,2}|_index)$)[A-Za-z0-9_.:=+@,-]+$/;
 
 export const awsTagsSchema = z
   .record(
-    z.string().regex(TAG_KEY, `is no key of a tag (allowed: ${KEY_ALLOWED})`),
+    z.string().regex(TAG_KEY, `is not a valid tag key (allowed: ${KEY_ALLOWED})`),
     z.string().regex(TAG_VALUE, VALUE_ALLOWED),
   )
   .default({})
-  .describe('Tags of every stack and of what it makes, beside metadata.labels. A change replaces no machine');
+  .describe('Tags for all stacks and their resources, in addition to metadata.labels. A change replaces no machines');

@@ -3,10 +3,10 @@ import { z } from 'zod';
 /** A custom CloudFormation template that replaces the bundled ones. */
 
 /** CloudFormation logical IDs and parameter names (User Guide, "Template anatomy"). */
-const logicalName = () => z.string().regex(/^[A-Za-z0-9]{1,255}$/, 'a name of letters and digits');
+const logicalName = () => z.string().regex(/^[A-Za-z0-9]{1,255}$/, 'an alphanumeric name');
 
 const binding = z.strictObject({
-  group: logicalName().describe('Logical name of the Auto Scaling group in the template'),
+  group: logicalName().describe('Logical ID of the Auto Scaling group in the template'),
   countParameter: logicalName().describe("The template's parameter for how many machines there are"),
 });
 
@@ -17,21 +17,21 @@ export const awsTemplateSchema = z.strictObject({
     .nullable()
     .default(null)
     .describe(
-      'From the file of the document, below the specs directory. JSON or YAML, at most 51,200 bytes without white space and comments, or with bucket 1,000,000',
+      'Path relative to the spec file, inside the specs directory. JSON or YAML, at most 51,200 bytes without whitespace and comments, or 1,000,000 with bucket',
     ),
   bucket: z
     .string()
-    .regex(/^[a-z0-9][a-z0-9-]{1,61}[a-z0-9]$/, 'the name of a bucket without dots')
+    .regex(/^[a-z0-9][a-z0-9-]{1,61}[a-z0-9]$/, 'a bucket name without dots')
     .nullable()
     .default(null)
-    .describe("With file: a bucket in the cluster's region, into which it is put when it is longer"),
+    .describe("With file: bucket in the cluster's region for uploading a larger template"),
   url: z
     .string()
     .regex(/^https:\/\/[A-Za-z0-9._~:/?#@!&*+,;=%-]+$/, 'an https URL')
     .nullable()
     .default(null)
-    .describe('In a bucket that CloudFormation may read; another template needs another URL'),
-  pools: z.record(z.string(), binding).describe('For managers and each worker pool: what of the template is that pool'),
+    .describe('URL in a bucket that CloudFormation can read; a changed template needs a new URL'),
+  pools: z.record(z.string(), binding).describe('Maps managers and each worker pool to a group in the template'),
 });
 
 /** The longest value of a parameter, in characters (AWS CloudFormation quotas). */
@@ -42,17 +42,17 @@ const sourceSchema = z
   .strictObject({
     fromEnv: z
       .string()
-      .regex(/^[A-Za-z_][A-Za-z0-9_]*$/, 'the name of a variable')
+      .regex(/^[A-Za-z_][A-Za-z0-9_]*$/, 'a variable name')
       .optional()
-      .describe('Variable of the environment that the controller was started in'),
+      .describe('Environment variable of the controller process'),
     fromFile: z
       .string()
       .min(1)
       .optional()
-      .describe('File where the controller runs: absolute, or from the file of the document'),
+      .describe("File on the controller's host: absolute, or relative to the spec file"),
   })
   .refine(({ fromEnv, fromFile }) => (fromEnv === undefined) !== (fromFile === undefined), {
-    error: 'names one source (allowed: fromEnv or fromFile)',
+    error: 'must specify exactly one source (allowed: fromEnv or fromFile)',
   });
 
 export type ParameterSource = z.output<typeof sourceSchema>;
@@ -66,5 +66,5 @@ export const awsParametersSchema = z
   .record(logicalName(), valueSchema)
   .default({})
   .describe(
-    'Parameters of your own template, by name: a value, {fromEnv: VARIABLE} or {fromFile: path}. skep sets the counts of pools',
+    'Parameters for a custom template, by name: a value, {fromEnv: VARIABLE} or {fromFile: path}. skep sets the pool counts',
   );

@@ -5,9 +5,9 @@ import { durationAtLeast } from './field-types.ts';
 const count = (most: number, first: number) => z.int().min(0).max(most).default(first);
 
 const keepSchema = z.strictObject({
-  daily: count(366, 7).describe('The newest of each of so many days'),
-  weekly: count(520, 4).describe('The newest of each of so many weeks'),
-  monthly: count(240, 6).describe('The newest of each of so many months'),
+  daily: count(366, 7).describe('Number of daily backups to retain'),
+  weekly: count(520, 4).describe('Number of weekly backups to retain'),
+  monthly: count(240, 6).describe('Number of monthly backups to retain'),
 });
 
 const STORE = /^(s3:|rest:https?:\/\/)\S+$/;
@@ -17,29 +17,33 @@ export const DEFAULT_RESTIC_IMAGE = 'restic/restic:0.19.1';
 export const backupsSchema = z.strictObject({
   to: z
     .string()
-    .regex(STORE, 'a store as restic writes it: s3:https://HOST/BUCKET/FOLDER or rest:https://HOST/')
+    .regex(STORE, 'a restic repository: s3:https://HOST/BUCKET/FOLDER or rest:https://HOST/')
     .refine((text) => !/\/\/[^/]*@/.test(text), {
-      error: 'has a login in it (allowed: RESTIC_REST_USERNAME and RESTIC_REST_PASSWORD in the file of env)',
+      error: 'must not contain credentials (allowed: RESTIC_REST_USERNAME and RESTIC_REST_PASSWORD in the env file)',
     })
     .meta({ examples: ['s3:https://s3.example.com/acme/prod'] })
-    .describe("Where the backups go: S3 or restic's REST server, as restic writes it"),
+    .describe("restic repository for the backups: S3 or restic's REST server"),
   env: z
     .string()
     .min(1)
     .meta({ examples: ['backup.env'] })
-    .describe('File with RESTIC_PASSWORD and the keys of the store, relative to this file. sops may have sealed it'),
+    .describe(
+      'File with RESTIC_PASSWORD and the credentials of the store, relative to this file. May be encrypted with sops',
+    ),
   at: z
     .string()
     .refine((text) => cronFault(text) === null, { error: ({ input }) => cronFault(String(input)) ?? '' })
     .default('0 2 * * *')
-    .describe('When they are made, as a cron expression, in the time zone of spec.maintenance'),
+    .describe('Backup schedule, as a cron expression in the time zone of spec.maintenance'),
   keep: z
     .union([z.literal('All'), keepSchema])
     .default({ daily: 7, weekly: 4, monthly: 6 })
-    .describe('Which stay when newer ones are good. All: skep removes none'),
+    .describe('Retention policy, applied once newer backups are good. All: retain every backup'),
   prove: durationAtLeast('1d')
     .default('7d')
-    .describe('How often the newest one is restored beside its service, without a network, and its rows are counted'),
+    .describe(
+      'Restore test interval: the latest backup is restored next to its service, without a network, and its rows are counted',
+    ),
   restoreBeforeStart: z
     .boolean()
     .default(true)
@@ -50,7 +54,7 @@ export const backupsSchema = z.strictObject({
     .string()
     .regex(/^\S+$/, 'an image reference such as restic/restic:0.19.1')
     .default(DEFAULT_RESTIC_IMAGE)
-    .describe('The image that has restic, 0.17 or newer'),
+    .describe('Image that provides restic 0.17 or newer'),
 });
 
 export type BackupsSpec = z.output<typeof backupsSchema>;

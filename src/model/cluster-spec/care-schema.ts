@@ -6,23 +6,23 @@ export const careSchema = z.strictObject({
     .enum(['Report', 'WhenNeeded'])
     .default('Report')
     .describe(
-      'WhenNeeded: skep restarts servers that need it, drained and one at a time, within spec.maintenance. Only on hosts',
+      'WhenNeeded: skep drains and reboots servers that need a reboot, one at a time, within spec.maintenance. Only on hosts',
     ),
   network: z
     .enum(['Report', 'Mend', 'Off'])
     .default('Report')
     .describe(
-      'Report: skep looks from server to server whether services are reached. Mend: it also restores lost ways, and restarts services whose names are lost. Off: it sends no packet there',
+      'Report: skep probes service connectivity between servers. Mend: skep also repairs FDB entries and restarts services with missing DNS records. Off: skep sends no probes',
     ),
   images: z
     .strictObject({
       above: z
         .string()
         .regex(/^[1-9]\d?%$/, 'a percentage such as 80%')
-        .describe("How full the disk with Docker's data may be")
+        .describe("Usage threshold for Docker's data disk")
         .meta({ examples: ['80%'] }),
-      unusedFor: duration().default('7d').describe('An image stays at least this long after its last container there'),
+      unusedFor: duration().default('7d').describe('Minimum time to retain an image after its last use on the server'),
     })
     .optional()
-    .describe('skep removes images that services left, where a disk is too full. None: it removes no images'),
+    .describe('Prune images that services no longer use when a disk is too full. Unset: no images are pruned'),
 });

@@ -13,39 +13,39 @@ export const settings = () =>
 export const cloudSchema = z.strictObject({
   program: z
     .string()
-    .regex(PROGRAM, 'the name of a program, such as docker')
-    .describe('The program that makes and deletes the machines: see docs/guides/clouds.md'),
+    .regex(PROGRAM, 'a plugin name such as docker')
+    .describe('Plugin that creates and deletes the machines: see docs/guides/clouds.md'),
   zones: z
     .array(z.string().regex(/^[a-z0-9]([a-z0-9-]{0,18}[a-z0-9])?$/, 'a DNS label'))
     .default([])
-    .describe('Machines are spread over these. Default: the program chooses'),
+    .describe('Zones to spread machines across. Default: the plugin chooses'),
   machine: settings()
     .default({})
     .meta({ examples: [{ type: 'cx32', image: 'debian-13' }] })
     .describe(
-      'What the program makes a machine from. A change replaces machines. `type` may be a list, tried in turn when there is no room: of that, only a change of the first replaces machines',
+      'Machine settings for the plugin. A change replaces machines. `type` may be a list, tried in order when there is no capacity; only changing its first entry replaces machines',
     ),
   pools: z
     .record(z.string(), settings())
     .default({})
     .meta({ examples: [{ managers: { type: 'cx22' } }] })
-    .describe('Overrides of `machine` for single pools, field by field'),
+    .describe('Per-pool overrides of `machine`, field by field'),
   ssh: sshSchema
     .unwrap()
     .omit({ user: true })
     .prefault({})
-    .describe('How skep reaches the machines. It makes a user of its own there'),
+    .describe('SSH settings for the machines. skep creates its own user on them'),
   limit: z
     .int()
     .min(1)
     .max(10_000)
     .nullable()
     .default(null)
-    .describe('Most machines that the cluster may have at once. Default: what the pools need at most, and 2 more'),
+    .describe('Maximum number of machines at any time. Default: the most that the pools need, plus 2'),
   publicSwarm: z
     .boolean()
     .default(false)
-    .describe('true: nodes may speak to each other over the internet. false: skep founds no swarm there'),
+    .describe('true: nodes may communicate over the internet. false: skep creates no swarm on public addresses'),
 });
 
 /** `spec.cloud`, normalized. */

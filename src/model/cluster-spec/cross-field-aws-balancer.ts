@@ -10,19 +10,19 @@ export function validateBalancer(root: Located, complainAt: ReportErrorAt): void
   const seen = new Set<unknown>();
   for (const path of pathsAt(root, [...BLOCK, 'listeners'])) {
     const [port, to] = ['port', 'to'].map((key) => partAt(root, [...path, key])?.value);
-    if (seen.has(port)) complainAt([...path, 'port'], `${port} is there twice (allowed: each port once)`);
+    if (seen.has(port)) complainAt([...path, 'port'], `port ${port} is there twice (allowed: each port once)`);
     seen.add(port);
     // Anyone who reaches these ports can join the swarm.
     if (to === 2377 || to === 7946)
-      complainAt([...path, 'to'], `${to} is for the swarm's own nodes (allowed: another one)`);
+      complainAt([...path, 'to'], `port ${to} is reserved for swarm traffic (allowed: another one)`);
   }
   if (textsAt(root, [...BLOCK, 'subnetIds']).length > 0 && textsAt(root, VPC).length === 0)
-    complainAt([...BLOCK, 'subnetIds'], 'is of a VPC that is there already (allowed: with network.vpcId)');
+    complainAt([...BLOCK, 'subnetIds'], 'requires an existing VPC (allowed: with network.vpcId)');
   const pools = [
     MANAGERS,
     ...pathsAt(root, ['spec', 'workers']).flatMap((pool) => textsAt(root, [...pool, 'name']).map(({ text }) => text)),
   ];
   for (const { path, text } of textsAt(root, [...BLOCK, 'pools']))
     if (!pools.includes(text))
-      complainAt(path, `${JSON.stringify(text)} is no pool here (allowed: ${pools.join(', ')})`);
+      complainAt(path, `${JSON.stringify(text)} is not a pool of this cluster (allowed: ${pools.join(', ')})`);
 }

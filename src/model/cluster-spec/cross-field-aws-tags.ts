@@ -12,22 +12,24 @@ export function validateTags(root: Located, complainAt: ReportErrorAt): void {
   const labels = entriesAt(root, LABELS);
   const tags = entriesAt(root, TAGS);
   for (const { path, key, value } of labels) {
-    if (!TAG_KEY.test(key)) complainAt(path, `is no key of a tag, which it is on aws (allowed: ${KEY_ALLOWED})`);
+    if (!TAG_KEY.test(key))
+      complainAt(path, `is not a valid tag key, and labels become tags on aws (allowed: ${KEY_ALLOWED})`);
     else if (typeof value === 'string' && !TAG_VALUE.test(value))
-      complainAt(path, `is no value of a tag, which it is on aws (allowed: ${VALUE_ALLOWED})`);
+      complainAt(path, `is not a valid tag value, and labels become tags on aws (allowed: ${VALUE_ALLOWED})`);
   }
   for (const { path, key } of tags)
-    if (labels.some((label) => label.key === key)) complainAt(path, 'is a label too (allowed: one of them)');
+    if (labels.some((label) => label.key === key))
+      complainAt(path, 'is set as both a tag and a label (allowed: one of them)');
   // Each parameter with an external source adds one tag, holding the digest of its value.
   const sourced = entriesAt(root, PARAMETERS).filter(({ value }) => typeof value === 'object' && value !== null);
   const count = labels.length + tags.length + sourced.length;
   const [first = TAGS] = [TAGS, LABELS, PARAMETERS].filter((path) => partAt(root, path) !== null);
   if (count > MAX_TAGS)
-    complainAt(first, `${count} tags, labels and parameters from elsewhere among them (allowed: ${MAX_TAGS})`);
+    complainAt(first, `${count} tags, including labels and fromEnv or fromFile parameters (allowed: ${MAX_TAGS})`);
   if (partAt(root, ['spec', 'aws', 'template']) !== null) return; // machines from a custom template might not read their tags
   for (const { path, key } of [...labels, ...tags])
     if (TAG_KEY.test(key) && !METADATA_KEY.test(key))
-      complainAt(path, 'is no key that a machine has in its metadata (allowed: A-Z, a-z, 0-9 and _.:=+@-)');
+      complainAt(path, 'is not a valid tag key in instance metadata (allowed: A-Z, a-z, 0-9 and _.:=+@-)');
 }
 
 const entriesAt = (root: Located, path: Path) =>

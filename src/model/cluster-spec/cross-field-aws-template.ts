@@ -23,10 +23,9 @@ export function validateTemplateFields(root: Located, complainAt: ReportErrorAt)
   if (block === null || block.entries === undefined) return;
   if (partAt(root, TEMPLATE) === null) {
     for (const key of ['image', 'agent'])
-      if (partAt(root, [...AWS, key]) === null)
-        complainAt(AWS, `${key} is missing (allowed: with it, or with template)`);
+      if (partAt(root, [...AWS, key]) === null) complainAt(AWS, `${key} is missing (allowed: set it, or set template)`);
     if (partAt(root, [...AWS, 'parameters']) !== null)
-      complainAt([...AWS, 'parameters'], 'are of a template (allowed: with template)');
+      complainAt([...AWS, 'parameters'], 'requires a custom template (allowed: with template)');
     return;
   }
   validateTemplateSource(root, complainAt);
@@ -36,7 +35,8 @@ export function validateTemplateFields(root: Located, complainAt: ReportErrorAt)
     ['spec', 'engine', 'config'],
     ...machinePaths(root),
   ])
-    if (partAt(root, path) !== null) complainAt(path, 'is made by the template (allowed: spec.aws.parameters)');
+    if (partAt(root, path) !== null)
+      complainAt(path, 'cannot be set with a custom template (allowed: spec.aws.parameters)');
   validatePoolBindings(root, complainAt);
 }
 
@@ -54,7 +54,7 @@ function validateTemplateSource(root: Located, complainAt: ReportErrorAt): void 
       `has ${given.length === 0 ? 'neither file nor url' : 'both file and url'} (allowed: one of them)`,
     );
   if (given.includes('url') && partAt(root, [...TEMPLATE, 'bucket'])?.value != null)
-    complainAt([...TEMPLATE, 'bucket'], 'is for a file (allowed: with file)');
+    complainAt([...TEMPLATE, 'bucket'], 'cannot be combined with url (allowed: with file)');
 }
 
 function validatePoolBindings(root: Located, complainAt: ReportErrorAt): void {
@@ -73,7 +73,10 @@ function validatePoolBindings(root: Located, complainAt: ReportErrorAt): void {
         if (taken.get(text) === key) complainAt(path, `${text} is bound twice (allowed: once)`);
         taken.set(text, key);
         if (key === 'countParameter' && partAt(root, [...AWS, 'parameters', text]) !== null)
-          complainAt([...AWS, 'parameters', text], `is the count of pool ${name} (allowed: there)`);
+          complainAt(
+            [...AWS, 'parameters', text],
+            `is set from the count of pool ${name} (allowed: the pool's count field)`,
+          );
       }
   }
 }

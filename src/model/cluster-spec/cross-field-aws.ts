@@ -18,17 +18,17 @@ const POLICIES: Path = [...BLOCK, 'nodePolicies'];
 
 export function validateAws(root: Located, complainAt: ReportErrorAt): void {
   if (partAt(root, BLOCK) === null)
-    complainAt(['spec', 'provider'], 'is aws, and there is no spec.aws (allowed: with it)');
+    complainAt(['spec', 'provider'], 'is aws, but there is no spec.aws (allowed: with spec.aws)');
   const [externalId] = textsAt(root, [...BLOCK, 'externalId']);
   if (externalId && textsAt(root, [...BLOCK, 'roleArn']).length === 0)
-    complainAt(externalId.path, 'is said to a role (allowed: with roleArn)');
+    complainAt(externalId.path, 'requires a role to assume (allowed: with roleArn)');
   if (partAt(root, BACKUPS) !== null && partAt(root, [...BLOCK, 'access', 'ssh']) === null)
     complainAt(BACKUPS, 'requires spec.aws.access.ssh, because skep runs backups on the instances over SSH');
   validateTags(root, complainAt);
   validateTemplateFields(root, complainAt);
   if (partAt(root, [...BLOCK, 'template']) !== null) return; // the template defines everything else
   if (textsAt(root, POLICIES).length > 0 && partAt(root, [...BLOCK, 'templateVersion'])?.value !== 2)
-    complainAt(POLICIES, 'are given by templates of version 2 (allowed: with templateVersion: 2)');
+    complainAt(POLICIES, 'requires version 2 templates (allowed: with templateVersion: 2)');
   validateImage(root, complainAt);
   validateVpc(root, complainAt);
   validateRegionZones(root, complainAt);
@@ -54,13 +54,14 @@ function validateVpc(root: Located, complainAt: ReportErrorAt): void {
   if (vpc === undefined) {
     for (const key of ['subnetIds', 'securityGroupIds'])
       if (textsAt(root, [...NETWORK, key]).length > 0)
-        complainAt([...NETWORK, key], 'is of a VPC that is there already (allowed: with vpcId)');
+        complainAt([...NETWORK, key], 'requires an existing VPC (allowed: with vpcId)');
     const own: Item = textsAt(root, cidr)[0] ?? { path: BLOCK, text: DEFAULT_CIDR };
     validateNoOverlap(root, [own], complainAt);
     return;
   }
-  if (subnets.length === 0) complainAt(vpc.path, 'there are no subnetIds (allowed: with those of the VPC)');
-  if (partAt(root, cidr) !== null) complainAt(cidr, 'is of a VPC that is made (allowed: vpcId or cidr)');
+  if (subnets.length === 0)
+    complainAt(vpc.path, 'is set, but there are no subnetIds (allowed: with subnetIds of that VPC)');
+  if (partAt(root, cidr) !== null) complainAt(cidr, 'applies only to a VPC that skep creates (allowed: vpcId or cidr)');
 }
 
 /** A pool's zones must be in the region. With existing subnets, the spec does not say which zones they are in. */
@@ -68,9 +69,10 @@ function validateRegionZones(root: Located, complainAt: ReportErrorAt): void {
   const region = textsAt(root, [...BLOCK, 'region'])[0]?.text;
   const isGiven = textsAt(root, [...NETWORK, 'vpcId']).length > 0;
   for (const { path, text } of poolPaths(root).flatMap((pool) => textsAt(root, [...pool, 'zones']))) {
-    if (isGiven) complainAt(path, 'with vpcId a pool is spread over all of subnetIds (allowed: no zones)');
+    if (isGiven)
+      complainAt(path, 'cannot be set with vpcId, which spreads a pool across all subnetIds (allowed: no zones)');
     else if (region !== undefined && !text.startsWith(region))
-      complainAt(path, `${JSON.stringify(text)} is no zone of ${region} (allowed: such as ${region}a)`);
+      complainAt(path, `${JSON.stringify(text)} is not a zone in ${region} (allowed: such as ${region}a)`);
   }
 }
 
@@ -99,7 +101,7 @@ function validateSubnetCapacity(root: Located, complainAt: ReportErrorAt): void 
   if (full)
     complainAt(
       full.path,
-      `its zones have no room for ${full.count} machines (allowed: ${full.room}, or a larger network.cidr)`,
+      `the pool's zones have too few IP addresses for ${full.count} machines (allowed: ${full.room}, or a larger network.cidr)`,
     );
 }
 
@@ -111,14 +113,14 @@ function validateIngress(root: Located, complainAt: ReportErrorAt): void {
     const [port, protocol] = ['port', 'protocol'].map((key) => partAt(root, [...rule, key])?.value);
     const own = port === 2377 || port === 7946 || (port === dataPathPort && protocol === 'udp');
     // Anyone who reaches these ports can join the swarm or inject packets into its overlay networks.
-    if (own) complainAt([...rule, 'port'], `${port} is for the swarm's own nodes (allowed: another one)`);
+    if (own) complainAt([...rule, 'port'], `port ${port} is reserved for swarm traffic (allowed: another one)`);
   }
   const count = [...rules.map((rule): Path => [...rule, 'from']), [...BLOCK, 'access', 'ssh', 'from']].reduce(
     (sum, path) => sum + textsAt(root, path).length,
     0,
   );
   if (count > MAX_INGRESS)
-    complainAt(NETWORK, `${count} ways in from outside (allowed: ${MAX_INGRESS}, those of access.ssh too)`);
+    complainAt(NETWORK, `${count} ingress rules (allowed: ${MAX_INGRESS}, including those of access.ssh)`);
 }
 
 /** Machines get daemon.json as a parameter of their stack. */
@@ -144,5 +146,5 @@ function validateUserDataSize(root: Located, complainAt: ReportErrorAt): void {
   const inBase64 = [bytesOf(config) + LOGS_BYTES, ...scripts].map((bytes) => 4 * Math.ceil(bytes / 3));
   const room = inBase64.reduce((left, length) => left - length, USER_DATA_BUDGET_BYTES);
   if (text(source).length > room)
-    complainAt(source, `${text(source).length} characters (allowed beside userData and engine.config: ${room})`);
+    complainAt(source, `${text(source).length} characters (allowed with this userData and engine.config: ${room})`);
 }

@@ -7,7 +7,7 @@ const BLOCK: Path = ['spec', 'cloud'];
 
 export function validateCloud(root: Located, complainAt: ReportErrorAt): void {
   if (partAt(root, BLOCK) === null) {
-    complainAt(['spec', 'provider'], 'is cloud, and there is no spec.cloud (allowed: with it)');
+    complainAt(['spec', 'provider'], 'is cloud, but there is no spec.cloud (allowed: with spec.cloud)');
     return;
   }
   const pools = [
@@ -15,11 +15,12 @@ export function validateCloud(root: Located, complainAt: ReportErrorAt): void {
     ...pathsAt(root, ['spec', 'workers']).flatMap((pool) => textsAt(root, [...pool, 'name']).map(({ text }) => text)),
   ];
   for (const name of partAt(root, [...BLOCK, 'pools'])?.entries?.keys() ?? []) {
-    if (!pools.includes(name)) complainAt([...BLOCK, 'pools', name], `is no pool here (allowed: ${pools.join(', ')})`);
+    if (!pools.includes(name))
+      complainAt([...BLOCK, 'pools', name], `is not a pool of this cluster (allowed: ${pools.join(', ')})`);
   }
   for (const path of poolPaths(root)) {
     const machine = partAt(root, [...path, 'machine']);
     if (machine !== null && (machine.entries?.size ?? 0) > 0)
-      complainAt([...path, 'machine'], 'is of machines on aws (allowed: spec.cloud.pools)');
+      complainAt([...path, 'machine'], 'applies only to machines on aws (allowed: spec.cloud.pools)');
   }
 }

@@ -8,7 +8,7 @@ const MACHINES: Path = [...BLOCK, 'machines'];
 
 export function validateHosts(root: Located, complainAt: ReportErrorAt): void {
   if (partAt(root, BLOCK) === null) {
-    complainAt(['spec', 'provider'], 'is hosts, and there is no spec.hosts (allowed: with it)');
+    complainAt(['spec', 'provider'], 'is hosts, but there is no spec.hosts (allowed: with spec.hosts)');
     return;
   }
   validateUniqueHosts(root, complainAt);
@@ -39,7 +39,10 @@ function validatePoolCapacity(root: Located, complainAt: ReportErrorAt): void {
   const names = pools.map(({ name }) => name);
   for (const item of asked) {
     if (item !== null && !names.includes(item.text))
-      complainAt(item.path, `${JSON.stringify(item.text)} is no pool here (allowed: ${names.join(', ')})`);
+      complainAt(
+        item.path,
+        `${JSON.stringify(item.text)} is not a pool of this cluster (allowed: ${names.join(', ')})`,
+      );
   }
   let spares = asked.filter((item) => item === null).length;
   for (const { path, name } of pools) {
@@ -49,10 +52,10 @@ function validatePoolCapacity(root: Located, complainAt: ReportErrorAt): void {
     const own = asked.filter((item) => item?.text === name).length;
     const left = name === MANAGERS ? 0 : spares;
     if (count > own + left) {
-      const have = name === MANAGERS || spares === 0 ? `${own}` : `${own + left} with the spares`;
+      const have = name === MANAGERS || spares === 0 ? `${own}` : `${own + left} including spares`;
       complainAt(
         [...path, 'count'],
-        `${count}, and spec.hosts.machines has ${have} for ${name} (allowed: a line for each)`,
+        `is ${count}, but spec.hosts.machines has only ${have} for ${name} (allowed: one entry per node)`,
       );
     }
     if (name !== MANAGERS) spares = Math.max(0, spares - Math.max(0, count - own));
@@ -64,10 +67,14 @@ function rejectIgnoredFields(root: Located, complainAt: ReportErrorAt): void {
   for (const path of poolPaths(root)) {
     for (const key of ['zones', 'machine'])
       if (isSpecified(root, [...path, key]))
-        complainAt([...path, key], 'is of machines that skep makes (allowed: a zone for each of spec.hosts.machines)');
+        complainAt(
+          [...path, key],
+          'applies only to machines that skep creates (allowed: a zone on each entry of spec.hosts.machines)',
+        );
   }
   const config: Path = ['spec', 'engine', 'config'];
-  if (isSpecified(root, config)) complainAt(config, 'the daemon.json of a host is its own (allowed: without it)');
+  if (isSpecified(root, config))
+    complainAt(config, 'skep does not manage daemon.json on hosts (allowed: omit this field)');
 }
 
 /** An empty value counts as unset, because a spec with all defaults filled in contains it too. */

@@ -34,10 +34,10 @@ function validateCare(root: Located, provider: ProviderKind, complainAt: ReportE
   const replaced = `machines on ${provider} are replaced`;
   const reboot = ['spec', 'care', 'reboot'];
   if (!usesExistingMachines(provider) && partAt(root, reboot)?.value === 'WhenNeeded')
-    complainAt(reboot, `is for servers of your own, and ${replaced} (allowed: on hosts)`);
+    complainAt(reboot, `applies only to existing servers; ${replaced} (allowed: on hosts)`);
   const images = ['spec', 'care', 'images'];
   if (!TRAITS[provider].seesDisks && partAt(root, images) !== null)
-    complainAt(images, 'is for machines that skep reaches by ssh (allowed: on hosts and cloud)');
+    complainAt(images, 'applies only to machines that skep reaches over SSH (allowed: on hosts and cloud)');
 }
 
 /** A stack can depend only on earlier stacks, which rules out cycles. */
@@ -46,7 +46,10 @@ function validateStackOrder(root: Located, complainAt: ReportErrorAt): void {
   for (const path of pathsAt(root, ['spec', 'stacks'])) {
     for (const { path: at, text } of textsAt(root, [...path, 'after'])) {
       if (before.includes(text)) continue;
-      complainAt(at, `${JSON.stringify(text)} is no stack before this one (allowed: ${before.join(', ') || 'none'})`);
+      complainAt(
+        at,
+        `${JSON.stringify(text)} is not a stack listed before this one (allowed: ${before.join(', ') || 'none'})`,
+      );
     }
     for (const { path: at, text } of textsAt(root, [...path, 'name'])) {
       if (before.includes(text)) complainAt(at, `${JSON.stringify(text)} is there twice (allowed: once)`);
@@ -87,7 +90,7 @@ function validateZones(root: Located, provider: 'local' | 'simulated', complainA
   const known = partAt(root, block) === null ? DEFAULT_ZONES : textsAt(root, block).map((item) => item.text);
   for (const { path, text } of poolPaths(root).flatMap((pool) => textsAt(root, [...pool, 'zones']))) {
     if (known.includes(text)) continue;
-    complainAt(path, `${JSON.stringify(text)} is no zone of spec.${provider} (allowed: ${known.join(', ')})`);
+    complainAt(path, `${JSON.stringify(text)} is not a zone in spec.${provider} (allowed: ${known.join(', ')})`);
   }
 }
 
@@ -98,7 +101,7 @@ function validateAddressPools(root: Located, complainAt: ReportErrorAt): void {
     const pool = parseNetwork(text);
     if (pool === null) continue;
     if (typeof size === 'number' && pool.prefix > size) {
-      complainAt(path, `${text} is smaller than one overlay network, /${size} (allowed: /${size} or a smaller number)`);
+      complainAt(path, `${text} is smaller than one overlay network, /${size} (allowed: /${size} or a shorter prefix)`);
     }
     for (const before of pools.slice(0, i)) {
       const other = parseNetwork(before.text);

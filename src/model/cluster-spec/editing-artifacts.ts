@@ -6,8 +6,8 @@ interface Finding {
   readonly message: string;
 }
 
-const CONFLICT = 'a merge conflict was left here (allowed: one side of it, without the lines that git put in)';
-const FENCE = 'a fence, as in Markdown, was left here (allowed: only the lines between two fences)';
+const CONFLICT = 'unresolved merge conflict (allowed: one side of the conflict, without the git conflict markers)';
+const FENCE = 'unexpected Markdown code fence (allowed: only the lines between the fences)';
 
 /** YAML forbids a tab here, but its parser reports the wrong position. */
 const TAB = /^ *\t\s*(?:- |[\w"'-]+:)/m;
@@ -38,12 +38,12 @@ export function findEditingArtifact(
   if (conflict || (errors.length === 0 && !found.some((message) => HAS_UNUSUAL_SPACE.test(message)))) return conflict;
   const fence = find(/^[ \t]*(?:`{3}|~{3})/m, FENCE);
   if (fence) return fence;
-  const tab = find(TAB, 'a tab is here (allowed: spaces)');
+  const tab = find(TAB, 'tab used for indentation (allowed: spaces)');
   if (tab) return tab;
   const odd = SIGNIFICANT_UNUSUAL_SPACE.exec(part);
   if (!odd?.[1]) return null;
   const name = odd[1] === '\u00a0' ? 'a no-break space' : 'an invisible character';
   const code = odd[1].charCodeAt(0).toString(16).toUpperCase().padStart(4, '0');
   const at = from + odd.index + odd[0].length - 1;
-  return { at, message: `${name} (U+${code}) is here (allowed: a plain space)` };
+  return { at, message: `found ${name} (U+${code}) (allowed: a plain space)` };
 }

@@ -2,10 +2,10 @@ import { z } from 'zod';
 
 /** Keys of daemon.json that only skep may set, and why. `graph` is the former name of `data-root`. */
 const RESERVED_KEYS: Readonly<Record<string, string>> = {
-  hosts: 'skep decides where an engine listens',
-  'data-root': 'skep keeps the disk of a node there',
-  graph: 'skep keeps the disk of a node there',
-  'live-restore': 'swarm mode does not accept it',
+  hosts: "skep manages the engine's listen addresses",
+  'data-root': 'skep manages where the disk of a node is mounted',
+  graph: 'skep manages where the disk of a node is mounted',
+  'live-restore': 'is incompatible with swarm mode',
 };
 
 const key = z
@@ -20,17 +20,18 @@ export const engineConfig = z.record(key, z.unknown()).superRefine((config, cont
   const refuse = (path: (string | number)[], message: string): void =>
     context.addIssue({ code: 'custom', path, message });
   for (const [name, value] of Object.entries(config)) {
-    if (!isJson(value)) refuse([name], 'an infinite number, or none (allowed: what JSON can say)');
+    if (!isJson(value)) refuse([name], 'contains infinity or NaN (allowed: valid JSON values)');
   }
   const features = config.features as Readonly<Record<string, unknown>> | undefined;
   if (config['firewall-backend'] === 'nftables' && config.iptables !== false && features?.['swarm-nftables'] !== true) {
-    const allowed = 'iptables; from Docker 29.6 on also with features: {swarm-nftables: true}, as an experiment';
-    refuse(['firewall-backend'], `swarm mode does not accept it (allowed: ${allowed})`);
+    const allowed =
+      'iptables; on Docker 29.6 or newer also nftables with features: {swarm-nftables: true}, which is experimental';
+    refuse(['firewall-backend'], `nftables is incompatible with swarm mode (allowed: ${allowed})`);
   }
   const labels = Array.isArray(config.labels) ? config.labels : [];
   for (const [i, label] of labels.entries()) {
     const isOurs = typeof label === 'string' && label.startsWith('skep.');
-    if (isOurs) refuse(['labels', i], 'skep keeps engine labels that begin with "skep." for itself (allowed: others)');
+    if (isOurs) refuse(['labels', i], 'engine labels that begin with "skep." are reserved (allowed: any other label)');
   }
 });
 

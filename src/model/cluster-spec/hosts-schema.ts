@@ -23,8 +23,8 @@ export const hostsSchema = z.strictObject({
           .describe("The server's own host name, as `hostname` prints it and `docker node ls` lists it"),
         ssh: z
           .string()
-          .regex(DESTINATION, 'what you type after ssh, such as deploy@203.0.113.12, or an alias of ~/.ssh/config')
-          .describe('What you type after ssh. A port may follow, as in deploy@203.0.113.12:2222'),
+          .regex(DESTINATION, 'an SSH destination such as deploy@203.0.113.12, or an alias from ~/.ssh/config')
+          .describe('SSH destination, with an optional port, as in deploy@203.0.113.12:2222'),
         pool: z
           .string()
           .min(1)
@@ -32,33 +32,35 @@ export const hostsSchema = z.strictObject({
           .meta({ examples: [MANAGERS] })
           .nullable()
           .default(null)
-          .describe('The pool that the machine serves. Default: it is a spare for any pool of workers'),
+          .describe('Pool that the machine belongs to. Default: a spare for any worker pool'),
         zone: z
           .string()
           .regex(/^[a-z0-9]([a-z0-9-]{0,18}[a-z0-9])?$/, 'a DNS label')
           .default('default')
-          .describe('Machines that fail together, such as those of a rack or a data centre, have the same zone'),
+          .describe('Failure domain, such as a rack or data center. Machines that fail together share a zone'),
         address: z
           .string()
-          .refine((text) => parseAddress(text) !== null, { error: 'no IPv4 address (allowed: one such as 10.0.0.21)' })
+          .refine((text) => parseAddress(text) !== null, {
+            error: 'not an IPv4 address (allowed: one such as 10.0.0.21)',
+          })
           .nullable()
           .default(null)
           .describe(
-            "The address at which the other nodes reach the machine. Default: the machine's own address by which ssh comes in",
+            'Address that other nodes use to reach the machine. Default: its local address on the SSH connection',
           ),
         hostKey: z
           .string()
           .regex(HOST_KEY, 'a public host key such as "ssh-ed25519 AAAA…"')
-          .refine(isWholeHostKey, { error: 'not a whole host key (allowed: one that skep trust wrote)' })
+          .refine(isWholeHostKey, { error: 'incomplete host key (allowed: a key written by skep trust)' })
           .nullable()
           .default(null)
           .describe(
-            "The machine's public host key. Default: what known_hosts says. ssh accepts a new key once and notes it there",
+            "The machine's public host key. Default: the known_hosts entry. ssh accepts and records a new key on first use",
           ),
       }),
     )
     .min(1)
-    .describe('The servers, in the order in which pools take them'),
+    .describe('Servers, in the order they are assigned to pools'),
 });
 
 /** `spec.hosts`, normalized. */

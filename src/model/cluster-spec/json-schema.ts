@@ -7,7 +7,7 @@ export function clusterSpecJsonSchema(): Record<string, unknown> {
   return {
     $schema,
     title: 'skep ClusterSpec v1alpha1',
-    description: 'A Docker Swarm cluster as skep keeps it',
+    description: 'A Docker Swarm cluster managed by skep',
     ...rest,
   };
 }

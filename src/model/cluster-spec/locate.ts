@@ -83,8 +83,8 @@ function locateAlias(source: string, at: number, walk: Walk): Located {
   const target = walk.anchors.get(source);
   walk.aliases++;
   if (target === undefined)
-    walk.complain(at, `the alias *${source} has no anchor before it; a text that begins with * needs quotes`);
-  else if (walk.open.has(target)) walk.complain(at, `the alias *${source} stands inside its own anchor`);
+    walk.complain(at, `the alias *${source} has no preceding anchor; quote strings that begin with *`);
+  else if (walk.open.has(target)) walk.complain(at, `the alias *${source} is used inside its own anchor`);
   else if (walk.aliases > MAX_ALIASES || walk.aliasedValues > MAX_ALIASED_VALUES) {
     if (walk.aliases <= MAX_ALIASES + 1)
       walk.complain(at, `too many aliases (allowed: ${MAX_ALIASES} uses, ${MAX_ALIASED_VALUES} values)`);
@@ -101,7 +101,7 @@ function locateAlias(source: string, at: number, walk: Walk): Located {
 function locateScalar(node: Scalar, at: number, walk: Walk): Located {
   const { value } = node;
   if (typeof value === 'string' && FORBIDDEN_CHARACTERS.test(value)) {
-    walk.complain(at, 'a control character or half a surrogate pair in a string (allowed: text, tabs and line ends)');
+    walk.complain(at, 'a control character or unpaired surrogate in a string (allowed: text, tabs and line breaks)');
     return refusedAt(at);
   }
   // A commit hash such as 12e4567 is not meant as a number.

@@ -12,8 +12,8 @@ const window = z.strictObject({
     .string()
     .refine((text) => cronFault(text) === null, { error: ({ input }) => cronFault(String(input)) ?? '' })
     .meta({ examples: ['0 2 * * 2,4'] })
-    .describe('When it opens, as a cron expression: see docs/reference/cron.md'),
-  duration: durationAtLeast(MIN_WINDOW, MAX_WINDOW).describe('How long it stays open, from 1m to 31d'),
+    .describe('Window start, as a cron expression: see docs/reference/cron.md'),
+  duration: durationAtLeast(MIN_WINDOW, MAX_WINDOW).describe('Window duration, from 1m to 31d'),
 });
 
 export const maintenanceSchema = z.strictObject({
@@ -22,6 +22,9 @@ export const maintenanceSchema = z.strictObject({
     .refine((text) => timeZoneFault(text) === null, { error: ({ input }) => timeZoneFault(String(input)) ?? '' })
     .meta({ examples: ['Europe/Paris'] })
     .default('UTC')
-    .describe('IANA time zone of the windows, of backups and of the jobs in stacks'),
-  windows: z.array(window).default([]).describe('skep removes healthy nodes only while a window is open. None: always'),
+    .describe('IANA time zone for maintenance windows, backups and stack jobs'),
+  windows: z
+    .array(window)
+    .default([])
+    .describe('skep removes healthy nodes only during these windows. Empty: at any time'),
 });

@@ -38,9 +38,9 @@ export function networkText({ first, prefix }: Network): string {
 /** Why a CIDR in a spec is invalid, or null if it is valid. Host bits must be 0, as the engine also requires. */
 export function cidrError(text: string, { min, max } = { min: 8, max: 29 }): string | null {
   const network = parseNetwork(text);
-  if (network === null) return `${JSON.stringify(text)} is no IPv4 network (allowed: one such as 10.200.0.0/16)`;
+  if (network === null) return `${JSON.stringify(text)} is not an IPv4 network (allowed: one such as 10.200.0.0/16)`;
   if (network.prefix < min || network.prefix > max)
     return `the prefix /${network.prefix} is out of range (allowed: /${min} to /${max})`;
   const clean = networkText(network);
-  return clean === text ? null : `${text} is an address within a network (did you mean ${clean}?)`;
+  return clean === text ? null : `${text} has host bits set (did you mean ${clean}?)`;
 }

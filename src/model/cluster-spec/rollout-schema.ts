@@ -3,15 +3,15 @@ import { duration, nodesOrPercent } from './field-types.ts';
 
 const maxSurge = nodesOrPercent()
   .meta({ examples: [1, '25%'] })
-  .describe('Nodes that a pool may have above its count during a rollout. Rounds up');
+  .describe("Maximum nodes above the pool's count during a rollout. Rounds up");
 const maxUnavailable = nodesOrPercent()
   .meta({ examples: [0, '10%'] })
-  .describe('Nodes that a pool may lack during a rollout; those already down count. Rounds down');
+  .describe('Maximum unavailable nodes per pool in a rollout, including those already down. Rounds down');
 const settle = duration().describe(
-  'How long all must be healthy before the next node is replaced; counts anew after every dip',
+  'How long everything must stay healthy before the next node is replaced; resets on any failure',
 );
 const drainTimeout = duration().describe('How long a drain may take');
-const onDrainTimeout = z.enum(['Pause', 'Force']).describe('Pause: hold the drain. Force: go on all the same');
+const onDrainTimeout = z.enum(['Pause', 'Force']).describe('Pause: hold the drain. Force: continue anyway');
 const canary = z.boolean().describe('true: replace one node of a pool first, and let it settle before the rest');
 
 /** The defaults of both counts, which `cross-field.ts` needs too. */
@@ -25,7 +25,7 @@ export const rolloutSchema = z.strictObject({
   drainTimeout: drainTimeout.default('15m'),
   onDrainTimeout: onDrainTimeout.default('Pause'),
   canary: canary.default(true),
-  rebalance: z.boolean().default(false).describe('true: spread replicated services again when a rollout is over'),
+  rebalance: z.boolean().default(false).describe('true: rebalance replicated services after a rollout'),
 });
 
 /**

@@ -52,28 +52,26 @@ const userLabelKey = (what: string) =>
   z
     .string()
     .min(1, 'an empty key (allowed: at least 1 character)')
-    .refine((key) => !key.startsWith('skep.'), { error: `skep keeps ${what} that begin with "skep." for itself` });
+    .refine((key) => !key.startsWith('skep.'), { error: `${what} that begin with "skep." are reserved` });
 const nodeLabels = () => z.record(userLabelKey('node labels'), z.string()).default({}).describe('Swarm node labels');
 const imageReference = () => z.string().regex(/^\S+$/, 'an image reference such as docker:28-dind');
 
-const startupTimeout = duration().describe(
-  'Time for a new machine to become a ready member; after that it is replaced',
-);
+const startupTimeout = duration().describe('Time for a new machine to join and become ready before it is replaced');
 const startupRetries = z
   .int()
   .min(0)
   .max(100)
-  .describe('How many machines in a row are replaced because they never joined');
+  .describe('Maximum consecutive replacements of machines that fail to join');
 const unhealthyAfter = duration().describe(
   'How long a running machine may be Down or unreachable in the swarm before it is replaced',
 );
 const maxUnhealthy = nodesOrPercent()
   .meta({ examples: ['20%', 1] })
   .describe('When more nodes of a pool look bad, skep removes none of them. Rounds up; 0: it never removes one');
-const replace = z.boolean().describe('false: a node that looks bad is held, not replaced');
+const replace = z.boolean().describe('false: an unhealthy node is held, not replaced');
 const undoManualDrain = z
   .boolean()
-  .describe('true: make a node active again that was drained or paused by hand; false: keep it so and show it');
+  .describe('true: set a node active again after it was drained or paused by hand; false: only report it');
 const health = z.strictObject({
   startupTimeout: startupTimeout.default('10m'),
   startupRetries: startupRetries.default(3),
@@ -97,25 +95,25 @@ const workerPool = z.strictObject({
     .refine((name) => name !== MANAGERS, { error: 'a worker pool cannot have this name (allowed: any but "managers")' })
     .describe('DNS label of 1–20 characters, unique'),
   count: poolCountSchema().describe(
-    'Nodes in this pool: a number, or {min, max}, and skep decides by what the tasks reserve',
+    'Number of nodes in this pool, or {min, max} to autoscale on task resource reservations',
   ),
   // No default here, so that existing specs without the field stay unchanged.
   idleAfter: durationAtLeast('1s')
     .optional()
-    .describe('With {min, max}: fewer nodes were enough for so long before one goes. Default: 10m'),
+    .describe('With {min, max}: how long fewer nodes must suffice before scaling in. Default: 10m'),
   zones: zones().describe("Zones for this pool. Default: all of the cluster's"),
-  machine: workerMachineSchema.optional().describe('On aws'),
+  machine: workerMachineSchema.optional().describe('Only on aws'),
   nodeLabels: nodeLabels(),
   localData: z
     .enum(['Protect', 'Discard'])
     .default('Protect')
-    .describe('Protect: skep does not remove a node whose disk has data that no other node has'),
+    .describe('Protect: skep does not remove a node that holds the only copy of some data'),
   rollout: poolRolloutSchema.prefault({}).describe('Overrides of spec.rollout, field by field'),
   health: poolHealth.prefault({}).describe('Overrides of spec.health, field by field'),
 });
 
 const local = z.strictObject({
-  image: imageReference().default('docker:28-dind').describe('Node image: an engine in a container'),
+  image: imageReference().default('docker:28-dind').describe('Node image: Docker-in-Docker'),
   privileged: z.boolean().default(true).describe('As `docker run --privileged`'),
   capAdd: z.array(z.string().min(1)).default([]).describe('As `docker run --cap-add`'),
   securityOpt: z
@@ -130,69 +128,66 @@ const local = z.strictObject({
     .array(z.string().regex(BIND, 'source:/target[:options], e.g. /srv/data:/data:ro'))
     .default([])
     .describe('Mounts of a node: source:/target[:options]'),
-  subnet: network('172.30.7.0/24').nullable().default(null).describe('Network of the nodes. Default: a free one'),
-  zones: providerZones().describe('Nodes are spread over these'),
+  subnet: network('172.30.7.0/24').nullable().default(null).describe('Subnet for the nodes. Default: an unused one'),
+  zones: providerZones().describe('Zones to spread nodes across'),
   preloadImages: z.array(imageReference()).default([]).describe("Images copied from the host's engine into every node"),
   publish: z
     .array(
       z
         .string()
         .regex(PUBLISH, '[ip:]hostPort:nodePort, e.g. 8080:80')
-        .refine((text) => parsePublish(text) !== null, { error: 'no such address or port (allowed: ports 1–65535)' })
+        .refine((text) => parsePublish(text) !== null, { error: 'invalid address or port (allowed: ports 1–65535)' })
         .meta({ examples: ['8080:80', '127.0.0.1:8080:80'] }),
     )
     .default([])
-    .describe('Ports of this host, such as 8080:80, that lead to the nodes that answer on them'),
-  follow: z
-    .boolean()
-    .optional()
-    .describe('Whether ports that services publish answer on 127.0.0.1 of this host. Default: true'),
+    .describe('Host ports, such as 8080:80, forwarded to the nodes that serve them'),
+  follow: z.boolean().optional().describe('Expose published service ports on 127.0.0.1 of this host. Default: true'),
 });
 
 const simulated = z.strictObject({
-  bootTime: duration().default('2s').describe('How long a machine boots, in simulated time'),
-  zones: providerZones().describe('Simulated machines are spread over these'),
+  bootTime: duration().default('2s').describe('Machine boot time, in simulated time'),
+  zones: providerZones().describe('Zones to spread simulated machines across'),
   machines: z
     .record(z.string(), z.string())
     .optional()
     .meta({ examples: [{ web: 'large' }] })
-    .describe('By pool, what its machines are made from: any text. A change replaces machines'),
+    .describe('Machine configuration per pool: any string. A change replaces machines'),
 });
 
 export const clusterNameSchema = dnsLabel(36).refine((name) => name !== 'index', {
-  error: 'a cluster cannot have this name: its status would be index.json (allowed: any but "index")',
+  error: 'this name is reserved: the status file would be index.json (allowed: any but "index")',
 });
 
 export const clusterSpecSchema = z.strictObject({
-  apiVersion: z.literal('skep/v1alpha1').describe('Format of the document'),
-  kind: z.literal('ClusterSpec').describe('What the document is'),
+  apiVersion: z.literal('skep/v1alpha1').describe('API version of the spec'),
+  kind: z.literal('ClusterSpec').describe('Resource type'),
   metadata: z
     .strictObject({
-      name: clusterNameSchema.describe('Identity of the cluster, unique over the watched tree'),
+      name: clusterNameSchema.describe('Cluster name, unique within the watched directory'),
       labels: z
         .record(userLabelKey('labels'), z.string())
         .default({})
-        .describe('Become tags of resources on aws; they mean nothing to the swarm'),
+        .describe('Applied as resource tags on aws; no effect on the swarm'),
       annotations: strings().describe('Copied to status, never acted on'),
     })
     .describe('Name and labels of the cluster'),
   spec: z
     .strictObject({
-      provider: z.enum(PROVIDER_KINDS).describe('What makes the machines. Required: nothing falls back to simulated'),
+      provider: z
+        .enum(PROVIDER_KINDS)
+        .describe('Provider of the machines. Required: there is no fallback to simulated'),
       paused: z.boolean().default(false).describe('Observe and report, change nothing'),
       deletionPolicy: z
         .enum(['Confirm', 'Delete', 'Retain'])
         .default('Delete')
-        .describe('What happens when the document is removed. On aws, cloud and hosts the default is Confirm'),
+        .describe('What happens when the spec is removed. On aws, cloud and hosts the default is Confirm'),
       swarm: z
         .strictObject({
           addressPools: z
             .array(network('10.200.0.0/16'))
             .min(1)
             .default([...DEFAULT_ADDRESS_POOLS])
-            .describe(
-              'Networks from which overlay networks are made; they must not overlap with those of the machines',
-            ),
+            .describe("Address pools for overlay networks; must not overlap the machines' networks"),
           subnetSize: z
             .int()
             .min(8)
@@ -210,17 +205,15 @@ export const clusterSpecSchema = z.strictObject({
             .min(0)
             .max(1000)
             .default(5)
-            .describe('Ended tasks kept for each replica. Can change'),
+            .describe('Finished tasks retained per replica. Can change'),
           // The minimum certificate expiry comes from SwarmKit. The minimum heartbeat is skep's own.
           dispatcherHeartbeat: durationAtLeast('1s')
             .default('5s')
             .describe('How often a node reports to a manager. Can change'),
-          certExpiry: durationAtLeast('1h')
-            .default('90d')
-            .describe('How long the certificate of a node is valid. Can change'),
+          certExpiry: durationAtLeast('1h').default('90d').describe('Validity period of node certificates. Can change'),
         })
         .prefault({})
-        .describe('Options of the swarm. Unless marked, they are set when it is made, and a later change is refused'),
+        .describe('Options of the swarm. Unless marked otherwise, they are set at creation and cannot change'),
       engine: z
         .strictObject({
           version: z
@@ -230,7 +223,7 @@ export const clusterSpecSchema = z.strictObject({
             .nullable()
             .default(null)
             .describe(
-              'Docker version. On aws the boot installs it if the image has no engine, and a change replaces machines. On cloud new machines get it by ssh, and a change replaces machines, as on simulated. On local the image decides, and a notice tells of a difference. On hosts apt installs and upgrades it; null leaves it alone',
+              'Docker version. aws: installed at boot if the image has no engine; a change replaces machines. cloud: installed on new machines over SSH; a change replaces machines, as on simulated. local: set by the image; a notice reports a mismatch. hosts: installed and upgraded with apt; null leaves Docker unchanged',
             ),
           config: engineConfig.default({}).describe('Content of daemon.json. A change replaces machines'),
         })
@@ -244,24 +237,26 @@ export const clusterSpecSchema = z.strictObject({
             .default('Active')
             .describe('Drain: no tasks on managers. An error when there are no workers'),
           zones: zones().describe("Zones for the managers. Default: all of the cluster's"),
-          machine: managerMachineSchema.optional().describe('On aws'),
+          machine: managerMachineSchema.optional().describe('Only on aws'),
           nodeLabels: nodeLabels(),
         })
         .describe('Nodes that manage the swarm'),
-      workers: z.array(workerPool).default([]).describe('Pools of nodes that are no managers'),
-      rollout: rolloutSchema.prefault({}).describe('How healthy nodes are replaced by new ones'),
-      health: health.prefault({}).describe('When skep replaces a node that looks bad'),
-      stacks: stacksSchema.optional().describe('Compose stacks that skep keeps deployed: see docs/guides/stacks.md'),
-      backups: backupsSchema.optional().describe('Backups of the data of services: see docs/guides/backups.md'),
-      care: careSchema.optional().describe('What skep does for servers that it reaches by ssh: hosts and cloud'),
+      workers: z.array(workerPool).default([]).describe('Worker node pools'),
+      rollout: rolloutSchema.prefault({}).describe('Rolling replacement of healthy nodes'),
+      health: health.prefault({}).describe('When skep replaces an unhealthy node'),
+      stacks: stacksSchema
+        .optional()
+        .describe('Compose stacks deployed and managed by skep: see docs/guides/stacks.md'),
+      backups: backupsSchema.optional().describe('Backups of service data: see docs/guides/backups.md'),
+      care: careSchema.optional().describe('Host maintenance for servers reached over SSH: hosts and cloud'),
       maintenance: maintenanceSchema.prefault({}).describe('When skep may remove healthy nodes'),
       aws: awsSchema.optional().describe('Required on aws'),
-      cloud: cloudSchema.optional().describe('Required on cloud: machines that a program of yours makes and deletes'),
-      hosts: hostsSchema.optional().describe('Required on hosts: servers that are there already, reached by ssh'),
-      local: local.prefault({}).describe('For local: nodes as containers of one Docker engine'),
-      simulated: simulated.prefault({}).describe('For simulated: nothing real is made'),
+      cloud: cloudSchema.optional().describe('Required on cloud: machines that a plugin creates and deletes'),
+      hosts: hostsSchema.optional().describe('Required on hosts: existing servers, reached over SSH'),
+      local: local.prefault({}).describe('For local: nodes run as containers on one Docker engine'),
+      simulated: simulated.prefault({}).describe('For simulated: creates no real resources'),
     })
-    .describe('What skep keeps'),
+    .describe('Desired state'),
 });
 
 /** A normalized spec with all defaults filled in. Serializable as JSON; durations remain strings. */

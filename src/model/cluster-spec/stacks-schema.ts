@@ -12,13 +12,13 @@ export const stacksSchema = z.array(
     name: z
       .string()
       .regex(STACK_NAME, '1–40 letters, digits, - and _, beginning and ending with a letter or digit')
-      .describe('As in `docker stack ls`. A changed name is another stack'),
+      .describe('As in `docker stack ls`. Renaming creates a new stack'),
     compose: z
       .array(file())
       .min(1)
       .meta({ examples: [['stacks/shop/compose.yaml']] })
       .describe('Compose files, relative to this file. Later ones override earlier ones'),
-    env: file().nullable().default(null).describe('File with the values of variables in the compose files'),
+    env: file().nullable().default(null).describe('File with variable values for the Compose files'),
     after: z
       .array(z.string().min(1))
       .default([])
@@ -26,18 +26,18 @@ export const stacksSchema = z.array(
     registryAuth: z
       .boolean()
       .default(false)
-      .describe('Sends the docker login of the host where skep runs to the nodes, for private images'),
+      .describe("Send the registry credentials of skep's host to the nodes, for private images"),
     images: z
       .enum(['Keep', 'Follow'])
       .default('Keep')
       .describe(
-        'Keep: a tag is looked up when its service is deployed. Follow: every few minutes, and a tag that leads to another image is deployed',
+        'Keep: resolve a tag when its service is deployed. Follow: resolve it every few minutes and redeploy when the image changes',
       ),
     drift: z
       .enum(['Correct', 'Report'])
       .default('Correct')
-      .describe('Correct: a service that was changed by hand is deployed again. Report: it is only shown'),
-    timeout: duration().default('10m').describe('When services are not up after this long, the stack has failed'),
+      .describe('Correct: redeploy a service that was changed by hand. Report: only report the drift'),
+    timeout: duration().default('10m').describe('The stack fails if its services are not up within this time'),
   }),
 );
 

@@ -6,7 +6,7 @@ export function timeZoneFault(text: string): string | null {
   if (isTimeZone(text)) return null;
   const meant = nearest(text, Intl.supportedValuesOf('timeZone'));
   const hint = meant === null ? '' : `; did you mean ${JSON.stringify(meant)}?`;
-  return `${JSON.stringify(shorten(text))} is no time zone (allowed: UTC, or a name such as Europe/Paris${hint})`;
+  return `${JSON.stringify(shorten(text))} is not a valid time zone (allowed: UTC, or a name such as Europe/Paris${hint})`;
 }
 
 /** Caches valid time zones. A check takes a third of a millisecond, and a fleet repeats the same few zones. */

@@ -6,10 +6,10 @@ import type { ClusterSpec } from './schema.ts';
 export function warningsOf({ spec }: ClusterSpec): readonly string[] {
   return [
     ...(spec.managers.count === 1
-      ? ['spec.managers.count: 1 manager tolerates no loss: while it is away the swarm cannot be changed']
+      ? ['spec.managers.count: 1 manager tolerates no loss: the swarm cannot be changed while the manager is down']
       : []),
     ...(spec.care?.reboot === 'WhenNeeded' && spec.maintenance.windows.length === 0
-      ? ['spec.care.reboot: there is no window in spec.maintenance, so servers restart at any hour']
+      ? ['spec.care.reboot: there is no window in spec.maintenance, so servers may reboot at any time']
       : []),
     ...cronWarnings(spec.backups?.at ?? '').map((warning) => `spec.backups.at: ${warning}`),
     ...spec.maintenance.windows.flatMap(({ start }) =>
@@ -18,12 +18,12 @@ export function warningsOf({ spec }: ClusterSpec): readonly string[] {
     ...engineVersionWarnings(spec.engine.version),
     ...(hasWrongRootDevice(spec.aws)
       ? [
-          `spec.aws.image.rootDevice: is ${spec.aws?.image?.rootDevice}, and Ubuntu's images boot from /dev/sda1: write that`,
+          `spec.aws.image.rootDevice: is ${spec.aws?.image?.rootDevice}, but Ubuntu images boot from /dev/sda1: use that device`,
         ]
       : []),
     ...(mixesArchitectures(spec)
       ? [
-          'spec.aws.image: all machines boot from it, and of the instance types some have an Arm processor and others do not: EC2 refuses one of them',
+          'spec.aws.image: all machines use this image, but the instance types mix Arm and non-Arm processors: EC2 will reject one of the two',
         ]
       : []),
   ];

@@ -128,9 +128,9 @@ export function describeWork({ service, act }: DataWork): string {
     case 'aside':
       return `put the old data of ${service} aside`;
     case 'undo':
-      return `take back the restore of ${service}`;
+      return `revert the restore of ${service}`;
     case 'prove':
-      return `try to restore the last backup of ${service}`;
+      return `run a restore test on the latest backup of ${service}`;
     case 'forget':
       return `remove ${act.backups.length} old backup${act.backups.length === 1 ? '' : 's'} of ${service}`;
   }

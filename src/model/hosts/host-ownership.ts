@@ -48,7 +48,7 @@ export function ownershipOf({ host, swarm, members, claim, owner, cluster }: Own
   }
   if (engine.nodeId === null) {
     if (claim && !isClaimed)
-      return `${otherOwnerMessage(claim)}; if that skep is gone for good, run ${ON_SERVER.removeVolume('skep-host')} on ${id}`;
+      return `${otherOwnerMessage(claim)}; if that skep is permanently gone, run ${ON_SERVER.removeVolume('skep-host')} on ${id}`;
     // The engine is locked, or its certificate expired. If the swarm is unreachable too, only the spec is available.
     const isListed = members === null ? place.line.pool !== null : members.some((m) => m.hostname === id);
     const isMute = engine.holdsSwarm === true || (engine.swarm !== 'inactive' && isListed);
@@ -59,8 +59,8 @@ export function ownershipOf({ host, swarm, members, claim, owner, cluster }: Own
   const elsewhere = host.keeper
     ? `it is in another swarm: ${otherOwnerMessage(host.keeper)}`
     : engine.swarm === 'active'
-      ? 'it is in another swarm, and skep takes only servers that are in none'
-      : `it is in another swarm, which it does not reach: if that swarm is gone for good, run ${ON_SERVER.forceLeaveSwarm()} on ${id}`;
+      ? 'it is in another swarm, and skep only adds servers that are not in a swarm'
+      : `it is in another swarm, which is unreachable: if that swarm is permanently gone, run ${ON_SERVER.forceLeaveSwarm()} on ${id}`;
   if (host.swarm !== null && host.swarm !== swarm) return elsewhere;
   if (members === null) {
     // A worker cannot report its swarm. Rely on having seen it in this one, or having just claimed it.
@@ -68,7 +68,7 @@ export function ownershipOf({ host, swarm, members, claim, owner, cluster }: Own
     // A manager restored from a backup has a different node ID than before.
     if (isSame || place.line.pool === MANAGERS) return 'ours';
     // The host may have rejoined this swarm.
-    return host.keeper ? elsewhere : 'skep cannot tell in which swarm it is while no manager answers';
+    return host.keeper ? elsewhere : 'skep cannot determine which swarm the server is in while no manager answers';
   }
   const isListed = members.some((m) => m.id === engine.nodeId);
   const wasOurs = host.managers.some((manager) => members.some((m) => m.id === manager));
@@ -82,7 +82,7 @@ export function ownershipOf({ host, swarm, members, claim, owner, cluster }: Own
 function unmanagedSwarmReason({ keeper, place }: ObservedHost, cluster: ClusterName): string {
   if (keeper) return `it is in a swarm: ${otherOwnerMessage(keeper)}`;
   const withManager = keeper === null ? '' : ' with a manager of that swarm';
-  return `it is in a swarm that skep does not keep yet: to keep that swarm as it is, run ${SKEP.adopt(place.line.ssh, cluster, place.ssh)}${withManager}`;
+  return `it is in a swarm that skep does not manage yet: to adopt that swarm unchanged, run ${SKEP.adopt(place.line.ssh, cluster, place.ssh)}${withManager}`;
 }
 
 /**
@@ -125,18 +125,18 @@ function reasonUnusable(host: ObservedHost, { metadata, spec }: ClusterSpec, wor
   const { containers = 0, id, engine, detail } = host;
   if (host.isBare)
     return spec.engine.version === null
-      ? 'there is no Docker: install it, or declare spec.engine.version, and skep does'
+      ? 'there is no Docker on the server: install it, or set spec.engine.version to have skep install it'
       : null;
   if (engine === null) return `it does not answer${detail ? ` (${detail})` : ''}: ${words.wakeUp}`;
   // The keys are locked or the certificate expired. No containers run in that state, and the host may be a manager that
   // a swarm needs for its quorum.
   if (engine.swarm === 'locked')
-    return `it is in a swarm, and its keys are locked, so it cannot say in which: ${REMEDIATION_COMMANDS.unlock(id, 'hosts')}`;
+    return `it is in a locked swarm, which cannot be identified until the server is unlocked: ${REMEDIATION_COMMANDS.unlock(id, 'hosts')}`;
   if (engine.swarm !== 'inactive')
-    return `it is in a swarm, and cannot say in which (${engine.error ?? engine.swarm}): if that swarm is gone for good, run ${ON_SERVER.forceLeaveSwarm()} on ${id}`;
+    return `it is in a swarm that cannot be identified (${engine.error ?? engine.swarm}): if that swarm is permanently gone, run ${ON_SERVER.forceLeaveSwarm()} on ${id}`;
   return containers === 0
     ? hostnameMismatchOf(host, words)
-    : `${containers} containers run there, and skep takes only unused hosts: stop them, or ${manualJoinHint(id, metadata.name)}`;
+    : `${containers} containers run there, and skep only adds unused hosts: stop them, or ${manualJoinHint(id, metadata.name)}`;
 }
 
 /** Whether only the claim can determine the host's membership or its pool. */

@@ -22,11 +22,11 @@ export interface InventoryMessages {
 /** For servers listed in the spec. */
 export const SPEC_INVENTORY_MESSAGES: InventoryMessages = {
   field: 'spec.hosts',
-  entryOf: (machine) => `the line of ${machine} in spec.hosts.machines`,
-  lacks: (machine) => `no line of spec.hosts.machines says how ${machine} is reached`,
+  entryOf: (machine) => `the entry for ${machine} in spec.hosts.machines`,
+  lacks: (machine) => `no entry in spec.hosts.machines specifies how to reach ${machine}`,
   leadsTo: (hostname) =>
-    `its line in spec.hosts.machines leads to ${hostname}, which has a line of its own: correct the ssh of this line`,
+    `its entry in spec.hosts.machines points to ${hostname}, which has its own entry: correct this entry's ssh field`,
   isNamed: (hostname, machine) =>
-    `its host name is ${hostname}: write that as its name in spec.hosts.machines, or run there: ${ON_SERVER.rename(machine)}`,
-  wakeUp: 'start the server, or correct its line',
+    `its host name is ${hostname}: use that name in spec.hosts.machines, or run on the server: ${ON_SERVER.rename(machine)}`,
+  wakeUp: 'start the server, or correct its entry in the spec',
 };

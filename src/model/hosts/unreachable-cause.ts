@@ -52,13 +52,13 @@ interface CauseMessages {
 
 /** Remediation for a changed host key when the server is no longer in the spec. */
 export const redeclareWithKeyHint = (names: string): string =>
-  `write the line of ${names} into the document again, with the new key as hostKey`;
+  `add the entry for ${names} back to the spec, with the new key as hostKey`;
 
 const MESSAGES_BY_CAUSE: Readonly<Record<UnreachableCause['kind'], CauseMessages>> = {
   'ssh-not-started': {
     proof: 'nothing',
-    what: ({ names }) => `ssh finds no way from here to ${names}`,
-    cure: ({ names }) => `correct what ssh says about ${names}`,
+    what: ({ names }) => `ssh could not attempt a connection to ${names}`,
+    cure: ({ names }) => `fix the ssh error for ${names}`,
   },
   'no-way': {
     proof: 'nothing',
@@ -68,43 +68,43 @@ const MESSAGES_BY_CAUSE: Readonly<Record<UnreachableCause['kind'], CauseMessages
   'login-refused': {
     proof: 'another',
     what: ({ names }) => `skep cannot log in to ${names}`,
-    cure: ({ names }) => `make the login to ${names} work again`,
+    cure: ({ names }) => `restore SSH access to ${names}`,
   },
   'host-key-changed': {
     proof: 'another',
-    what: ({ names }) => `skep does not log in to ${names}, because of another host key`,
+    what: ({ names }) => `skep refuses to log in to ${names} because of a host key mismatch`,
     cure: ({ args, cluster }) => `if you know why the host key changed: ${SKEP.trust(cluster, args)}`,
   },
   'former-host-key-changed': {
     proof: 'another',
-    what: ({ names }) => `skep does not log in to ${names}, because of another host key`,
+    what: ({ names }) => `skep refuses to log in to ${names} because of a host key mismatch`,
     cure: ({ names }) => `if you know why the host key changed: ${redeclareWithKeyHint(names)}`,
   },
   'another-machine': {
     proof: 'another',
-    what: ({ names }) => `another machine answers at the address of ${names}, or somebody changed its host key`,
-    cure: ({ names }) => `delete ${names} at the cloud if that lasts, and skep makes another`,
+    what: ({ names }) => `another machine responds at the address of ${names}, or the host key was changed`,
+    cure: ({ names }) => `if this persists, delete ${names} at the cloud provider, and skep creates a replacement`,
   },
   'connection-refused': {
     proof: 'another',
-    what: ({ names }) => `skep cannot log in to ${names}, where no sshd runs`,
+    what: ({ names }) => `skep cannot log in to ${names} because sshd is not running`,
     cure: ({ names }) => `start sshd on ${names}`,
   },
   'docker-silent': {
     proof: 'nothing',
-    what: ({ names }) => `Docker does not answer on ${names}, where skep can log in`,
+    what: ({ names }) => `Docker does not answer on ${names}, although SSH login works`,
     cure: ({ names }) => `start Docker on ${names}`,
   },
   'no-answer': {
     proof: 'off',
     what: ({ names }) => `the engine of ${names} does not answer`,
     // A local network or VPN outage makes all servers unreachable at once.
-    cure: ({ names }) => `check the network of this computer, and start ${names}`,
+    cure: ({ names }) => `check this computer's network connection, and start ${names}`,
   },
   unclear: {
     proof: 'nothing',
-    what: ({ names }) => `the engine of ${names} does not answer, and ssh does not tell why`,
-    cure: ({ names }) => `wait half a minute, and restart ${names} if that does not help`,
+    what: ({ names }) => `the engine of ${names} does not answer, and ssh reports no clear cause`,
+    cure: ({ names }) => `wait 30 seconds, and restart ${names} if the problem persists`,
   },
 };
 

@@ -107,17 +107,17 @@ function packetsLost(
 ): NetworkFault {
   const where =
     one.who === 'one'
-      ? `on ${names(one.servers)} do not reach those on other servers, nor these them`
-      : 'there do not reach each other';
-  const ports = isGossipLost ? `UDP ${dataPort}, or TCP and UDP 7946, is closed` : `UDP ${dataPort} is closed`;
-  const others = one.who === 'pair' && total > 2 ? ', though others reach both' : `: ${ports}`;
+      ? `on ${names(one.servers)} and those on other servers cannot reach each other`
+      : 'on these servers cannot reach each other';
+  const ports = isGossipLost ? `UDP ${dataPort}, or TCP and UDP 7946, is blocked` : `UDP ${dataPort} is blocked`;
+  const others = one.who === 'pair' && total > 2 ? ', although other servers reach both' : `: ${ports}`;
   return {
     kind: 'PacketsLost',
     key: keyOf('PacketsLost', one.servers),
     servers: one.servers,
     ...(isGossipLost && { isGossipLost }),
-    saw: `packets ${between(one)} get lost${others}`,
-    effect: `Containers ${where}: connections time out. Docker shows all green.`,
+    saw: `overlay network packets ${between(one)} are dropped${others}`,
+    effect: `Containers ${where}: connections time out. Docker reports no errors.`,
   };
 }
 
@@ -126,8 +126,8 @@ function encryptedLost(one: FaultLocation, { between }: FaultFormatter): Network
     kind: 'EncryptedLost',
     key: keyOf('EncryptedLost', one.servers),
     servers: one.servers,
-    saw: `packets on encrypted networks get lost ${between(one)}: a kernel lacks esp4, or a firewall drops protocol 50`,
-    effect: 'Containers on encrypted networks do not reach each other there. No log says why.',
+    saw: `packets on encrypted networks are dropped ${between(one)}: a kernel lacks the esp4 module, or a firewall blocks IP protocol 50`,
+    effect: 'Containers on encrypted networks cannot reach each other across these servers. No error is logged.',
   };
 }
 
@@ -136,8 +136,8 @@ function connectionsLost(one: FaultLocation, { between }: FaultFormatter): Netwo
     kind: 'ConnectionsLost',
     key: keyOf('ConnectionsLost', one.servers),
     servers: one.servers,
-    saw: `pings ${between(one)} arrive, and connections do not: a network card there spoils checksums`,
-    effect: 'Names are found and pings answered, and each connection between containers there times out.',
+    saw: `pings ${between(one)} succeed, but TCP connections fail: a network card's checksum offload corrupts packets`,
+    effect: 'DNS and ping work, but all connections between containers across these servers time out.',
   };
 }
 
@@ -148,13 +148,15 @@ function packetsTooLarge(ways: readonly ProbedPath[], { between }: FaultFormatte
       carries !== undefined && isBetween(one, from, to) ? carries : [],
     );
     const size =
-      sizes.length > 0 ? `: the network below carries ${Math.min(...sizes)} bytes, and Docker sends more` : '';
+      sizes.length > 0
+        ? `: the underlying network carries overlay packets of ${Math.min(...sizes)} bytes, but Docker sends larger ones`
+        : '';
     return {
       kind: 'PacketsTooLarge',
       key: keyOf('PacketsTooLarge', one.servers),
       servers: one.servers,
       ...(sizes.length > 0 && { carries: Math.min(...sizes) }),
-      saw: `large packets get lost ${between(one)}${size}`,
+      saw: `large packets are dropped ${between(one)} (MTU mismatch)${size}`,
       effect: 'Small pages load. Downloads, uploads and TLS hang.',
     };
   });
@@ -191,8 +193,8 @@ function forwardingFaults(
         entries: its,
         saw: isAstray
           ? `${name(on)} sends packets for ${what} on ${name(server)} to another server`
-          : `${name(on)} has lost the way to ${what} on ${name(server)}`,
-        effect: `Containers on ${name(on)} do not reach ${its.length === 1 ? 'that task' : 'those tasks'}. Others do.`,
+          : `${name(on)} has lost the way to ${what} on ${name(server)} (missing VXLAN FDB or neighbor entry)`,
+        effect: `Containers on ${name(on)} cannot reach ${its.length === 1 ? 'that task' : 'those tasks'}. Other servers can.`,
       };
     });
   });
@@ -227,9 +229,9 @@ function dnsFaults(
         ...(isLostToAll(service, lacks, swarm) && { isLostToAll: true as const }),
         saw:
           found === 0
-            ? `${who} ${verb('does', 'do')} not find ${name} by its name, though ${count === 1 ? 'its task runs' : `its ${count} tasks run`}`
+            ? `${who} ${verb('does', 'do')} not resolve ${name} (DNS record missing), although ${count === 1 ? 'its task is running' : `its ${count} tasks are running`}`
             : `${who} ${verb('finds', 'find')} only ${found} of ${count} tasks of ${name} by its name`,
-        effect: `Applications there say that the host ${name} is unknown, or that it does not answer.`,
+        effect: `Affected applications report that the host ${name} is unknown, or that it does not answer.`,
       },
     ];
   });

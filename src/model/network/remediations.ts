@@ -47,10 +47,10 @@ export function networkRemediationsOf(
       const local = (servers.length > MAX_COMMANDS_PER_FAULT ? [] : servers).flatMap((on) =>
         ports.map(([port, protocol], i): NetworkRemediation => {
           const type = ON_SERVER.openPort(port, protocol, others(on, port));
-          return { to: i > 0 ? '' : 'let them in until the next restart', type, on };
+          return { to: i > 0 ? '' : 'allow the traffic until the next restart', type, on };
         }),
       );
-      const forGood = `open UDP ${dataPort}, and TCP and UDP ${GOSSIP_PORT}, between the servers for good: in their firewalls, and in that of their provider`;
+      const forGood = `permanently open UDP ${dataPort}, and TCP and UDP ${GOSSIP_PORT}, between the servers, in both the host and provider firewalls`;
       return [
         ...local,
         ...(local.length > 0 && unknown.length > 0 ? [{ to: caveat }] : []),
@@ -58,9 +58,9 @@ export function networkRemediationsOf(
       ];
     }
     case 'EncryptedLost':
-      return [{ to: 'load the kernel module esp4 there, and let protocol 50 (ESP) pass between the servers' }];
+      return [{ to: 'load the esp4 kernel module there, and allow IP protocol 50 (ESP) between the servers' }];
     case 'ConnectionsLost':
-      return [{ to: 'switch off what the network card does with checksums there: ethtool -K, tx off' }];
+      return [{ to: 'disable checksum offload on the network interface there: ethtool -K, tx off' }];
     case 'PacketsTooLarge': {
       // The probes run on the ingress network, so the fault stays until that is recreated too.
       const ingress = networks.flatMap(({ name, isIngress }) => (isIngress ? [name] : []));
@@ -88,12 +88,12 @@ export function networkRemediationsOf(
               { to: `restart the task with the address ${address}: the data path address of its server is unknown` },
             ];
           const way = {
-            to: 'give it back, which stops nothing',
+            to: 'restore the FDB entry (no downtime)',
             type: ON_SERVER.restoreWay(namespace, address, via),
             on,
           };
           const neighbour = {
-            to: 'first tell it who that is',
+            to: 'first restore the neighbor entry',
             type: ON_SERVER.restoreNeighbour(namespace, address),
             on,
           };
@@ -103,14 +103,14 @@ export function networkRemediationsOf(
       if (!service) return [];
       const home = homeOf(service.id);
       const restart = {
-        to: 'restart its tasks, one after the other',
+        to: "restart the service's tasks one at a time",
         type: REMEDIATION_COMMANDS.startAnew(service.name),
       };
       return home === null
         ? [restart]
         : [
             {
-              to: `first bind it to ${home}, where its data is`,
+              to: `first pin the service to ${home}, where its data is`,
               type: REMEDIATION_COMMANDS.bindToNode(service.name, home),
             },
             restart,

@@ -5,12 +5,12 @@ import { time } from './time.ts';
 
 /** The backup status of one service. */
 export const backupSchema = z.strictObject({
-  service: z.string().describe('As Docker names it'),
-  way: z.enum(BACKUP_WAYS).optional().describe('How its data is copied; missing: nobody said'),
-  state: z.enum(BACKUP_STATES).describe('In one word: see docs/guides/backups.md'),
-  because: z.string().describe('Why, and what to do; empty: all is well'),
-  lastGoodAt: time('When the last good backup was begun').nullable().describe('Null: there is none'),
-  bytes: z.int().nullable().describe('What that one copied; null: there is none'),
+  service: z.string().describe('The Docker service name'),
+  way: z.enum(BACKUP_WAYS).optional().describe('Backup method: how its data is copied; missing: not specified'),
+  state: z.enum(BACKUP_STATES).describe('Backup state: see docs/guides/backups.md'),
+  because: z.string().describe('Reason and suggested action; empty: healthy'),
+  lastGoodAt: time('When the last good backup started').nullable().describe('Null: there is none'),
+  bytes: z.int().nullable().describe('Size of the last good backup; null: there is none'),
   restore: z
     .strictObject({
       at: time('When'),
@@ -18,7 +18,7 @@ export const backupSchema = z.strictObject({
       count: z.int().describe('How many there were'),
     })
     .optional()
-    .describe('When a backup was last restored to try it; missing: never'),
+    .describe('The last restore test; missing: never tested'),
   restoreTestFailed: z
     .string()
     .optional()
@@ -26,8 +26,8 @@ export const backupSchema = z.strictObject({
   restorable: z
     .array(z.string())
     .optional()
-    .describe('When the backups were begun that skep restore takes, newest first; missing: none'),
-  restored: time('When that backup was begun that was restored last; missing: none was').optional(),
+    .describe('Start times of the backups available to skep restore, newest first; missing: none'),
+  restored: time('Start time of the most recently restored backup; missing: none').optional(),
   snapshot: z
     .strictObject({
       id: z.string().describe('The restic snapshot ID'),

@@ -13,17 +13,17 @@ const apiVersion = () => z.literal('skep/v1alpha1').describe('Format of this fil
 /** `index.json`: a summary of the fleet. Fields that older versions did not write are optional. */
 export const indexFileSchema = z.strictObject({
   apiVersion: apiVersion(),
-  kind: z.literal('FleetIndex').describe('What this file is'),
+  kind: z.literal('FleetIndex').describe('The file type'),
   clusters: z
     .array(
       z.strictObject({
         name: z.string().describe("The cluster's name"),
-        phase: z.enum(PHASES).describe('As in its own status'),
-        provider: z.enum(PROVIDER_KINDS).nullable().describe('Where it runs; null: not known'),
-        simulated: z.boolean().describe('True: nothing of it is real'),
-        declared: z.int().describe('Nodes wanted'),
+        phase: z.enum(PHASES).describe("As in the cluster's status"),
+        provider: z.enum(PROVIDER_KINDS).nullable().describe("The cluster's provider; null: unknown"),
+        simulated: z.boolean().describe('True: the cluster is simulated'),
+        declared: z.int().describe('Desired nodes'),
         ready: z.int().describe('Nodes that are ready'),
-        because: z.string().describe('As in its own status'),
+        because: z.string().describe("As in the cluster's status"),
         problem: z
           .strictObject({
             reason: z.enum(HEALTH_REASONS).describe('See docs/reference/status.md'),
@@ -31,53 +31,53 @@ export const indexFileSchema = z.strictObject({
           })
           .optional()
           .describe('The worst problem that the phase does not show; missing: none'),
-        outdated: z.int().optional().describe('Nodes made from other values than are declared now'),
+        outdated: z.int().optional().describe('Nodes created from an outdated spec'),
         margin: z
           .int()
           .nullable()
           .optional()
-          .describe('Managers that may still be lost; null: not known, or no manager leads'),
+          .describe('Manager failures that can be tolerated; null: unknown, or no manager leads'),
         troubles: z
           .array(
             z.strictObject({
               reason: z
                 .string()
                 .describe('The reason of a hold, or DocumentMissing, Degraded, StepRefused, StacksNotReady'),
-              because: z.string().describe('What is wrong, and what ends it'),
+              because: z.string().describe('The problem, and how to resolve it'),
             }),
           )
           .optional()
-          .describe('What a person should look at, each reason once'),
+          .describe('Problems that need attention, one per reason'),
         signs: z
           .array(
             z.strictObject({
-              node: z.string().describe('Its name'),
-              sign: z.enum(HOST_CONDITIONS).describe('As in its status'),
+              node: z.string().describe('Node name'),
+              sign: z.enum(HOST_CONDITIONS).describe("As in the node's status"),
             }),
           )
           .optional()
-          .describe('What servers of the cluster show; missing: nothing'),
+          .describe("Host conditions of the cluster's servers; missing: none"),
         networkFaults: z
           .array(
             z.strictObject({
-              node: z.string().describe('Its name'),
-              kind: z.enum(NETWORK_FAULTS).describe('As in `unreached` of its status'),
+              node: z.string().describe('Node name'),
+              kind: z.enum(NETWORK_FAULTS).describe('As in `unreached` in the cluster status'),
             }),
           )
           .optional()
-          .describe('What is wrong between its nodes; missing: nothing'),
+          .describe('Network faults between nodes; missing: none'),
         data: z
           .array(
             z.strictObject({
-              service: z.string().describe('As Docker names it'),
-              lastGoodAt: time('When its last good backup was begun; missing: there is none').optional(),
-              restoredAt: time('When a backup was last restored to try it; missing: never').optional(),
+              service: z.string().describe('The Docker service name'),
+              lastGoodAt: time('When the last good backup started; missing: there is none').optional(),
+              restoredAt: time('When the last restore test ran; missing: never').optional(),
             }),
           )
           .optional()
           .describe('Services with backups; missing: there are none'),
-        deletesAt: time('When skep deletes it unless its document comes back; missing: it will not').optional(),
-        staleSince: time('Since when a look at it fails').optional(),
+        deletesAt: time('When skep deletes the cluster unless its spec is restored; missing: not scheduled').optional(),
+        staleSince: time('When observations started failing').optional(),
       }),
     )
     .describe('Every cluster with a status, by name'),
@@ -87,67 +87,67 @@ export type IndexFile = z.output<typeof indexFileSchema>;
 /** `_source.json`: problems with the specs directory as a whole. */
 export const sourceFileSchema = z.strictObject({
   apiVersion: apiVersion(),
-  kind: z.literal('SourceStatus').describe('What this file is'),
+  kind: z.literal('SourceStatus').describe('The file type'),
   directory: z.string().describe('The specs directory'),
-  commit: z.string().nullable().describe('Git commit that is checked out there; null: it is no checkout'),
+  commit: z.string().nullable().describe('Git commit that is checked out there; null: not a Git checkout'),
   complete: z.boolean().describe('Every file of the last listing parsed'),
-  vanished: z.boolean().describe('The directory itself is gone'),
-  documents: z.int().describe('Good documents'),
-  complaints: z.array(z.string()).describe('What is wrong with files, as path:line:column: message'),
+  vanished: z.boolean().describe('The directory no longer exists'),
+  documents: z.int().describe('Number of valid specs'),
+  complaints: z.array(z.string()).describe('Validation errors, as path:line:column: message'),
   conflicts: z
     .array(
       z.strictObject({
-        name: z.string().describe('The name that is claimed more than once'),
-        places: z.array(z.string()).describe('Where, as path:line'),
+        name: z.string().describe('The duplicate cluster name'),
+        places: z.array(z.string()).describe('Locations, as path:line'),
       }),
     )
-    .describe('Names that several documents claim: none of them wins'),
+    .describe('Names that several specs declare: none of those specs is used'),
   heldDeletions: z
     .array(
       z.strictObject({
         name: z.string().describe('The cluster'),
-        why: z.string().describe('Why it is not deleted'),
+        why: z.string().describe('Why the deletion is held'),
         release: z.string().describe('The command, edit or event that releases it'),
       }),
     )
-    .describe('Clusters whose document is gone, kept until an operator confirms their deletion'),
+    .describe('Clusters whose spec was removed, retained until an operator confirms their deletion'),
   folders: z
     .record(z.string(), z.string())
     .optional()
     .describe(
-      'Directories in which documents last were, by path, each with a text that another directory there would not have',
+      'Directories that last contained specs, by path, each with a fingerprint that detects a replaced directory',
     ),
   missing: z
     .array(
       z.strictObject({
         name: z.string().describe('The cluster'),
-        path: z.string().describe('Where its document last was'),
+        path: z.string().describe('Last known path of its spec'),
         commit: z.string().nullable().describe('Git commit that was checked out then; null: none was'),
-        since: time('Since when it is missing; left out: something else may explain that').optional(),
-        gone: z.string().optional().describe('Git commit with which it went; left out: none did, or it is not known'),
+        since: time('When the spec went missing; omitted: something else may explain its absence').optional(),
+        gone: z.string().optional().describe('Git commit that removed the spec; omitted: none, or unknown'),
       }),
     )
     .optional()
-    .describe('Clusters whose document is missing, held or not'),
+    .describe('Clusters whose spec is missing, held or not'),
 });
 export type SourceFile = z.output<typeof sourceFileSchema>;
 
 /** `_controller.json`: a heartbeat. */
 export const controllerFileSchema = z.strictObject({
   apiVersion: apiVersion(),
-  kind: z.literal('ControllerStatus').describe('What this file is'),
-  owner: z.string().describe('Whose clusters it keeps'),
+  kind: z.literal('ControllerStatus').describe('The file type'),
+  owner: z.string().describe('Owner of the managed clusters'),
   id: z.string().describe('Id of this process: host, pid and a salt'),
   pid: z.int().describe('Process id on its host'),
   version: z.string().describe('Version of skep'),
-  role: z.enum(['leading', 'standby', 'stopped']).describe('leading: it holds the lease'),
-  term: z.int().describe('Rises at every change of holder'),
-  startedAt: time('When the process began'),
-  beatAt: time('When it last wrote this heartbeat'),
+  role: z.enum(['leading', 'standby', 'stopped']).describe('leading: this controller holds the lease'),
+  term: z.int().describe('Increases whenever the lease holder changes'),
+  startedAt: time('When the process started'),
+  beatAt: time('Time of the last heartbeat'),
   deletionGraceMs: z
     .number()
     .optional()
-    .describe('How long the document of a cluster must be missing before it is deleted, in milliseconds'),
+    .describe('How long a spec must be missing before its cluster is deleted, in milliseconds'),
 });
 export type ControllerFile = z.output<typeof controllerFileSchema>;
 

@@ -4,13 +4,13 @@ import { time } from './time.ts';
 
 /** The status of a scheduled job. */
 export const jobSchema = z.strictObject({
-  service: z.string().describe('As Docker names it'),
-  schedule: z.string().describe('When it runs, as its label says'),
-  state: z.enum(JOB_STATES).describe('How its last run fares, in one word'),
-  because: z.string().describe('Why, and what to do; empty: all is well'),
+  service: z.string().describe('The Docker service name'),
+  schedule: z.string().describe('The schedule, from the service label'),
+  state: z.enum(JOB_STATES).describe('State of the last run'),
+  because: z.string().describe('Reason and suggested action; empty: healthy'),
   last: z
-    .strictObject({ at: time('For which time it was'), endedAt: time('When it ended') })
+    .strictObject({ at: time('Scheduled time of the run'), endedAt: time('When the run finished') })
     .nullable()
-    .describe('The last run that ended; null: none did'),
-  nextAt: time('When the next one begins').nullable().describe('Null: never, or not known'),
+    .describe('The last finished run; null: none'),
+  nextAt: time('When the next run starts').nullable().describe('Null: never, or not known'),
 });

@@ -3,7 +3,7 @@ import { HOST_CONDITIONS } from '../hosts/host-conditions.ts';
 
 /** The node and pool sections of a cluster's status. */
 
-const role = () => z.enum(['manager', 'worker']).describe('What its pool is for');
+const role = () => z.enum(['manager', 'worker']).describe('Swarm role of the pool');
 
 export const nodeStatusSchema = z.strictObject({
   name: z.string().describe('Name of the machine, which is also its host name'),
@@ -25,49 +25,49 @@ export const nodeStatusSchema = z.strictObject({
       'unknown',
       'leaving',
     ])
-    .describe('leader: a ready manager that leads'),
+    .describe('leader: a ready manager that is the Raft leader'),
   address: z.string().nullable().describe("Address in the cluster's own network"),
   engine: z.string().nullable().describe('Version of its Docker engine'),
-  outdated: z.boolean().describe('Made from other values than are declared now'),
-  tasks: z.int().describe('Tasks that run on it'),
-  services: z.record(z.string(), z.int()).optional().describe('The same by service; missing: none runs'),
+  outdated: z.boolean().describe('Created from an outdated spec'),
+  tasks: z.int().describe('Tasks running on the node'),
+  services: z.record(z.string(), z.int()).optional().describe('Running tasks by service; missing: none'),
   free: z
     .strictObject({
       cpus: z.number().describe('CPUs'),
       memoryMiB: z.int().describe('Memory'),
     })
     .optional()
-    .describe('What no task has reserved; missing: not known'),
+    .describe('Unreserved resources; missing: unknown'),
   message: z.string().nullable().describe('What is wrong or what it waits for'),
   signs: z
     .array(z.enum(HOST_CONDITIONS))
     .optional()
-    .describe('What its server shows: see docs/guides/monitoring.md; missing: nothing'),
-  aside: z.literal(true).optional().describe('An operator drained or paused it, and skep leaves it so'),
+    .describe('Host conditions: see docs/guides/monitoring.md; missing: none'),
+  aside: z.literal(true).optional().describe('An operator drained or paused the node, and skep does not revert that'),
 });
 export type NodeStatus = z.output<typeof nodeStatusSchema>;
 
 export const poolStatusSchema = z.strictObject({
   name: z.string().describe('managers, or a worker pool'),
   role: role(),
-  declared: z.int().describe('Nodes wanted'),
+  declared: z.int().describe('Desired nodes'),
   machines: z.int().describe('Machines that exist, in any state'),
-  ready: z.int().describe('Nodes that are ready; those that wait to be replaced serve, and count too'),
-  outdated: z.int().describe('Nodes made from other values than are declared now'),
+  ready: z.int().describe('Ready nodes, including those awaiting replacement'),
+  outdated: z.int().describe('Nodes created from an outdated spec'),
   scaling: z.string().optional().describe('With a range in `count`: how many nodes there are, and why'),
 });
 
 export const serviceStatusSchema = z.strictObject({
   name: z.string().describe('As in `docker service ls`'),
   image: z.string().optional().describe('Without its digest; missing: not known'),
-  running: z.int().describe('Tasks that run'),
-  declared: z.int().nullable().describe('Tasks wanted; null: one on each node'),
+  running: z.int().describe('Running tasks'),
+  declared: z.int().nullable().describe('Desired tasks; null: one per node'),
 });
 
 export const managersStatusSchema = z.strictObject({
-  members: z.int().describe('Members of raft, dead ones too'),
-  reachable: z.int().describe('Members of raft that answer'),
-  quorum: z.int().describe('Members that must answer: more than half'),
-  margin: z.int().describe('Members that may still be lost; below 0 the quorum is lost'),
-  leader: z.string().nullable().describe('Name of the node that leads; null: none'),
+  members: z.int().describe('Raft members, including failed ones'),
+  reachable: z.int().describe('Reachable Raft members'),
+  quorum: z.int().describe('Members that must be reachable: a majority'),
+  margin: z.int().describe('Member failures that can be tolerated; below 0 the quorum is lost'),
+  leader: z.string().nullable().describe('Name of the Raft leader; null: none'),
 });

@@ -5,40 +5,40 @@ import { costSchema, forecastEstimate, forecastStep, holdSchema } from './status
 import { time } from './time.ts';
 
 const summary = z.strictObject({
-  make: z.int().describe('Nodes made'),
-  change: z.int().describe('Nodes that stay and are changed; 1 when only their infrastructure is'),
+  make: z.int().describe('Nodes created'),
+  change: z.int().describe('Nodes changed in place; 1 if only their infrastructure changes'),
   takeAway: z.int().describe('Nodes removed'),
 });
 
 const clusterPlan = z.strictObject({
   name: z.string().describe("The cluster's name"),
-  provider: z.enum(PROVIDER_KINDS).describe('Where it runs'),
-  simulated: z.boolean().describe('Nothing of it is real'),
-  place: z.string().nullable().describe('Where its document is, as path:line; null: it is gone'),
+  provider: z.enum(PROVIDER_KINDS).describe("The cluster's provider"),
+  simulated: z.boolean().describe('The cluster is simulated'),
+  place: z.string().nullable().describe('Location of the spec, as path:line; null: it was removed'),
   pending: z
     .boolean()
-    .describe('True: skep would change something, or the document asks for something that skep cannot do'),
+    .describe('True: skep would change something, or the spec requests something that skep cannot do'),
   summary,
   differences: z
     .array(
       z.strictObject({
-        sign: z.enum(['+', '-', '~', '!']).describe('+ made, - removed, ~ changed, ! cannot be changed'),
-        subject: z.string().describe('What, e.g. pool web'),
-        change: z.string().describe('From what to what'),
+        sign: z.enum(['+', '-', '~', '!']).describe('+ created, - removed, ~ changed, ! cannot be changed'),
+        subject: z.string().describe('The resource, e.g. pool web'),
+        change: z.string().describe('Old and new value'),
       }),
     )
-    .describe('What differs between the declared and the real cluster'),
+    .describe('Differences between the desired and the actual state'),
   batches: z
     .array(z.array(forecastStep.required()))
     .describe('What skep will do: steps of one batch run at the same time'),
-  isCut: z.boolean().describe('True: the forecast is longer than what skep planned here'),
+  isCut: z.boolean().describe('True: the forecast is truncated'),
   estimate: forecastEstimate.omit({ isCut: true }).describe('How long these steps take'),
   holds: z
     .array(
       z.strictObject({
-        reason: z.enum(HOLD_REASONS).describe('Why in one word: see failure modes'),
+        reason: z.enum(HOLD_REASONS).describe('Reason code: see failure modes'),
         what: z.string().describe('What is held'),
-        why: z.string().describe('Why, in a sentence'),
+        why: z.string().describe('Human-readable reason'),
         release: z.string().describe('The command, edit or event that releases it'),
         change: holdSchema.shape.change,
         ask: holdSchema.shape.ask,
@@ -46,17 +46,17 @@ const clusterPlan = z.strictObject({
     )
     .describe('Steps that are held now or later in the forecast'),
   cost: costSchema
-    .extend({ change: z.number().describe('How much more that is than now; less than 0: it costs less') })
+    .extend({ change: z.number().describe('Change from the current cost; negative: a saving') })
     .optional()
-    .describe('What the machines cost afterwards; missing: as much as now, or not known'),
+    .describe('Machine cost after the plan; missing: unchanged or unknown'),
   changeSets: z
     .array(z.string())
     .optional()
-    .describe('What CloudFormation says it would change. Only with --change-sets'),
-  warnings: z.array(z.string()).describe('What its document allows and should better avoid'),
-  couldNotLook: z.array(z.string()).describe('What could not be looked at: the plan is then no promise'),
+    .describe('Changes that CloudFormation would make. Only with --change-sets'),
+  warnings: z.array(z.string()).describe('Spec settings that are valid but discouraged'),
+  couldNotLook: z.array(z.string()).describe('What could not be looked at: if not empty, the plan is unreliable'),
   digest: z.string().describe('The same plan has the same digest'),
-  observedAt: time('When skep looked at the cluster'),
+  observedAt: time('When skep observed the cluster'),
 });
 
 /** Output of `skep plan -o json`. Stable: fields may be added, but are never changed or removed. */

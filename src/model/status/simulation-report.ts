@@ -15,56 +15,50 @@ export interface SimulationRequest {
 }
 
 const spread = z.strictObject({
-  median: z.number().describe('The one in the middle'),
-  max: z.number().describe('The largest'),
+  median: z.number().describe('The median'),
+  max: z.number().describe('The maximum'),
 });
 
 const timeline = z.strictObject({
-  seed: z
-    .int()
-    .describe('Seed of the schedule that is drawn: one that broke a rule, otherwise the one that took longest'),
-  everyMs: z.int().describe('How much time one value covers, ms'),
+  seed: z.int().describe('Seed of the plotted schedule: one that violated an invariant, otherwise the longest'),
+  everyMs: z.int().describe('Time span of each value, ms'),
   rows: z
     .array(
       z.strictObject({
-        name: z.string().describe('What it is about'),
+        name: z.string().describe('Name of the row'),
         of: z.enum(['margin', 'pool', 'service']).describe('What is counted'),
         values: z
           .array(z.int().nullable())
-          .describe('The lowest in each slice of time; null: not there yet, or unseen'),
+          .describe('Minimum in each time span; null: not yet created, or not observed'),
       }),
     )
-    .describe('Managers beyond the majority; nodes of each pool that serve; running tasks of each service'),
+    .describe('Managers above the quorum; serving nodes per pool; running tasks per service'),
   happenings: z
-    .array(
-      z.strictObject({ at: z.int().describe('When'), what: z.string().describe('What went wrong or was changed') }),
-    )
-    .describe('In order'),
+    .array(z.strictObject({ at: z.int().describe('When'), what: z.string().describe('The fault or change') }))
+    .describe('Events in chronological order'),
 });
 
 const cluster = z.strictObject({
   name: z.string().describe("The cluster's name"),
-  declared: z.enum(PROVIDER_KINDS).describe('The provider that its document asks for'),
-  places: z.array(z.string()).describe('Where its versions are, as path:line, in order'),
-  assumptions: z.array(z.string()).describe('What was simulated otherwise than the document says'),
+  declared: z.enum(PROVIDER_KINDS).describe('The provider in the cluster spec'),
+  places: z.array(z.string()).describe('Locations of the spec versions, as path:line, in order'),
+  assumptions: z.array(z.string()).describe('Where the simulation deviates from the spec'),
   schedules: z.int().describe('How many schedules were simulated'),
-  seed: z.int().describe('Seed of the first schedule; each further one has the next number'),
+  seed: z.int().describe('Seed of the first schedule; incremented for each further one'),
   convergedIn: z.int().describe('Schedules in which the last version was reached'),
-  converge: spread
-    .nullable()
-    .describe('Time from the last change of the document until the cluster was as declared; null: never'),
+  converge: spread.nullable().describe('Time from the last spec change until the cluster converged; null: never'),
   steps: spread.describe('Steps that took effect'),
   lowestMargin: z
     .int()
     .nullable()
-    .describe('Managers that could vote, less the majority of raft, from the first Ready on; null: never Ready'),
+    .describe('Minimum of voting managers minus the Raft quorum, since first Ready; null: never Ready'),
   services: z
     .array(
       z.strictObject({
-        name: z.string().describe('Its name'),
-        wanted: z.int().describe('Tasks that it should run'),
-        least: z.int().describe('Fewest tasks that it ran after it once had all'),
-        blinkedIn: z.int().describe('Schedules in which it ran fewer than it should'),
+        name: z.string().describe('Service name'),
+        wanted: z.int().describe('Desired tasks'),
+        least: z.int().describe('Fewest running tasks after first reaching the desired count'),
+        blinkedIn: z.int().describe('Schedules in which it ran fewer tasks than desired'),
       }),
     )
     .describe('Sample services, because a spec has none'),
@@ -72,24 +66,29 @@ const cluster = z.strictObject({
     .array(
       z.strictObject({
         reason: z.enum(HOLD_REASONS).describe('See failure modes'),
-        schedules: z.int().describe('In how many'),
+        schedules: z.int().describe('Number of schedules'),
       }),
     )
-    .describe('Holds that were met'),
+    .describe('Holds that occurred'),
   ends: z
-    .array(z.strictObject({ phase: z.enum(PHASES).describe('The phase'), schedules: z.int().describe('In how many') }))
+    .array(
+      z.strictObject({
+        phase: z.enum(PHASES).describe('The phase'),
+        schedules: z.int().describe('Number of schedules'),
+      }),
+    )
     .describe('State of the cluster long after the last fault'),
   broken: z
     .array(
       z.strictObject({
         seed: z.int().describe('Seed of the schedule'),
-        invariant: z.string().describe('Name of the rule'),
+        invariant: z.string().describe('Name of the invariant'),
         at: z.int().describe('When'),
-        why: z.string().describe('What broke it'),
+        why: z.string().describe('Cause of the violation'),
       }),
     )
-    .describe('Rules that skep broke: a mistake of skep'),
-  trace: z.array(z.string()).nullable().describe('The first schedule that broke a rule, line by line'),
+    .describe('Invariant violations: each is a defect of skep'),
+  trace: z.array(z.string()).nullable().describe('Trace of the first schedule that violated an invariant'),
   timeline,
 });
 export type SimulatedCluster = z.output<typeof cluster>;
@@ -99,7 +98,7 @@ export type Timeline = z.output<typeof timeline>;
 export const simulationReportSchema = z.strictObject({
   apiVersion: z.literal('skep/v1alpha1'),
   kind: z.literal('SimulationReport'),
-  simulated: z.literal(true).describe('Nothing of it is real'),
+  simulated: z.literal(true).describe('The results are simulated'),
   clusters: z.array(cluster),
 });
 export type SimulationReport = z.output<typeof simulationReportSchema>;

@@ -31,34 +31,40 @@ const condition = z.strictObject({
     .describe(
       'Ready covers nodes; Healthy also covers stacks, services, backups and jobs. Reconciling and Stalled are present only while True, StacksReady only with stacks',
     ),
-  status: z.enum(['True', 'False', 'Unknown']).describe('Whether it holds'),
-  reason: z.string().describe('CamelCase, for programs'),
-  message: z.string().describe('A sentence, for people'),
+  status: z.enum(['True', 'False', 'Unknown']).describe('Status of the condition'),
+  reason: z.string().describe('Machine-readable reason, in CamelCase'),
+  message: z.string().describe('Human-readable message'),
   lastTransitionTime: time('When its status last changed'),
 });
 export type Condition = z.output<typeof condition>;
 
 export const holdSchema = z.strictObject({
-  reason: z.enum([...HOLD_REASONS, ...FORMER_HOLD_REASONS]).describe('Why in one word: see docs/holds.md'),
+  reason: z.enum([...HOLD_REASONS, ...FORMER_HOLD_REASONS]).describe('Reason code: see docs/holds.md'),
   what: z.string().describe('What is held'),
-  why: z.string().describe('Why, in a sentence'),
-  since: time('Since when'),
+  why: z.string().describe('Human-readable reason'),
+  since: time('When the hold started'),
   release: z.string().describe('The command, edit or event that releases it'),
-  change: z.string().optional().describe('What skep confirm NAME --change names; missing: the hold is of no change'),
-  ask: z.enum(HOLD_RELEASE_INTENTS).optional().describe('Which word of an operator releases it; missing: none does'),
+  change: z
+    .string()
+    .optional()
+    .describe('The value for skep confirm NAME --change; missing: the hold is not for a change'),
+  ask: z
+    .enum(HOLD_RELEASE_INTENTS)
+    .optional()
+    .describe('Which request of an operator releases the hold; missing: none'),
   beginsDeletion: z
     .literal(true)
     .optional()
-    .describe('There only when its end begins the grace time after which skep deletes the cluster'),
-  isWished: z.literal(true).optional().describe('There only when an operator asked for it, e.g. by skep abort'),
+    .describe('Present only if clearing the hold starts the grace period before skep deletes the cluster'),
+  isWished: z.literal(true).optional().describe('Present only if an operator requested the hold, e.g. with skep abort'),
 });
 
 const drift = z.strictObject({
   what: z.string().describe('What drifted, e.g. a node'),
-  difference: z.string().describe('From what to what'),
+  difference: z.string().describe('How it differs from the spec'),
   answer: z.string().describe('What skep does about it, or what the operator can do'),
-  count: z.int().describe('How often in a row skep corrected it before'),
-  since: time('Since when it is so'),
+  count: z.int().describe('Consecutive earlier corrections by skep'),
+  since: time('When the drift was first observed'),
 });
 
 const notice = z.strictObject({
@@ -96,39 +102,39 @@ const notice = z.strictObject({
       'PacketsTooLarge',
       'CheckSkipped',
     ])
-    .describe('Which trouble may come'),
+    .describe('The type of potential problem'),
   what: z.string().describe('What was seen'),
-  cure: z.string().describe('What prevents the trouble'),
+  cure: z.string().describe('How to prevent the problem'),
 });
 
 const unreached = z.strictObject({
-  kind: z.enum(NETWORK_FAULTS).describe('Which fault: see docs/guides/networks.md'),
-  nodes: z.array(z.string()).describe('Nodes that do not reach it, or that are to blame'),
-  service: z.string().nullable().describe('The service; null: it is not about one'),
+  kind: z.enum(NETWORK_FAULTS).describe('Fault type: see docs/guides/networks.md'),
+  nodes: z.array(z.string()).describe('Nodes that are affected by the fault, or that cause it'),
+  service: z.string().nullable().describe('The affected service; null: not specific to one'),
   what: z.string().describe('What was seen'),
   answer: z.string().describe('What skep does about it, or what the operator can do'),
-  since: time('Since when'),
+  since: time('When the fault started'),
 });
 
 const stack = z.strictObject({
   name: z.string().describe('As in `docker stack ls`'),
-  state: z.enum(STACK_STATES).describe('In one word: see docs/guides/stacks.md'),
-  because: z.string().describe('Why, and what to do'),
+  state: z.enum(STACK_STATES).describe('Stack state: see docs/guides/stacks.md'),
+  because: z.string().describe('Reason and suggested action'),
   notices: z
     .array(z.string())
     .optional()
-    .describe('What a swarm does otherwise than the files say, and what docker remarked; missing: nothing'),
+    .describe("Where Swarm's behavior differs from the files, and docker's warnings; missing: none"),
   rolledBack: z.array(z.string()).optional().describe('Services whose last update Docker rolled back; missing: none'),
-  running: z.int().describe('Tasks of its services that run'),
-  declared: z.int().describe('Tasks that should run'),
-  hash: z.string().nullable().describe('Of all that its files declare now; null: they cannot be read'),
+  running: z.int().describe('Running tasks of its services'),
+  declared: z.int().describe('Desired tasks'),
+  hash: z.string().nullable().describe("Hash of the stack's current files; null: they cannot be read"),
   commit: z.string().nullable().describe('Git commit that was deployed; null: not known'),
-  since: time('Since when the state holds'),
-  change: z.string().optional().describe('What skep confirm NAME --change names; missing: nothing is to be confirmed'),
+  since: time('When the state last changed'),
+  change: z.string().optional().describe('The value for skep confirm NAME --change; missing: nothing to confirm'),
 });
 
 const move = z.strictObject({
-  service: z.string().describe('As Docker names it'),
+  service: z.string().describe('The Docker service name'),
   with: z.array(z.string()).optional().describe('Services that share its volumes and move with it; missing: none'),
   from: z.string().describe('Source node; empty: unknown'),
   to: z.string().describe('Destination node'),
@@ -141,30 +147,35 @@ const move = z.strictObject({
 });
 
 const plannedStep = z.strictObject({
-  kind: z.string().describe('Which effect'),
-  what: z.string().describe('One line for people'),
-  why: z.string().describe('What it is for'),
+  kind: z.string().describe('The step type'),
+  what: z.string().describe('Human-readable summary'),
+  why: z.string().describe('Purpose of the step'),
 });
 
 /** Fields that older versions did not write are optional. */
 export const forecastStep = plannedStep.extend({
-  marginAfter: z.int().nullable().optional().describe("The managers' margin after its batch; null: there is no swarm"),
-  blinks: z.array(z.string()).optional().describe('Services whose tasks it stops before others run in their place'),
-  waitMs: z.number().optional().describe('How long skep waits before its batch, ms'),
-  takesMs: z.number().optional().describe('How long it takes from then on, ms; an estimate'),
+  marginAfter: z
+    .int()
+    .nullable()
+    .optional()
+    .describe("Manager fault tolerance after the step's batch; null: there is no swarm"),
+  blinks: z
+    .array(z.string())
+    .optional()
+    .describe('Services whose tasks the step stops before replacements are running'),
+  waitMs: z.number().optional().describe("Delay before the step's batch, ms"),
+  takesMs: z.number().optional().describe('Estimated duration after the delay, ms'),
 });
 
 export const forecastEstimate = z.strictObject({
-  totalMs: z.number().describe('The whole forecast, ms'),
-  withoutToleranceMs: z.number().describe('The part of it in which the loss of one manager would stop the swarm, ms'),
-  basis: z
-    .enum(['seen', 'defaults'])
-    .describe('Whether it is estimated from what was seen in this cluster, or from defaults'),
-  isCut: z.boolean().describe('True: the forecast is longer than what skep planned here'),
+  totalMs: z.number().describe('Total duration of the forecast, ms'),
+  withoutToleranceMs: z.number().describe('Time during which losing one manager would lose the quorum, ms'),
+  basis: z.enum(['seen', 'defaults']).describe('Whether the estimate uses measurements from this cluster, or defaults'),
+  isCut: z.boolean().describe('True: the forecast is truncated'),
 });
 
 export const costSchema = z.strictObject({
-  perMonth: z.number().describe('For a month of 730 hours, with taxes where the cloud tells them'),
+  perMonth: z.number().describe('For a month of 730 hours, including taxes if the cloud reports them'),
   currency: z.string().describe('ISO 4217'),
 });
 
@@ -172,62 +183,59 @@ export const costSchema = z.strictObject({
 export const MAX_CHANGED_LINES = 20;
 
 const clusterStatus = z.strictObject({
-  observedGeneration: z.int().describe('The generation that this status judges'),
-  specHash: z.string().nullable().describe('sha256 of the normalised document in the specs directory'),
-  observedSpecHash: z.string().nullable().describe('sha256 of the normalised document that is in force'),
+  observedGeneration: z.int().describe('The spec generation that this status reflects'),
+  specHash: z.string().nullable().describe('sha256 of the normalised spec in the specs directory'),
+  observedSpecHash: z.string().nullable().describe('sha256 of the normalised spec in effect'),
   source: z
     .strictObject({
       path: z.string().describe('Relative to the specs directory'),
-      line: z.int().describe('The line on which the document begins'),
-      commit: z.string().nullable().describe('Git commit; null: it is no checkout'),
+      line: z.int().describe('The line on which the spec starts'),
+      commit: z.string().nullable().describe('Git commit; null: not a Git checkout'),
     })
     .nullable()
-    .describe('Where its document is, or last was'),
-  provider: z.enum(PROVIDER_KINDS).nullable().describe('Where it runs; null: not known'),
-  simulated: z.literal(true).optional().describe('There only when nothing of it is real'),
+    .describe('Current or last known location of the spec'),
+  provider: z.enum(PROVIDER_KINDS).nullable().describe("The cluster's provider; null: unknown"),
+  simulated: z.literal(true).optional().describe('Present only if the cluster is simulated'),
   phase: z.enum(PHASES).describe('State of the cluster, in one word'),
   because: z.string().describe('What skep does or waits for, since when, what releases it, and when skep looks again'),
-  conditions: z.array(condition).describe('State of the cluster for programs: see kstatus'),
-  holds: z.array(holdSchema).describe('Steps that skep does not take until an operator agrees or something changes'),
-  warnings: z.array(z.string()).describe('What its document allows and should better avoid'),
-  notices: z
-    .array(notice)
-    .optional()
-    .describe('What is no trouble yet and may become some; absent when there is nothing'),
-  complaints: z.array(z.string()).describe('What is wrong with its file, as path:line:column: message'),
+  conditions: z.array(condition).describe('Machine-readable cluster state: see kstatus'),
+  holds: z.array(holdSchema).describe('Steps that are blocked until an operator confirms or something changes'),
+  warnings: z.array(z.string()).describe('Spec settings that are valid but discouraged'),
+  notices: z.array(notice).optional().describe('Potential problems; absent if there are none'),
+  complaints: z.array(z.string()).describe('Validation errors in the spec file, as path:line:column: message'),
   pools: z.array(poolStatusSchema).describe('Nodes counted by pool'),
-  managers: managersStatusSchema.nullable().describe('State of raft; null: not known'),
-  nodes: z.array(nodeStatusSchema).describe('Every machine with its member'),
-  deletesAt: time('When skep deletes the cluster unless its document comes back; missing: it will not').optional(),
-  cost: costSchema.optional().describe('What its machines cost; missing: not known'),
-  staleSince: time('Since when a look fails: nodes and their counts are those that were last seen').optional(),
-  endpoints: z.array(z.string()).describe('Where published ports answer, e.g. 127.0.0.1:8080 -> 8080 (web)'),
+  managers: managersStatusSchema.nullable().describe('Raft state; null: unknown'),
+  nodes: z.array(nodeStatusSchema).describe('Every machine with its swarm node'),
+  deletesAt: time('When skep deletes the cluster unless its spec is restored; missing: not scheduled').optional(),
+  cost: costSchema.optional().describe('Cost of the machines; missing: unknown'),
+  staleSince: time('When observations started failing: nodes and counts are the last observed ones').optional(),
+  endpoints: z.array(z.string()).describe('Addresses of published ports, e.g. 127.0.0.1:8080 -> 8080 (web)'),
   swarm: z
     .strictObject({
-      id: z.string().describe('As Docker gives it'),
+      id: z.string().describe('The Docker swarm ID'),
       engineVersions: z.record(z.string(), z.int()).describe('Docker version → members that run it'),
     })
     .nullable()
-    .describe('Null: there is none, or it was not seen yet'),
-  drift: z.array(drift).describe('What differs though no document asked for it'),
+    .describe('Null: no swarm exists, or it has not been observed yet'),
+  drift: z.array(drift).describe('Differences that no spec change requested'),
   strangers: z
     .array(
       z.strictObject({
-        what: z.string().describe('What is there'),
-        why: z.string().describe("Why it is not skep's"),
+        what: z.string().describe('The resource'),
+        why: z.string().describe('Why skep does not manage it'),
       }),
     )
-    .describe("What looks like part of the cluster and is not skep's: skep leaves it alone"),
+    .describe('Unmanaged resources that appear to belong to the cluster: skep does not change them'),
   services: z.array(serviceStatusSchema).optional().describe('All services of the swarm; missing: there are none'),
   servicesBelowStrength: z
     .array(
       z.strictObject({
         name: z.string().describe('The service'),
-        declared: z.int().describe('Replicas wanted'),
+        declared: z.int().describe('Desired replicas'),
         running: z.int().describe('Replicas that run on ready nodes'),
       }),
     )
-    .describe('Replicated services with fewer tasks than wanted'),
+    .describe('Replicated services with fewer tasks than desired'),
   pendingTasks: z
     .array(
       z.strictObject({
@@ -236,50 +244,50 @@ const clusterStatus = z.strictObject({
       }),
     )
     .describe('Tasks that should run and do not; the first 20'),
-  stacks: z.array(stack).optional().describe('Compose stacks that skep keeps deployed; missing: there are none'),
-  jobs: z.array(jobSchema).optional().describe('Services that run at set times; missing: there are none'),
-  backups: z.array(backupSchema).optional().describe('Services with data; missing: the document wants no backups'),
+  stacks: z.array(stack).optional().describe('Compose stacks that skep manages; missing: there are none'),
+  jobs: z.array(jobSchema).optional().describe('Scheduled jobs; missing: there are none'),
+  backups: z.array(backupSchema).optional().describe('Services with data; missing: the spec does not enable backups'),
   backupRequests: z
     .array(backupRequestSchema)
     .optional()
     .describe('Requested backups and restores that are queued, running, or ended within a day; missing: none'),
-  move: move.optional().describe('The service that moves with its data, or did so within a day; missing: none'),
+  move: move.optional().describe('The service move in progress, or one from the last day; missing: none'),
   unreached: z
     .array(unreached)
     .optional()
-    .describe('What nodes do not reach over the networks of the swarm; missing: nothing, or it is not known'),
+    .describe('Connectivity faults on the swarm networks; missing: none, or unknown'),
   plan: z
     .strictObject({
       digest: z.string().describe('The same plan has the same digest'),
-      nextBatch: z.array(plannedStep).describe('Steps that skep began in this pass'),
-      road: z.array(forecastStep).describe('All steps that skep foresees; the first 200'),
+      nextBatch: z.array(plannedStep).describe('Steps started in this reconciliation'),
+      road: z.array(forecastStep).describe('All forecast steps; the first 200'),
       estimate: forecastEstimate.optional().describe('How long these steps take'),
     })
     .nullable()
-    .describe('Null: nothing is to be done'),
+    .describe('Null: nothing to do'),
   infrastructure: z
     .strictObject({
-      state: z.enum(['absent', 'partial', 'ready', 'unknown']).describe('unknown: the look failed'),
+      state: z.enum(['absent', 'partial', 'ready', 'unknown']).describe('unknown: the observation failed'),
       differences: z.array(z.string()).describe('What is missing or differs'),
     })
-    .describe('What carries the machines'),
+    .describe('The infrastructure that the machines depend on'),
   change: z
     .strictObject({
       at: time('When it was accepted'),
-      commit: z.string().nullable().describe('Git commit; null: it is no checkout, or the file was edited by hand'),
-      author: z.string().optional().describe('Who wrote that commit'),
-      subject: z.string().optional().describe('Its first line'),
-      lines: z.array(z.string()).max(MAX_CHANGED_LINES).describe('What differs, one field a line; no secret'),
+      commit: z.string().nullable().describe('Git commit; null: not a Git checkout, or the file was edited by hand'),
+      author: z.string().optional().describe('The commit author'),
+      subject: z.string().optional().describe('The commit subject'),
+      lines: z.array(z.string()).max(MAX_CHANGED_LINES).describe('Changed fields, one per line; no secrets'),
     })
     .optional()
-    .describe('What the last version of its document changed; missing: nothing yet, or it is not known'),
+    .describe('Changes in the latest spec version; missing: none yet, or unknown'),
   history: z
     .array(
       z.strictObject({
-        at: time('When it was over'),
+        at: time('When the change finished'),
         change: z.string().describe('What changed'),
-        durationMs: z.int().describe('How long it was not ready, ms'),
-        result: z.string().describe('How it ended'),
+        durationMs: z.int().describe('How long the cluster was not ready, ms'),
+        result: z.string().describe('The outcome'),
       }),
     )
     .max(10)
@@ -288,16 +296,18 @@ const clusterStatus = z.strictObject({
     .array(doneSchema)
     .max(MAX_RECENT_ACTIONS)
     .optional()
-    .describe('What skep did last, latest first; missing: nothing yet'),
-  upcoming: z.array(upcomingSchema).optional().describe('What comes by the clock, soonest first; missing: nothing'),
-  nextLookAt: time('When').nullable().describe('When skep looks at it again without a hint; null: at the next resync'),
-  lastProblem: z.string().nullable().describe('Why the last failed step or look failed'),
+    .describe('Recent actions, latest first; missing: none yet'),
+  upcoming: z.array(upcomingSchema).optional().describe('Scheduled events, soonest first; missing: none'),
+  nextLookAt: time('When')
+    .nullable()
+    .describe('When skep next observes the cluster without an event; null: at the next resync'),
+  lastProblem: z.string().nullable().describe('Error of the last failed step or observation'),
   observation: z
     .unknown()
     .describe('What `plan --observed` needs: machines, members, services, tasks; no environment, no secret'),
   controller: z
     .strictObject({
-      owner: z.string().describe('Whose cluster it is'),
+      owner: z.string().describe("The cluster's owner"),
       id: z.string().describe('The process that wrote this'),
       term: z.int().describe('The term under which it held the lease'),
     })
@@ -307,19 +317,21 @@ const clusterStatus = z.strictObject({
 
 export const statusFileSchema = z.strictObject({
   apiVersion: z.literal('skep/v1alpha1').describe('Format of this file'),
-  kind: z.literal('ClusterStatus').describe('What this file is'),
+  kind: z.literal('ClusterStatus').describe('The file type'),
   metadata: z
     .strictObject({
       name: z.string().describe("The cluster's name"),
-      generation: z.int().describe('Counts changes of the normalised spec; may restart after a lost database'),
-      deletionTimestamp: time('When its deletion was marked').optional(),
+      generation: z
+        .int()
+        .describe('Increases with each change of the normalised spec; may reset if the database is lost'),
+      deletionTimestamp: time('When the cluster was marked for deletion').optional(),
       lastDeletionTimestamp: time(
-        'When the deletion of an earlier cluster of this name was marked; for an hour',
+        'When an earlier cluster with this name was marked for deletion; retained for an hour',
       ).optional(),
-      labels: z.record(z.string(), z.string()).optional().describe('As in its document'),
-      annotations: z.record(z.string(), z.string()).optional().describe('As in its document'),
+      labels: z.record(z.string(), z.string()).optional().describe('As in the spec'),
+      annotations: z.record(z.string(), z.string()).optional().describe('As in the spec'),
     })
-    .describe('Which cluster this is'),
+    .describe('Identifies the cluster'),
   status: clusterStatus.describe('State of the cluster'),
 });
 export type StatusFile = z.output<typeof statusFileSchema>;

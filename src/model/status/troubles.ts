@@ -54,7 +54,7 @@ export function troublesOf(status: AlertInputs): readonly Trouble[] {
     if (isWished || REQUESTED_HOLD_REASONS.includes(reason) || troubles.has(reason)) continue;
     const said =
       reason === AWAITING_CONFIRMATION
-        ? `its document is gone, and skep keeps it until somebody decides, because ${why}. What you can do: ${release}`
+        ? `its spec was removed, and skep retains the cluster until an operator decides, because ${why}. What you can do: ${release}`
         : `held: ${what}, because ${why}; what ends it: ${release}`;
     troubles.set(reason, said);
   }

@@ -27,10 +27,14 @@ const RAFT_CHUNK_BUG: EngineBug = {
 };
 
 const KNOWN_ENGINE_BUGS: readonly EngineBug[] = [
-  { from: '28.0.0', until: '28.0.1', what: 'drops what comes in by published ports of a swarm' },
-  { from: '28.2.0', until: '28.3.0', what: 'loses names and routes of overlay networks' },
+  { from: '28.0.0', until: '28.0.1', what: "drops incoming traffic on a swarm's published ports" },
+  { from: '28.2.0', until: '28.3.0', what: 'loses DNS records and routes on overlay networks' },
   RAFT_CHUNK_BUG,
-  { from: '29.6.0', until: '29.7.0', what: 'starts no task whose registry refuses the node, even if it has the image' },
+  {
+    from: '29.6.0',
+    until: '29.7.0',
+    what: 'does not start a task if the registry rejects the node, even if the node has the image',
+  },
 ];
 
 /** @param version as an engine reports it (`28.5.2+dfsg4`), or as in a spec, which may omit the last number */

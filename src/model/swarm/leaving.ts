@@ -18,12 +18,12 @@ export interface Leaving {
 export function describeLeaving({ cause, at }: Leaving): string {
   switch (cause) {
     case 'terminating':
-      return 'its provider terminates it';
+      return 'its provider is terminating it';
     case 'spot':
-      return `its provider takes it back${at === null ? ' within minutes' : ` at ${formatUtcTime(at)}`}`;
+      return `its provider will reclaim it${at === null ? ' within minutes' : ` at ${formatUtcTime(at)}`}`;
     case 'rebalance':
-      return 'its provider expects to take it back soon';
+      return 'its provider expects to reclaim it soon';
     case 'undeclared':
-      return 'its line is gone from spec.hosts.machines';
+      return 'its entry was removed from spec.hosts.machines';
   }
 }

@@ -69,7 +69,7 @@ export function createAccount(
   let place = '';
 
   const arnOf = (_: ClusterName, machine: MachineId): string => {
-    if (place === '') throw new Error(`${machine} was not looked at before it is spoken to`);
+    if (place === '') throw new Error(`${machine} must be observed before it is contacted`);
     return `${place}:instance/${machine}`;
   };
   async function sweep(signal: AbortSignal) {

@@ -46,9 +46,7 @@ export function createAccounts({ own, table: ownTable, open, records }: Accounts
     if (role === null)
       return name === ownTable
         ? ok(own)
-        : refused(
-            `there is one table of an account and region: skep is set to ${ownTable} (SKEP_TABLE), not to ${name}`,
-          );
+        : refused(`only one table is allowed per account and region: skep uses ${ownTable} (SKEP_TABLE), not ${name}`);
     const key = JSON.stringify({ role, name });
     const there = opened.get(key);
     if (there) return ok(there);

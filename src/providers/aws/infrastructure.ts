@@ -82,7 +82,7 @@ export function createAwsInfrastructure(options: AwsInfrastructureOptions): Omit
     if (!here.ok) return here;
     const wanted = ref.spec.spec.aws?.region;
     if (wanted !== here.value)
-      return refused(`skep is set to the region ${here.value} (AWS_REGION), not to ${wanted}`, 'spec.aws.region');
+      return refused(`skep is configured for region ${here.value} (AWS_REGION), not ${wanted}`, 'spec.aws.region');
     const swept = await options.sweep(signal);
     if (!swept.ok) return swept;
     const sweep = swept.value;
@@ -130,7 +130,7 @@ export function createAwsInfrastructure(options: AwsInfrastructureOptions): Omit
     const role = sweep.stacks.get(ACCOUNT_STACK)?.outputs.StackRole;
     if (!role)
       return refused(
-        `there is no stack ${ACCOUNT_STACK} in this account and region: docs/guides/aws.md says how it is made`,
+        `there is no stack ${ACCOUNT_STACK} in this account and region: to create it, see docs/guides/aws.md`,
       );
     const [stranger] = unmanagedStacksOf(ref, sweep, owner);
     if (stranger) return refused(`${stranger.what}: ${stranger.why}`, 'metadata.name');
@@ -206,7 +206,9 @@ export function createAwsInfrastructure(options: AwsInfrastructureOptions): Omit
       const found = await find(ref, signal);
       if (!found.ok) return found;
       const its = found.value.stacks.flatMap(({ groups }) => groups).find((each) => each.pool === pool);
-      return its ? resizeGroup(autoscaling, its.group, count, signal) : refused(`pool ${pool} has no group yet`);
+      return its
+        ? resizeGroup(autoscaling, its.group, count, signal)
+        : refused(`pool ${pool} has no Auto Scaling group yet`);
     },
 
     async removeMachine(ref, machine, signal) {
@@ -245,14 +247,14 @@ export function createAwsInfrastructure(options: AwsInfrastructureOptions): Omit
     stopMachine: async (_, machine, setsAside) =>
       refused(
         setsAside
-          ? `its certificate ended, and skep cannot reach the disk of ${machine}: docs/guides/recovery.md says under "After a long pause" what to type there`
+          ? `the node's certificate expired, and skep cannot access the disk of ${machine}: for the commands to run there, see "After a long pause" in docs/guides/recovery.md`
           : `${machine}: instances of a group are replaced, not stopped`,
       ),
     readSwarmState: async () => refused(NO_DISK),
     writeSwarmState: async () => refused(NO_DISK),
     unlockManager: async () =>
       refused(
-        `${NO_DISK}, and cannot unlock the manager's keys there: the swarm returns only when enough managers come back`,
+        `${NO_DISK}, and cannot unlock the manager's keys there: the swarm recovers only when enough managers return to restore quorum`,
       ),
     loadImage: async () => refused('images are not copied into EC2 instances'),
   };

@@ -71,7 +71,7 @@ export function viewMachine(
 
 function detailOf(isSilent: boolean, failure: BootFailure | null): string | null {
   if (failure) return describeBootFailure(failure);
-  return isSilent ? 'its agent does not report' : null;
+  return isSilent ? 'its agent is not reporting' : null;
 }
 
 /**

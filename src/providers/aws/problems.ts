@@ -56,7 +56,7 @@ export function toProblem(error: unknown, what: string): Problem {
     case 'ItemCollectionSizeLimitExceededException':
       return { kind: 'no-capacity', what: detail };
     case 'ResourceNotFoundException':
-      return { kind: 'refused', field: null, detail: `${what}: the table is not there (${detail})` };
+      return { kind: 'refused', field: null, detail: `${what}: the DynamoDB table does not exist (${detail})` };
     case 'AccessDeniedException':
     case 'AccessDenied':
     case 'UnauthorizedOperation':

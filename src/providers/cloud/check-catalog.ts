@@ -41,7 +41,7 @@ function checkZones(
   const isShared = networks.some((network) => wanted.every((zone) => network.includes(zone)));
   const several = networks.map((network) => network.join(', ')).join('; or ');
   if (!isShared) return [trouble('zones', `${wanted.join(', ')} share no private network`, `choose from ${several}`)];
-  return [passed('zones', 'machines reach each other by a private network')];
+  return [passed('zones', 'machines communicate over a private network')];
 }
 
 function checkSizes(
@@ -60,12 +60,12 @@ function checkSizes(
     const all = zones.length > 0 ? zones : [usual].flatMap((zone) => zone ?? []);
     const without = all.filter((zone) => !open.some((each) => each.zone === null || each.zone === zone));
     if (without.length === 0) return [];
-    const saw = `${wanted.join(', ')} ${wanted.length > 1 ? 'are' : 'is'} not to be had in ${without.join(', ')}`;
+    const saw = `${wanted.join(', ')} ${wanted.length > 1 ? 'are' : 'is'} not available in ${without.join(', ')}`;
     const places = [...new Set(open.flatMap(({ zone }) => zone ?? []))].join(', ');
     if (without.length === all.length)
-      return [trouble('sizes', saw, places === '' ? 'choose another one, or wait' : `it is in ${places}`)];
+      return [trouble('sizes', saw, places === '' ? 'choose another one, or wait' : `available in ${places}`)];
     const rest = all.filter((zone) => !without.includes(zone)).join(', ');
-    return [{ machine: 'sizes', level: 'warning', saw, cure: `new machines go to ${rest}` }];
+    return [{ machine: 'sizes', level: 'warning', saw, cure: `new machines are created in ${rest}` }];
   });
   return dedupeExams(exams);
 }

@@ -51,7 +51,7 @@ export function createClaimStore(notes: TextStore): ClaimStore {
     // Unreadable claims must not be treated as empty, or skep would create every machine again.
     if (claims === null)
       throw new Error(
-        `a newer skep wrote them, or they are damaged: start the newest skep, or remove ${notes.where(cluster)}, and skep finds the machines by their tags`,
+        `they are corrupt or were written by a newer skep: run the latest skep, or remove ${notes.where(cluster)} so that skep rediscovers the machines by their tags`,
       );
     return claims;
   }

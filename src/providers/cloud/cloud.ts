@@ -125,7 +125,9 @@ export function createCloud({ owner, ask: askProgram, clock }: CloudOptions): Cl
   async function listNow(program: string, settings: Settings): Promise<Result<Listing, Problem>> {
     const [answer, about] = await Promise.all([insist(program, settings, { do: 'list' }), offerOf(program, settings)]);
     if ('listing' in answer) return ok(about === null ? answer.listing : withPrices(answer.listing, about));
-    return fail(problemOf(program, 'error' in answer ? answer.error : unclear('it gave no list').error));
+    return fail(
+      problemOf(program, 'error' in answer ? answer.error : unclear('the plugin returned no machine list').error),
+    );
   }
 
   /** Returns null if the plugin does not report its catalog in time. */
@@ -174,7 +176,7 @@ export function createCloud({ owner, ask: askProgram, clock }: CloudOptions): Cl
       const answer = await insist(program, settings, request);
       lists.delete(accounts.of(program, settingsOf(block)));
       if ('done' in answer) return ok(answer.done);
-      if (!('error' in answer)) throw new Error(`unexpected answer to ${request.do}`);
+      if (!('error' in answer)) throw new Error(`unexpected response to ${request.do}`);
       // Most clouds have no cluster-wide resources.
       const isNothing = request.do === 'end' && answer.error.kind === 'unsupported';
       return isNothing ? ok({ id: null }) : fail(problemOf(program, answer.error));
@@ -211,7 +213,7 @@ function problemOf(program: string, { kind, message, retryAfterMs }: ProgramErro
     case 'refused':
       return { kind: 'refused', field: 'spec.cloud', detail: `${program}: ${message}` };
     case 'unsupported':
-      return { kind: 'refused', field: null, detail: `${program} does not know this: ${message}` };
+      return { kind: 'refused', field: null, detail: `${program} does not support this request: ${message}` };
     case 'unclear':
       return { kind: 'unreachable', what: `the program ${program}`, detail: message };
   }

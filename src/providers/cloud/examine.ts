@@ -57,18 +57,23 @@ export const createExamine =
             saw: describeProblem(listed.problem),
             cure:
               listed.problem.kind === 'throttled'
-                ? 'try again then'
-                : 'correct that, or the credentials in the environment of skep',
+                ? 'retry after that delay'
+                : 'fix that error, or the credentials in the environment of skep',
           },
       ...(listed.ok && listed.value.about ? checkCatalog(listed.value.about, document.spec) : []),
       keys.ok
         ? { machine: 'ssh', level: 'ok', saw: `new machines let ${count(keys.value.length, 'key')} in`, cure: null }
-        : { machine: 'ssh', level: 'trouble', saw: describeProblem(keys.problem), cure: 'make or name a key' },
+        : {
+            machine: 'ssh',
+            level: 'trouble',
+            saw: describeProblem(keys.problem),
+            cure: 'create or specify an SSH key',
+          },
       ...orphans.map(({ what, why }) => ({
         machine: block.program,
         level: 'warning' as const,
         saw: `${what} serves nobody: ${why}`,
-        cure: 'delete it at the cloud, if you do not need it',
+        cure: 'delete it at the cloud provider if you do not need it',
       })),
     ];
   };

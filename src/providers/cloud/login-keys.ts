@@ -36,7 +36,7 @@ export function createLoginKeys(run: RunProgram, env: Readonly<Record<string, st
     if (keys.length > 0) return ok([...new Set(keys.map((line) => line.trim()))]);
     const detail =
       identityFile === null
-        ? `ssh has no key here with which skep could log in to new machines: make one with ${ON_CONTROLLER_HOST.makeKey()}, or name one in spec.cloud.ssh.identityFile`
+        ? `no SSH key found for logging in to new machines: create one with ${ON_CONTROLLER_HOST.makeKey()}, or set spec.cloud.ssh.identityFile`
         : `${identityFile} holds no key that skep can read`;
     return refused(detail, 'spec.cloud.ssh');
   };

@@ -73,26 +73,27 @@ export function machineOf(
     return { ...facts, state, engine, detail, things, ...(isForgotten && { isForgotten }) };
   }
   if (doubt !== null) return { ...facts, state: 'unknown', detail: doubt };
-  if (listed?.state === 'stopped') return { ...facts, state: 'stopped', detail: 'it is switched off' };
-  if (listed?.state === 'failed') return { ...facts, state: 'stopped', detail: 'its cloud calls it failed' };
+  if (listed?.state === 'stopped') return { ...facts, state: 'stopped', detail: 'the machine is powered off' };
+  if (listed?.state === 'failed')
+    return { ...facts, state: 'stopped', detail: 'the cloud reports the machine as failed' };
   if (lack !== null && wanted === null) return { ...facts, state: 'unknown', detail: NO_DOCKER_DETAIL };
   if (lack !== null) return { ...facts, state: 'stopped', neverStarted: true, detail: trouble ?? lack };
   if (visited?.state === 'stopped') return { ...facts, state: 'stopped', detail: visited.detail };
-  if (listed && now - at < MAX_BOOT_MS) return { ...facts, state: 'booting', detail: 'it boots' };
+  if (listed && now - at < MAX_BOOT_MS) return { ...facts, state: 'booting', detail: 'the machine is booting' };
   if (listed) return { ...facts, ...unreachableStateOf(visited) };
-  if (operation !== null || isNew) return { ...facts, state: 'booting', detail: 'it is being made' };
+  if (operation !== null || isNew) return { ...facts, state: 'booting', detail: 'the machine is being created' };
   if (isUnlisted) return { ...facts, state: 'stopped', neverStarted: true, detail: UNLISTED_DETAIL };
-  if (claim.id !== undefined) return { ...facts, state: 'unknown', detail: 'the cloud does not list it any more' };
-  const detail = trouble ?? 'the cloud did not make it';
+  if (claim.id !== undefined) return { ...facts, state: 'unknown', detail: 'the cloud no longer lists the machine' };
+  const detail = trouble ?? 'the cloud did not create the machine';
   return { ...facts, state: 'stopped', neverStarted: true, detail, ...(isRefused && { isRefused }) };
 }
 
 const AMBIGUOUS_DETAIL =
-  'the cloud has two machines of this name, and neither has said yet that it is the node: if that lasts, look which of them is, and delete the other one at the cloud';
+  'the cloud has two machines with this name, and neither has identified itself as the node yet: if this persists, check which one is the node, and delete the other at the cloud provider';
 const PUBLIC_ADDRESS_DETAIL =
-  'the cloud gives it no private address, and the swarm would speak over the internet: set spec.cloud.publicSwarm: true if a firewall protects it';
-const NO_DOCKER_DETAIL = 'there is no Docker in its image: declare spec.engine.version, and skep installs it';
-const UNLISTED_DETAIL = 'the cloud made it, and does not list it';
+  'the machine has no private address, so swarm traffic would cross the internet: set spec.cloud.publicSwarm: true if a firewall protects it';
+const NO_DOCKER_DETAIL = 'there is no Docker in the machine image: set spec.engine.version to have skep install it';
+const UNLISTED_DETAIL = 'the cloud created the machine but does not list it';
 
 /** Why a new machine cannot join: it has no engine, or not the declared version. Null if it can. */
 function engineProblemOf({ engine, neverStarted }: Machine, wanted: string | null): string | null {
@@ -104,7 +105,7 @@ function engineProblemOf({ engine, neverStarted }: Machine, wanted: string | nul
 
 /** The state of a machine that is listed but unreachable. */
 function unreachableStateOf(visited: Machine | undefined): Pick<Machine, 'state' | 'detail' | 'silence'> {
-  const { state = 'running', detail = 'nothing is known of it yet', silence } = visited ?? {};
+  const { state = 'running', detail = 'no status is available yet', silence } = visited ?? {};
   // skep assigned the host key, so an operator cannot approve a different one.
   if (silence?.kind === 'host-key-changed') return { state, detail: null, silence: { kind: 'another-machine' } };
   return { state, detail, ...(silence && { silence }) };

@@ -146,7 +146,7 @@ export function createMachines(options: MachinesOptions): Machines {
   function objection({ spec }: ClusterRef, count: number, there: number, leaving: number): Problem | null {
     const limit = spec.spec.cloud?.limit ?? peakMachineCount(spec) + EXTRA_MACHINES + leaving;
     if (there + count <= limit) return null;
-    const what = `${there} machines are there, and spec.cloud.limit allows ${limit}`;
+    const what = `${there} machines exist, and spec.cloud.limit allows ${limit}`;
     return { kind: 'no-capacity', what };
   }
 
@@ -161,7 +161,7 @@ export function createMachines(options: MachinesOptions): Machines {
     const there = new Set(machines.filter(({ listed }) => listed).map((each) => each.claim.name));
     const missing = requests.filter(({ id }) => !there.has(id));
     if (missing.some(({ address }) => address !== undefined))
-      return refused('a cloud chooses the addresses of its machines');
+      return refused('machine addresses are assigned by the cloud provider');
     const names = new Set(missing.map(({ id }) => id));
     // A stale listing may not include all of them yet.
     const awaited = machines.filter(({ listed, claim }) => listed === null && !names.has(claim.name)).length;
@@ -241,7 +241,7 @@ export function createMachines(options: MachinesOptions): Machines {
 
   /** Reports a failure to read or write the claims as an ordinary problem. */
   const noted = async (cluster: ClusterName, signal: AbortSignal, act: () => Answer): Answer => {
-    const done = await tryEngineCall(`the notes about machines of ${cluster}`, signal, act);
+    const done = await tryEngineCall(`the persisted machine state of ${cluster}`, signal, act);
     return done.ok ? done.value : done;
   };
 
@@ -262,4 +262,4 @@ const peakMachineCount = (spec: ClusterRef['spec']): number =>
   poolsOf(spec).reduce((sum, { count, range, rollout }) => sum + (range?.max ?? count) + rollout.maxSurge, 0);
 
 export const otherOwnerMessage = (cluster: ClusterName, owner: string): string =>
-  `${owner} has machines of a cluster ${cluster} in this account: go on with ${SKEP.runAs(owner)}, or choose another name`;
+  `${owner} already has machines for a cluster named ${cluster} in this account: go on with ${SKEP.runAs(owner)}, or choose another name`;

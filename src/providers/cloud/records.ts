@@ -36,7 +36,7 @@ export function createCloudRecords({ records, places, documents, tracker, sshLis
     const twin = machines.find(({ isAmbiguous }) => isAmbiguous);
     if (!told.ok || told.value !== null || !twin) return told;
     // The other machine may be the node, and have the record.
-    const detail = `the cloud has two machines ${twin.claim.name}, and neither has said yet that it is the node`;
+    const detail = `the cloud has two machines named ${twin.claim.name}, and neither has identified itself as the node yet`;
     return fail({ kind: 'unreachable', what: `the record of ${cluster}`, detail });
   }
   /** Another skep may already manage a cluster with this name. */

@@ -39,7 +39,7 @@ export function withHostKeyRotation(
     // A later listing may select a different machine with this name.
     const id = idOf(cluster, machine);
     const key = await tunnels.run(sshTargetOf(place), SCRIPT, KEYGEN_TIMEOUT_MS, signal);
-    if (!isWholeHostKey(key)) return refused(`${machine} made no host key: ${oneLine(key)}`);
+    if (!isWholeHostKey(key)) return refused(`${machine} did not generate a host key: ${oneLine(key)}`);
     await claimStore.change(cluster, (stored) => withHostKey(stored, machine, key, id));
     const lines = places.of(cluster).map(({ line }) => (line.name === machine ? { ...line, hostKey: key } : line));
     places.declare(cluster, { ssh: place.ssh, machines: lines });

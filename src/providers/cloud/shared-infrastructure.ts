@@ -49,7 +49,7 @@ export function sharedInfrastructureOf(
   ];
   const cure = isDifferentAccount(stored, listing)
     ? `give its program credentials of account ${stored?.account}`
-    : 'correct the credentials of its program';
+    : 'correct the credentials of the cloud plugin';
   const release = `${cure}; or if all of its machines are gone: ${SKEP.retry(cluster)}`;
   return {
     state: stored === null ? 'absent' : differences.length > 0 ? 'partial' : 'ready',
@@ -64,6 +64,6 @@ export function sharedInfrastructureOf(
 
 function accountDifference({ stored, tracked, listing }: Pick<ClusterMachines, 'stored' | 'tracked' | 'listing'>) {
   if (stored === null || listing.account === null || tracked.doubt !== null) return [];
-  if (stored.account === null) return ['the account is not noted yet'];
-  return stored.account === listing.account ? [] : [`the account is ${listing.account} now`];
+  if (stored.account === null) return ['the account is not recorded yet'];
+  return stored.account === listing.account ? [] : [`the account changed to ${listing.account}`];
 }

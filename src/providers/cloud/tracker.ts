@@ -73,7 +73,7 @@ export function createTracker(options: TrackerOptions): Tracker {
       const { cluster, spec } = ref;
       const listed = await cloud.list(spec.spec.cloud as CloudBlock, signal, isNew);
       if (!listed.ok) return listed;
-      const stored = await tryEngineCall(`the notes about machines of ${cluster}`, signal, () =>
+      const stored = await tryEngineCall(`the persisted machine state of ${cluster}`, signal, () =>
         claimStore.read(cluster),
       );
       if (!stored.ok) return stored;

@@ -15,7 +15,7 @@ export const foreignMachinesIn = (
     .filter((machine) => parseTags(machine).cluster === cluster && parseTags(machine).owner !== ownerTag(owner))
     .map((machine) => ({
       what: nameOf(machine),
-      why: `owner ${ownerFromTag(parseTags(machine).owner)} made it for a cluster of the same name`,
+      why: `created by owner ${ownerFromTag(parseTags(machine).owner)} for a cluster of the same name`,
     }));
 
 /** This owner's machines that are still billed but belong to no cluster. */

@@ -79,7 +79,7 @@ export function createUpkeep(options: UpkeepOptions): Pick<Infrastructure, 'ensu
   }
 
   const noted = async (ref: ClusterRef, signal: AbortSignal, act: () => Answer): Answer => {
-    const done = await tryEngineCall(`the notes about machines of ${ref.cluster}`, signal, act);
+    const done = await tryEngineCall(`the persisted machine state of ${ref.cluster}`, signal, act);
     return done.ok ? done.value : done;
   };
   return {

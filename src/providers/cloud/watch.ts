@@ -62,7 +62,7 @@ export function createWatch(
       if (!now.ok || now.value.fingerprint === seen) continue;
       // Another observation may have seen the change already.
       if (now.value.fingerprint === last) return;
-      news.abort(new Error('the cloud lists the machines otherwise'));
+      news.abort(new Error('the cloud machine list changed'));
       return hints.give(cluster);
     }
     restsUntil.set(key, clock.monotonic() + COOLDOWN_MS);

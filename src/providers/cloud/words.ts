@@ -4,8 +4,8 @@ import type { InventoryMessages } from '../../model/hosts/inventory.ts';
 export const IN_CLOUD: InventoryMessages = {
   field: 'spec.cloud',
   entryOf: (machine) => `the machine ${machine}`,
-  lacks: (machine) => `the cloud does not say how ${machine} is reached`,
-  leadsTo: (hostname) => `its address leads to ${hostname}`,
+  lacks: (machine) => `the cloud reports no address for ${machine}`,
+  leadsTo: (hostname) => `its address points to ${hostname}`,
   isNamed: (hostname) => `its host name is still ${hostname}`,
-  wakeUp: 'skep replaces it if that lasts',
+  wakeUp: 'skep replaces the machine if this persists',
 };

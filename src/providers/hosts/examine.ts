@@ -44,15 +44,15 @@ export function createExamine({ declare, places, connections, tunnels, blockers 
     if (lack?.engine === 'bare' && want !== null) {
       const { said, awaits } = await blockers.of(sshTargetOf(place), want, 0, signal);
       if (awaits) {
-        const saw = `no Docker yet, and the check whether ${want} can be installed has not finished`;
-        return { level: 'warning', saw, cure: 'run this again in some minutes' };
+        const saw = `no Docker yet; still checking whether ${want} can be installed`;
+        return { level: 'warning', saw, cure: 'run this again in a few minutes' };
       }
       return said === null
         ? { level: 'ok', saw: `no Docker yet: skep installs ${want}`, cure: null }
         : {
             level: 'trouble',
             saw: `no Docker, and none can be installed: ${said}`,
-            cure: 'do that, or remove its line',
+            cure: 'fix that, or remove the host from the spec',
           };
     }
     const info = await tryEngineCall(name, signal, () =>
@@ -65,20 +65,20 @@ export function createExamine({ declare, places, connections, tunnels, blockers 
         saw: why,
         cure:
           /skep trust .*/.exec(why)?.[0] ??
-          `until this works: ${ON_CONTROLLER_HOST.askEngine(sshCommandLine(sshTargetOf(place)))}`,
+          `make sure this works: ${ON_CONTROLLER_HOST.askEngine(sshCommandLine(sshTargetOf(place)))}`,
       };
     }
     const { Name, ServerVersion, Swarm, ContainersRunning = 0, LiveRestoreEnabled } = info.value;
     if (Name !== name)
-      return { level: 'trouble', saw: `its host name is ${Name}`, cure: `write name: ${Name} in its line` };
+      return { level: 'trouble', saw: `its host name is ${Name}`, cure: `set name: ${Name} in the host's entry` };
     const isCurrent = engineVersionMismatch({ version: ServerVersion }, want) === null;
     const asked = want === null || isCurrent ? null : await blockers.of(sshTargetOf(place), want, 0, signal);
-    if (asked?.awaits) return { level: 'warning', saw: `it ${asked.awaits}`, cure: 'run this again in some minutes' };
+    if (asked?.awaits) return { level: 'warning', saw: `it ${asked.awaits}`, cure: 'run this again in a few minutes' };
     if (asked && asked.said !== null)
       return {
         level: 'trouble',
         saw: `Docker cannot be upgraded to ${want}: ${asked.said}`,
-        cure: 'correct that, or leave spec.engine.version out',
+        cure: 'fix that, or omit spec.engine.version',
       };
     if (LiveRestoreEnabled)
       return {
@@ -89,7 +89,7 @@ export function createExamine({ declare, places, connections, tunnels, blockers 
     if (Swarm.NodeID === '' && ContainersRunning > 0)
       return {
         level: 'warning',
-        saw: `it is in no swarm, and ${ContainersRunning} containers run on it: skep does not take it`,
+        saw: `the host is in no swarm and runs ${ContainersRunning} containers: skep will not claim it`,
         cure: `stop them, or ${manualJoinHint(name, metadata.name)}`,
       };
     const where = Swarm.NodeID === '' ? 'in no swarm' : Swarm.ControlAvailable ? 'a manager' : 'in a swarm';

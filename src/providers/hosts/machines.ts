@@ -50,14 +50,14 @@ export function createMachines(options: MachinesOptions): Machines {
     const taken = await tryEngineCall(request.id, signal, async (): Promise<string | null> => {
       const view = await readEngineView(engine, [], INFO_TIMEOUT_MS, signal);
       // An engine with locked keys or an old certificate cannot say which member it is, and is one all the same.
-      if (view.swarm !== 'inactive') return `${request.id} is in a swarm already, and skep leaves it alone`;
+      if (view.swarm !== 'inactive') return `${request.id} is already in a swarm, so skep will not claim it`;
       const running = await engine.call<readonly { Names: readonly string[] }[]>(
         { method: 'GET', path: '/containers/json' },
         signal,
       );
       const [first] = running;
       if (first)
-        return `${running.length} containers run on ${request.id}, e.g. ${(first.Names[0] ?? '').replace(/^\//, '')}: skep takes only unused hosts`;
+        return `${running.length} containers are running on ${request.id}, e.g. ${(first.Names[0] ?? '').replace(/^\//, '')}: skep claims only unused hosts`;
       const stands = await claim(engine, { owner, cluster, clock }, request, signal);
       const isOurs = stands.owner === owner && stands.cluster === cluster;
       return isOurs ? null : `owner ${stands.owner} claims ${request.id} for ${stands.cluster}`;

@@ -77,7 +77,7 @@ export function createHostsProvider({ specs, spawn, ...options }: HostsProviderO
       Promise.all(
         machines.map(async (machine) => {
           const line = document.spec.spec.hosts?.machines.find(({ name }) => name === machine);
-          if (!line) return { machine, key: null, trouble: 'it has no line in spec.hosts.machines' };
+          if (!line) return { machine, key: null, trouble: 'the host has no entry in spec.hosts.machines' };
           const way = sshTargetOf({ line, ssh: sshOf(document, specs), isDeclared: true });
           const key = await tryEngineCall(machine, signal, () => tunnels.shownKey(way, signal));
           if (key.ok) return { machine, key: key.value, trouble: null };
@@ -89,7 +89,7 @@ export function createHostsProvider({ specs, spawn, ...options }: HostsProviderO
     async checkUp(request, signal) {
       if (!('spec' in request)) return checkUp(request, tunnels, clock, signal);
       const lines = request.spec.spec.hosts?.machines ?? [];
-      let seen: Awaited<ReturnType<typeof checkUp>> = refused('its document names no manager');
+      let seen: Awaited<ReturnType<typeof checkUp>> = refused('the cluster spec lists no manager');
       for (const { ssh: at } of lines.filter(({ pool }) => pool === MANAGERS)) {
         seen = await checkUp({ at, ssh: sshOf(request, specs) }, tunnels, clock, signal);
         if (seen.ok) return seen;

@@ -71,7 +71,7 @@ export async function surveySwarm(
     }),
   );
   if (!begun.ok)
-    return refused(`skep cannot look at ${at}: ${detailOf(begun.problem)}${connectionHint(begun.problem, options)}`);
+    return refused(`skep cannot inspect ${at}: ${detailOf(begun.problem)}${connectionHint(begun.problem, options)}`);
   if (behind !== null) {
     const manager = destinationText({ ...parseDestination(at), host: behind });
     const there = await surveySwarm({ at: manager, ssh }, tunnels, clock, signal, isQuick);
@@ -85,7 +85,7 @@ export async function surveySwarm(
     const seen = await tryEngineCall(to, signal, () => through(to, by, infoOf));
     if (!seen.ok) return detailOf(seen.problem);
     const { Name, Swarm } = seen.value;
-    return Swarm.NodeID === member.id ? null : `${to} leads to ${Name ?? 'another host'}, which is another member`;
+    return Swarm.NodeID === member.id ? null : `${to} points to ${Name ?? 'another host'}, which is a different node`;
   }
 
   async function lookAt(member: Member, to: string, by: SshSettings): Promise<SurveyedHost> {
@@ -102,7 +102,7 @@ const CONNECT_FAILURES: readonly UnreachableCause['kind'][] = ['ssh-not-started'
 
 const connectionHint = (problem: Problem, { at, ssh }: SurveyOptions): string =>
   problem.kind === 'unreachable' && problem.silence && CONNECT_FAILURES.includes(problem.silence.kind)
-    ? `. Is that the address of a server? This has to work from here: ${sshCommandLine({ ssh: at, hostKey: null, options: ssh })}`
+    ? `. Check the server address. This command must work from this machine: ${sshCommandLine({ ssh: at, hostKey: null, options: ssh })}`
     : '';
 
 const managersOf = ({ RemoteManagers }: Info['Swarm']): readonly string[] =>
@@ -112,7 +112,7 @@ function notManagerProblem(at: string, swarm: Info['Swarm']): Problem {
   const managers = managersOf(swarm);
   const detail =
     swarm.NodeID === ''
-      ? `${at} is in no swarm. To make one, run there: ${ON_SERVER.beginSwarm()}`
-      : `${at} is a worker of its swarm: give a manager instead${managers.length > 0 ? `, such as ${managers[0]}` : ''}`;
+      ? `${at} is in no swarm. To create one, run on that host: ${ON_SERVER.beginSwarm()}`
+      : `${at} is a worker node: specify a manager instead${managers.length > 0 ? `, such as ${managers[0]}` : ''}`;
   return { kind: 'refused', field: null, detail };
 }

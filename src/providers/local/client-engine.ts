@@ -21,14 +21,14 @@ export function clientEngine(variable: (name: string) => string | undefined, own
   const directory = variable('DOCKER_CONFIG') || join(homedir(), '.docker');
   const config = readJson<{ readonly currentContext?: string }>(join(directory, 'config.json'));
   const name = variable('DOCKER_CONTEXT') || config?.currentContext || 'default';
-  const ofDocker = (but: string): EnginePlace => ({ host: ownHost, because: `Docker's own socket${but}` });
+  const ofDocker = (but: string): EnginePlace => ({ host: ownHost, because: `default Docker socket${but}` });
   if (name === 'default') return ofDocker('');
   const context = readJson<Context>(join(directory, 'contexts', 'meta', sha256(name), 'meta.json'));
   const led = context?.Endpoints?.docker?.Host;
   if (!led) return ofDocker(`, since there is no docker context ${name}`);
   if (context.Metadata?.Description === CONTEXT_OF_A_CLUSTER)
-    return ofDocker(`, since the docker context ${name} leads into a cluster`);
-  if (!led.startsWith('unix://')) return ofDocker(`, since the docker context ${name} leads to ${led}`);
+    return ofDocker(`, since the docker context ${name} points to a cluster`);
+  if (!led.startsWith('unix://')) return ofDocker(`, since the docker context ${name} points to ${led}`);
   return { host: led, because: `docker context ${name}` };
 }
 

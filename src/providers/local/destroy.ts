@@ -33,7 +33,7 @@ export function createDestroy(host: Engine, owner: string, clock: Clock, failpoi
   }
 
   return ({ cluster }: ClusterRef, signal: AbortSignal): Promise<Result<void, Problem>> =>
-    tryEngineCall(`what is left of ${cluster}`, signal, async () => {
+    tryEngineCall(`the remaining resources of ${cluster}`, signal, async () => {
       const labels = labelsOf(owner, cluster, 'disk');
       const [forwarders, ports, networks, volumes] = await Promise.all([
         listContainers(host, labelsOf(owner, cluster, 'forwarder'), signal),

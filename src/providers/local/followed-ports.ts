@@ -57,7 +57,7 @@ export function createFollowedPorts(host: Engine, owner: string, now: () => numb
     const targets = await targetsOf(host, row, signal);
     const isBroken =
       targets === null && row.State === 'running' && now() - row.Created * 1_000 > FORWARDER_START_TIMEOUT_MS;
-    return isBroken ? `its forwarder does not work: ${ON_CONTROLLER_HOST.showLog(nameOf(row))} says why` : targets;
+    return isBroken ? `the port forwarder is not working: see ${ON_CONTROLLER_HOST.showLog(nameOf(row))}` : targets;
   }
 
   async function view(rows: readonly ContainerRow[], signal: AbortSignal): Promise<PortsView> {

@@ -94,4 +94,4 @@ export const refused = (field: string | null, error: unknown): Problem => ({
 });
 
 export const nameTaken = (name: string): Problem =>
-  refused(null, new Error(`another container, which does not belong to this cluster, has the name ${name}`));
+  refused(null, new Error(`the name ${name} is already in use by a container outside this cluster`));

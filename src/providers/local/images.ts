@@ -81,7 +81,12 @@ export function createImages({ host, clock, closed, onPulled, failpoint }: Image
     } catch (error) {
       signal.throwIfAborted();
       const problem = toProblem(error, image);
-      return fail({ ...problem, kind: 'unreachable', what: image, detail: 'it is being pulled to this Docker engine' });
+      return fail({
+        ...problem,
+        kind: 'unreachable',
+        what: image,
+        detail: 'the image is being pulled to this Docker engine',
+      });
     }
   }
 

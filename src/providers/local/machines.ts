@@ -207,6 +207,6 @@ function addressFor(
 /** A 400, 403 or 500 on start carries the runtime's message, e.g. about a capability that the host denies. */
 function startProblemOf(error: unknown): Problem | null {
   if (!isStatus(error, 400, 403, 500)) return null;
-  const detail = `${oneLine((error as Error).message)} (to see what nodes need here, type: ${SKEP.doctor('FILE')})`;
+  const detail = `${oneLine((error as Error).message)} (to check the node requirements on this host, run: ${SKEP.doctor('FILE')})`;
   return { kind: 'refused', field: 'spec.local', detail };
 }

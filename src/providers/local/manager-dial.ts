@@ -47,7 +47,7 @@ export async function dialManager(
     const detail =
       silent.length > 0
         ? `no answer from ${silent.join(', ')}`
-        : `${running.length} of its machines run, and none of them is a manager`;
+        : `none of the cluster's running machines (${running.length}) is a manager`;
     return fail({ kind: 'unreachable', what, detail });
   }
   return tryEngineCall(what, signal, () => dial(manager.id, signal));

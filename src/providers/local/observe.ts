@@ -147,7 +147,7 @@ export function createObserve(options: ObserveOptions): Observe {
     const ended = facts.neverStarted ? 'never started' : row.Status || row.State;
     if (!isUp(row)) return { ...facts, state: 'stopped', engine: null, detail: ended };
     if (row.State === 'paused') {
-      const detail = `it is paused, and ${REMEDIATION_COMMANDS.unpause(id)} ends that`;
+      const detail = `it is paused: run ${REMEDIATION_COMMANDS.unpause(id)} to resume it`;
       return { ...facts, state: 'running', engine: null, detail, isPaused: true };
     }
     const engine = await engineOf(ref, row, signal);
@@ -202,7 +202,7 @@ export function createObserve(options: ObserveOptions): Observe {
     signal: AbortSignal,
   ): Promise<readonly LocalDataItem[] | null> {
     const read = () => readLocalThings(connections.to(cluster, id), ENGINE_TIMEOUT_MS, signal);
-    const things = await tryEngineCall(`what lies on ${id}`, signal, read);
+    const things = await tryEngineCall(`the local data on ${id}`, signal, read);
     return things.ok ? things.value : null;
   }
 

@@ -34,15 +34,15 @@ export function sharedInfrastructure(
   if (networks.length === 0) differences.push('the network is missing');
   for (const network of networks) {
     for (const row of detachedContainers(network, [...machines, ...forwarders]))
-      differences.push(`${nameOf(row)} is not connected to the network, which was made again`);
+      differences.push(`${nameOf(row)} is not connected to the recreated network`);
   }
-  if (publish.length === 0 && forwarder) differences.push('a forwarder is left, although no port is published');
+  if (publish.length === 0 && forwarder) differences.push('a forwarder still exists, but no port is published');
   if (publish.length > 0) {
     if (!forwarder) differences.push('the forwarder is missing');
     else if (forwarder.Labels?.[LABEL.forwards] !== forwarderLabel(publish))
-      differences.push('the forwarder was made for other ports, or by an older skep');
+      differences.push('the forwarder was created for different ports, or by an older version of skep');
     else if (forwarder.State !== 'running') differences.push(`the forwarder does not run: ${forwarder.Status}`);
-    else if (seen.forwardTo === null) differences.push('the forwarder does not forward');
+    else if (seen.forwardTo === null) differences.push('the forwarder is not forwarding traffic');
   }
   const ports = seen.containers.filter((row) => isOurs(row.Labels, owner, cluster, 'port'));
   const isAbsent = networks.length + forwarders.length + machines.length === 0;

@@ -66,7 +66,7 @@ export function createSwarmStates({ host, owner, forget, failpoint }: MachinesOp
   ): Promise<Result<T, Problem>> {
     const running = await runs(cluster, machine, signal);
     if (!running.ok) return running;
-    return running.value ? refused(`${machine} runs: its engine must be stopped`) : act();
+    return running.value ? refused(`${machine} is running: its engine must be stopped`) : act();
   }
 
   function has(machine: MachineId, path: string, signal: AbortSignal): Promise<boolean> {
@@ -126,7 +126,7 @@ export function createSwarmStates({ host, owner, forget, failpoint }: MachinesOp
       whenStopped(cluster, machine, signal, async () => {
         const isThere = await tryEngineCall(machine, signal, () => has(machine, MEMBERSHIP_FILE, signal));
         if (!isThere.ok) return isThere;
-        if (isThere.value) return refused(`${machine} has swarm state already`);
+        if (isThere.value) return refused(`${machine} already has swarm state`);
         const path = `/containers/${machine}/archive`;
         const query = { path: PARENT };
         const call = { method: 'PUT', path, query, body: state, limitMs: COPY_TIMEOUT_MS } as const;
@@ -139,7 +139,7 @@ export function createSwarmStates({ host, owner, forget, failpoint }: MachinesOp
       const found = await tryEngineCall(machine, signal, () => readFile(machine, `${KEYS}/${KEY}`, signal));
       if (!found.ok) return found;
       const plain = unlockKeyFile(found.value, unlockKey);
-      if (plain === null) return refused('the unlock key does not fit');
+      if (plain === null) return refused('the unlock key is incorrect');
       if (plain === found.value) return ok(false);
       // Retain the encrypted key as a backup, in case the host crashes during the write.
       const body = tarOf({ [`${KEY}.locked`]: found.value, [KEY]: plain }, 0o600);

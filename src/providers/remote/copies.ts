@@ -54,12 +54,12 @@ export class ForeignRecordError extends Error {}
 /** Describes the conflicting record and how to remove it. */
 async function describeForeignRecord(engine: Engine, machine: MachineId, other: LabelledVolume, signal: AbortSignal) {
   const { [LABEL.owner]: owner = 'nobody', [LABEL.cluster]: cluster = '' } = other.Labels ?? {};
-  const whose = `${machine} keeps the record of ${cluster}: ${otherOwnerMessage({ owner, cluster })}`;
+  const whose = `${machine} stores the record of ${cluster}: ${otherOwnerMessage({ owner, cluster })}`;
   // Recovering a leaderless swarm needs this copy, and such a manager may not even report that it is in a swarm.
   const info = await engine.call<Info>({ method: 'GET', path: '/info' }, signal).catch(() => null);
   const isLeftover = info?.Swarm.LocalNodeState === 'inactive';
   return isLeftover
-    ? `${whose}; if that skep is gone for good, run there: ${ON_SERVER.removeVolume(other.Name)}`
+    ? `${whose}; if that skep instance is permanently gone, run on the host: ${ON_SERVER.removeVolume(other.Name)}`
     : whose;
 }
 

@@ -182,7 +182,7 @@ export function createObserve(options: ObserveOptions) {
   async function thingsOn(cluster: ClusterName, { id, engine }: ObservedHost, signal: AbortSignal): Promise<Things> {
     if (engine === null) return null;
     const read = () => readLocalThings(connections.to(cluster, id), ENGINE_TIMEOUT_MS, signal);
-    const things = await tryEngineCall(`what lies on ${id}`, signal, read);
+    const things = await tryEngineCall(`the local data on ${id}`, signal, read);
     return things.ok ? things.value : null;
   }
 

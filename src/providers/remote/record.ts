@@ -116,7 +116,7 @@ export function createRecords(options: RecordsOptions): HostRecords {
     const [led] = others;
     if (led === undefined || trouble.kind !== 'no-leader') return fail(trouble);
     // A partitioned manager reports no leader although the swarm has one.
-    const detail = `it reaches no leader, and ${led.machine} does: look at the network between the managers`;
+    const detail = `one manager reports no leader, but ${led.machine} reaches the leader: check the network between the managers`;
     return fail({ kind: 'unreachable', what: 'a manager', detail, isAnswer: true });
   }
 
@@ -322,7 +322,7 @@ export function createRecords(options: RecordsOptions): HostRecords {
     exclude,
     async list(signal) {
       signal.throwIfAborted();
-      const recalled = await tryEngineCall('the notes on hosts', signal, () => store.recallAll());
+      const recalled = await tryEngineCall('the saved host connection details', signal, () => store.recallAll());
       if (!recalled.ok) return recalled;
       const all = await Promise.all(
         places.clusters().map(async (cluster): Promise<readonly FoundRecord[]> => {

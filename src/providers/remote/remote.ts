@@ -134,12 +134,12 @@ export function createRemote(options: RemoteOptions) {
     ...states,
     removeImages: images.removeImages,
     mendWay: networks.mendWay,
-    loadImage: async () => refused('skep copies no images to hosts: their engines pull them'),
+    loadImage: async () => refused('skep does not copy images to hosts: their engines pull them'),
     hints: hints.subscribe,
   } satisfies Partial<Infrastructure>;
 
   const recalled = (cluster: ClusterName, signal: AbortSignal) =>
-    tryEngineCall(`the note on the hosts of ${cluster}`, signal, () => store.recall(cluster));
+    tryEngineCall(`the saved host connection details of ${cluster}`, signal, () => store.recall(cluster));
 
   const reach: Provider['reach'] = async (cluster, machine, port, signal) => {
     const noted = await recalled(cluster, signal);
@@ -170,7 +170,9 @@ export function createRemote(options: RemoteOptions) {
     if (place)
       return tryEngineCall(what, signal, () => tunnels.connect(sshTargetOf(place), signal, { verifyEnd: true }));
     const detail =
-      all.length === 0 ? 'skep does not know where its hosts are' : `none of ${all.join(', ')} says it is one`;
+      all.length === 0
+        ? "skep has no addresses for the cluster's hosts"
+        : `none of ${all.join(', ')} reports being a manager`;
     return fail({ kind: 'unreachable', what, detail });
   };
 

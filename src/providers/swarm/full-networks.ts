@@ -38,7 +38,7 @@ export function withFullNetworks(
       targets.includes(Id) || targets.includes(Name) || (Ingress === true && isInMesh);
     const network = lacksAddress(task) ? full.find(isOn) : undefined;
     if (!network) return task;
-    const Err = `the network ${network.Name} (${subnetsOf(network).join(', ')}) has no address left`;
+    const Err = `the network ${network.Name} (${subnetsOf(network).join(', ')}) has no free IP addresses`;
     return { ...task, Status: { ...task.Status, Err } };
   });
 }

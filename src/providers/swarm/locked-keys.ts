@@ -19,7 +19,7 @@ export function withLockedKeysGuard(
       const isLocked = await tryEngineCall(machine, signal, () => hasLockedKeys(machine, signal, ref.cluster));
       if (!isLocked.ok) return isLocked;
       if (!isLocked.value) return swarm.forceNew(ref, machine, security, signal);
-      const detail = `autolock is on, and Docker cannot begin a swarm anew from the locked keys of ${machine}; instead type: ${SKEP.recover(ref.cluster, { unlockKeyFile: 'FILE' })}`;
+      const detail = `autolock is enabled, and Docker cannot force a new cluster from the encrypted keys of ${machine}; instead run: ${SKEP.recover(ref.cluster, { unlockKeyFile: 'FILE' })}`;
       return refused(detail);
     },
   };

@@ -73,7 +73,7 @@ export function createMembership({ engineOf, addressOf, managed, failpoint }: Sw
         await send(failpoint, 'init-swarm', engineOf(cluster, machine), call, signal);
       };
       return tryEngineCall(machine, signal, run, (error) =>
-        isAlreadyInSwarm(error) ? { kind: 'refused', field: null, detail: `${machine} is in a swarm already` } : null,
+        isAlreadyInSwarm(error) ? { kind: 'refused', field: null, detail: `${machine} is already in a swarm` } : null,
       );
     },
 

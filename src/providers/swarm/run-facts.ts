@@ -27,7 +27,7 @@ export function runFactsOf({ ID, Spec }: ApiService, tasks: readonly ApiTask[]):
     open: newest.length - ended.length,
     ended: ended.length,
     endedAt: ended.length > 0 ? Math.max(...ended.map(({ Status }) => Date.parse(Status.Timestamp))) : null,
-    ...(failed && { why: oneLine(failed.Status.Err ?? '') || 'it was stopped' }),
+    ...(failed && { why: oneLine(failed.Status.Err ?? '') || 'the task was stopped' }),
   };
 }
 

@@ -71,8 +71,8 @@ export function createServiceUpdates({
 }
 
 function apiTooNewProblem(service: string, api: string): Problem {
-  const known = `its engine speaks API ${api}, and this version of skep knows the API up to ${NEWEST_KNOWN_API}`;
-  const detail = `service ${service} is not updated: ${known}, so settings of the service could get lost. Use a newer skep`;
+  const known = `the engine uses API ${api}, but this version of skep supports only up to ${NEWEST_KNOWN_API}`;
+  const detail = `cannot update service ${service}: ${known}, so service settings could be lost. Use a newer skep`;
   return { kind: 'refused', field: null, detail };
 }
 

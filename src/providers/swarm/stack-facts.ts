@@ -149,8 +149,8 @@ function exitReasonOf(task: ApiTask, spec: ApiServiceSpec, health: ExitHealthByT
   }
   if (Err !== '' || State !== 'complete' || isJob(spec) || !isLongRunning(task, spec, health)) return oneLine(Err);
   return status === undefined && hasHealthCheck(spec)
-    ? 'its program ended without an error: by itself, or because its health check failed'
-    : 'its program ends by itself, without an error';
+    ? 'the process exited without an error, either on its own or because its health check failed'
+    : 'the process exits on its own, without an error';
 }
 
 /** moby, daemon/cluster/executor/container/errors.go: ErrContainerUnhealthy. */

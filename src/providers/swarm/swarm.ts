@@ -71,7 +71,7 @@ export function createSwarm(options: SwarmOptions): Swarm {
       );
       if (looked.ok) return looked;
       if (managers.length > 0 && managers.every(({ engine }) => engine?.seemsLeaderless))
-        return fail({ kind: 'no-leader', detail: 'its managers answer, but none of them is the leader' });
+        return fail({ kind: 'no-leader', detail: 'the managers respond, but none of them is the leader' });
       return fail(noManagerProblem(cluster, members, looked.problem));
     },
     ...createMembership(options),
@@ -163,5 +163,5 @@ function noManagerProblem(cluster: ClusterName, members: readonly Machine[], pro
   if (first) return { kind: 'unreachable', what, detail: describeProblem(first) };
   const locked = members.filter(({ engine }) => engine?.swarm === 'locked').map(({ id }) => id);
   if (locked.length > 0) return { kind: 'unreachable', what, detail: `${locked.join(', ')}: locked` };
-  return { kind: 'unreachable', what, detail: 'no machine that can be asked is a manager' };
+  return { kind: 'unreachable', what, detail: 'no reachable machine is a manager' };
 }

@@ -27,11 +27,11 @@ export async function adoptStacksOfManagedCluster(
 ): Promise<number> {
   const { file, document } = await findClusterSpec(name, paths);
   const { spec } = document;
-  if (spec === null) throw badInput(`${file.shown} has mistakes: correct them first`);
+  if (spec === null) throw badInput(`${file.shown} has errors: fix them first`);
   const found = await withStacks({ name, spec, path: file.path, text: file.text }, provider, context);
   printStackWarnings(found, context);
   if (found.stacks.length === 0) {
-    if (found.left.length === 0) print(context, `Nothing runs in ${name} that its document does not have.`);
+    if (found.left.length === 0) print(context, `Nothing runs in ${name} that is missing from its spec.`);
     return found.left.length === 0 ? EXIT.asWanted : EXIT.trouble;
   }
   if (isShown) {
@@ -41,7 +41,7 @@ export async function adoptStacksOfManagedCluster(
   const near = relative(context.cwd, file.path);
   const steps = [
     ...stackSteps(found),
-    ...(found.text === file.text ? [] : [`name the stacks in ${near.startsWith('..') ? file.path : near}`]),
+    ...(found.text === file.text ? [] : [`declare the stacks in ${near.startsWith('..') ? file.path : near}`]),
   ];
   await confirmSteps({ name, steps, said }, context);
   await writeStacks(file.path, found.stacks);

@@ -40,7 +40,7 @@ export async function dryRunDeploy(
 ): Promise<Result<DryRunResult, string>> {
   const read = stacksSchema.safeParse([{ name, compose: ['compose.yaml'], env: texts.env === null ? null : 'env' }]);
   const [stack] = read.data ?? [];
-  if (!stack) return fail(`as a name skep takes ${read.error?.issues[0]?.message ?? 'others only'}`);
+  if (!stack) return fail(`invalid stack name: expected ${read.error?.issues[0]?.message ?? 'a different name'}`);
   const folder = await mkdtemp(join(await secretTempDir(), 'skep-'));
   try {
     await writeFile(join(folder, 'compose.yaml'), texts.compose);

@@ -78,7 +78,8 @@ async function describeStack(
   // A name, image or path cannot become a variable: changing the password would then change the volume or the image.
   const exposed = passwordsLeftIn(file, secrets);
   const leak = exposed.find(({ value }) => !looksPlain(value));
-  if (leak) return `${name}: the password in ${leak.variable} is also part of a name or path, and would end up in git`;
+  if (leak)
+    return `${name}: the password in ${leak.variable} is also part of a name or path, and would be exposed in git`;
   const warnings = [...new Set(exposed.map(({ variable }) => variable))].map(
     (variable) =>
       `the password in ${variable} is a plain word that compose.yaml also uses as a name. Change that password`,
@@ -102,18 +103,16 @@ async function describeStack(
     ...differences.filter(({ isForm }) => !isForm).map(({ service, field }) => `${field} of ${service}`),
     ...(isStack ? rehearsed.value.made : []),
   ];
-  if (unsaid.length > 0) return `${name}: a compose file cannot say ${unsaid.join(', ')}`;
+  if (unsaid.length > 0) return `${name}: a compose file cannot express ${unsaid.join(', ')}`;
   const notes = differences
     .filter(({ field }) => /^(TaskTemplate|EndpointSpec)/.test(field))
     .map(
       ({ service, field }) =>
-        `when skep takes it over, the tasks of ${service} start anew: ${field} says the same in another form`,
+        `the takeover restarts the tasks of ${service}: ${field} is equivalent but written differently`,
     );
   const jobs = services
     .filter(({ Spec }) => rerunsOnUpdate(Spec))
-    .map(
-      ({ Spec }) => `when skep takes it over, the job ${Spec.Name} runs once more: Docker does that at each deployment`,
-    );
+    .map(({ Spec }) => `the takeover reruns the job ${Spec.Name}: Docker reruns jobs on every deployment`);
   const restarts = isStack ? [...notes, ...jobs] : [];
   const versions = services.map(({ ID, Version }) => ({ id: ID, version: Version.Index }));
   const takeover = isStack && restarts.length === 0 ? takeoverDigest(rehearsed.value.hash, versions) : null;

@@ -54,7 +54,7 @@ export const declarationOf = ({ name, folder, env }: PlacedStack): object => ({
 });
 
 export const describeFiles = ({ folder, services, env }: PlacedStack): string =>
-  `${folder}/${COMPOSE} (${plural(services, 'service')})${env === null ? '' : `, and what may be secret to ${folder}/${ENV}`}`;
+  `${folder}/${COMPOSE} (${plural(services, 'service')})${env === null ? '' : `, and possible secrets to ${folder}/${ENV}`}`;
 
 /** Updates `.gitignore` before writing any secrets. */
 export async function writeStacks(document: string, stacks: readonly PlacedStack[]): Promise<void> {

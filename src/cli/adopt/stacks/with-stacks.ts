@@ -49,7 +49,8 @@ export async function withStacks(
     const placed = await placeStack(path, name, stack, taken);
     // No spec references a standalone service's file, so it would otherwise be written again on every run.
     if (placed && (placed.isStack || !placed.isThere)) stacks.push(placed);
-    if (!placed) left.push(`${stack.name}: stacks/${stack.name} has other files already, and skep writes over none`);
+    if (!placed)
+      left.push(`${stack.name}: stacks/${stack.name} already contains different files, which skep will not overwrite`);
   }
   const declared = stacks.filter(({ isStack }) => isStack).map(declarationOf);
   return {
@@ -61,7 +62,8 @@ export async function withStacks(
 
 /** Reports the stacks that get no files, and the warnings for the others. */
 export function printStackWarnings({ stacks, left }: WithStacks, context: CliContext): void {
-  if (left.length > 0) say(context, 'These get no files, since deploying them would change what runs:');
+  if (left.length > 0)
+    say(context, 'Skipping these stacks, because deploying generated files would change the running services:');
   for (const line of left) say(context, printable(`  ${line}`));
   for (const { name, notes } of stacks) for (const note of notes) say(context, printable(`${name}: ${note}`));
 }
@@ -78,7 +80,7 @@ export function stackSteps({ stacks }: WithStacks): readonly string[] {
   const names = withoutRestart(stacks).map(({ name }) => name);
   return [
     ...stacks.map((stack) => `write ${describeFiles(stack)}`),
-    ...(names.length > 0 ? [`let the controller take over ${names.join(', ')}, which restarts no task`] : []),
+    ...(names.length > 0 ? [`let the controller take over ${names.join(', ')} without restarting any task`] : []),
   ];
 }
 
@@ -116,12 +118,12 @@ export function printNextSteps(name: string, { stacks }: WithStacks, context: Cl
   if (stacks.some(({ env }) => env !== null))
     print(
       context,
-      'Git leaves out each secrets.env. If skep runs elsewhere, copy them there, to the same folders, for the user that runs skep. Until then their stacks are held.',
+      'Git ignores each secrets.env. If skep runs elsewhere, copy these files to the same directories there, readable by the user that runs skep. Until then, their stacks are held.',
     );
   const alone = stacks.filter(({ isStack }) => !isStack);
   if (alone.length > 0)
     print(
       context,
-      `Docker puts no service into a stack while it runs. How to go on stands in the files of ${nameList(alone.map((stack) => stack.name))}.`,
+      `Docker cannot add a running service to a stack. For next steps, see the compose files of ${nameList(alone.map((stack) => stack.name))}.`,
     );
 }

@@ -18,11 +18,13 @@ export function checkBackups({ swarm, keptBy }: CheckUp, document: ClusterSpec |
     {
       check: 'data',
       level: 'warning',
-      saw: `skep makes no backup of the volumes of ${listed(names)}`,
-      effect: 'Unless something else copies them, they are lost with their server.',
+      saw: `skep does not back up the volumes of ${listed(names)}`,
+      effect: 'Unless something else backs them up, the volumes are lost if their server is lost.',
       cures: [
-        { to: `name a store in spec.backups${document ? '' : ', once skep keeps the swarm'}: docs/guides/backups.md` },
-        { to: 'or give a service the label skep.backup=none, when it needs none of skep' },
+        {
+          to: `configure a restic repository in spec.backups${document ? '' : ', once skep manages the swarm'}: docs/guides/backups.md`,
+        },
+        { to: 'or label a service skep.backup=none to opt out of skep backups' },
       ],
     },
   ];

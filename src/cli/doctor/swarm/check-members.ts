@@ -23,23 +23,28 @@ function checkNodeStates({ members: all }: SwarmView): readonly SwarmFinding[] {
   const waits: SwarmFinding = {
     check: 'members',
     level: 'warning',
-    saw: `the swarm has a new leader, which has not heard of ${listed(unsure)} yet`,
-    cures: [{ to: 'look again in a moment' }],
+    saw: `the swarm has a new leader, which has no heartbeat from ${listed(unsure)} yet`,
+    cures: [{ to: 'check again in a moment' }],
   };
   const gone = away.map(
     ({ id, hostname, state, manager }): SwarmFinding => ({
       check: 'members',
       level: 'trouble',
-      saw: `${hostname} is ${state}: the swarm does not hear of it`,
-      effect: 'Its tasks run elsewhere, where there is room for them. Its data is not there.',
+      saw: `${hostname} is ${state}: the swarm receives no heartbeats from the node`,
+      effect: 'Its tasks run elsewhere if there is capacity. Its local data does not move with them.',
       cures: [
-        { to: 'start it, and Docker on it' },
+        { to: 'start the server and Docker' },
         // Docker does not remove a manager until it is demoted.
         ...(manager
-          ? [{ to: 'or, if it is gone for good, take it off the list', type: REMEDIATION_COMMANDS.demote(id) }]
+          ? [
+              {
+                to: 'or, if the node is permanently lost, remove it from the swarm',
+                type: REMEDIATION_COMMANDS.demote(id),
+              },
+            ]
           : []),
         {
-          to: manager ? '' : 'or, if it is gone for good, take it off the list',
+          to: manager ? '' : 'or, if the node is permanently lost, remove it from the swarm',
           type: REMEDIATION_COMMANDS.removeMember(id),
         },
       ],
@@ -66,16 +71,16 @@ function checkQuorum({ members: all }: SwarmView): readonly SwarmFinding[] {
   const follower = managers.find(({ manager }) => !manager?.leader);
   const less: readonly NetworkRemediation[] =
     n % 2 === 0 && follower
-      ? [{ to: 'or one manager a worker', type: REMEDIATION_COMMANDS.demote(follower.hostname) }]
+      ? [{ to: 'or demote one manager', type: REMEDIATION_COMMANDS.demote(follower.hostname) }]
       : [];
-  const standStill = 'nothing is started, moved or updated any more. What runs goes on.';
+  const standStill = 'the swarm cannot start, move or update tasks. Existing tasks keep running.';
   if (silent.length > 0 && margin <= 0)
     return [
       {
         check: 'quorum',
         level: 'trouble',
-        saw: `${listed(silent.map(({ hostname }) => hostname))} is not reached by the other managers, and no other one may fail`,
-        effect: `When one more fails, ${standStill}`,
+        saw: `the other managers cannot reach ${listed(silent.map(({ hostname }) => hostname))}, and one more failure loses the quorum`,
+        effect: `If another manager fails, ${standStill}`,
       },
     ];
   if (n === 1 && all.length > 1)
@@ -84,7 +89,7 @@ function checkQuorum({ members: all }: SwarmView): readonly SwarmFinding[] {
         check: 'quorum',
         level: 'warning',
         saw: 'there is only one manager',
-        effect: `When it fails, ${standStill} When its disk is lost, so is the swarm.`,
+        effect: `If the manager fails, ${standStill} If its disk is lost, so is the swarm.`,
         cures: more,
       },
     ];
@@ -93,15 +98,17 @@ function checkQuorum({ members: all }: SwarmView): readonly SwarmFinding[] {
       {
         check: 'quorum',
         level: 'warning',
-        saw: `${n} managers stand no more failures than ${n - 1}`,
-        effect: n === 2 ? `When either fails, ${standStill}` : 'One more can fail, and nothing is gained by it.',
+        saw: `${n} managers tolerate no more failures than ${n - 1}`,
+        effect:
+          n === 2
+            ? `If either manager fails, ${standStill}`
+            : 'The extra manager is one more that can fail, and adds no fault tolerance.',
         cures: [...more, ...less],
       },
     ];
-  const may = margin === 0 ? 'no manager may fail' : `${margin} of ${n} managers may fail`;
-  return [
-    { check: 'quorum', level: 'ok', saw: n === 1 ? 'one manager, on its own' : `${may}, ${reachable} are reached` },
-  ];
+  const may =
+    margin === 0 ? 'no manager failure is tolerated' : `the quorum tolerates the loss of ${margin} of ${n} managers`;
+  return [{ check: 'quorum', level: 'ok', saw: n === 1 ? 'single-node swarm' : `${may}, ${reachable} are reachable` }];
 }
 
 function checkEngineVersions({ members: all }: SwarmView): readonly SwarmFinding[] {
@@ -117,7 +124,7 @@ function checkEngineVersions({ members: all }: SwarmView): readonly SwarmFinding
         check: 'engine',
         level: 'warning',
         saw,
-        cures: [{ to: `upgrade it to ${harm.better ?? harm.until} or later, one server after the other` }],
+        cures: [{ to: `upgrade Docker to ${harm.better ?? harm.until} or later, one server at a time` }],
       },
     ];
   });
@@ -128,8 +135,8 @@ function checkEngineVersions({ members: all }: SwarmView): readonly SwarmFinding
       ? {
           check: 'engine',
           level: 'warning',
-          saw: `Docker differs: ${versions.join(', ')}`,
-          cures: [{ to: 'upgrade the older ones, one server after the other, drained before' }],
+          saw: `Docker versions differ: ${versions.join(', ')}`,
+          cures: [{ to: 'upgrade the older engines one server at a time, draining each first' }],
         }
       : { check: 'engine', level: 'ok', saw: `Docker ${[...on.keys()].join()} on all servers` },
   ];

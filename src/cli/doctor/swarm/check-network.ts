@@ -48,11 +48,11 @@ function checkAddressExhaustion(swarm: SwarmNetworks): readonly SwarmFinding[] {
       check: 'addresses',
       level: isFull ? 'trouble' : 'warning',
       saw: `the network ${name} is ${isFull ? 'full' : 'nearly full'}: ${left} of ${size} addresses are left (${used})`,
-      effect: 'Without a free address new tasks wait or are rejected, and Docker does not say why.',
+      effect: 'Without a free address, new tasks wait or are rejected, and Docker does not report the cause.',
       cures: [
-        { to: 'run less on it, or make a larger one: --subnet with /22 has 1021 addresses' },
+        { to: 'run fewer tasks on this network, or create a larger one: --subnet with /22 has 1021 addresses' },
         {
-          to: 'then move services there, which restarts their tasks',
+          to: 'then move services to the new network, which restarts their tasks',
           type: REMEDIATION_COMMANDS.leaveNetwork('SERVICE', name),
         },
       ],

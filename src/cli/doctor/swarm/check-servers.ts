@@ -60,9 +60,14 @@ function uncheckedServers(seen: CheckUp): readonly SwarmFinding[] {
   const unreached = reasons.map((why): SwarmFinding => {
     const those = silent.filter(({ trouble }) => trouble === why);
     const [{ ssh = '' } = {}] = those;
-    const saw = `nothing is known of ${listed(those.map(({ node }) => nameOf(node, seen)))}, as ssh does not get in: ${why}`;
+    const saw = `cannot check ${listed(those.map(({ node }) => nameOf(node, seen)))}, because ssh failed: ${why}`;
     const type = ON_CONTROLLER_HOST.askEngine(`ssh ${sshCommandArguments(ssh)}`);
-    return { check: 'servers', level: 'warning', saw, cures: [{ to: 'until this works without a question', type }] };
+    return {
+      check: 'servers',
+      level: 'warning',
+      saw,
+      cures: [{ to: 'make sure that this command succeeds without a prompt', type }],
+    };
   });
   if (servers.length > 0) return unreached;
   const saw = "not checked (skep cannot run checks on this cluster's nodes): overlay networks and hosts";

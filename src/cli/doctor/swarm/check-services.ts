@@ -30,7 +30,7 @@ function checkReplicas({ services: all, tasks }: SwarmView): readonly SwarmFindi
     const saw = `${running} of ${plural(replicas, 'task')} of ${name} ${running === 1 ? 'runs' : 'run'}`;
     const hasFailed = tasks.some(({ serviceId, state }) => serviceId === id && FAILED_STATES.includes(state));
     if (its.length >= replicas && !hasFailed && its.every(({ state }) => STARTING_OR_RUNNING.includes(state))) {
-      const effect = 'They are being started. If this stays so for minutes, their image may be large or out of reach.';
+      const effect = 'The tasks are starting. If this lasts for minutes, their image may be large or unreachable.';
       return [{ check: 'services', level: 'warning', saw, effect }];
     }
     const why = its.find(({ state, detail }) => state !== 'running' && detail)?.detail;
@@ -39,7 +39,7 @@ function checkReplicas({ services: all, tasks }: SwarmView): readonly SwarmFindi
         check: 'services',
         level: running === 0 ? 'trouble' : 'warning',
         saw: `${saw}${why ? `: ${why}` : ''}`,
-        effect: running === 0 ? `Nobody reaches ${name}.` : 'The others carry its load.',
+        effect: running === 0 ? `${name} is unavailable.` : 'The remaining tasks carry the load.',
       },
     ];
   });
@@ -109,17 +109,17 @@ function checkUnpinnedData(seen: CheckUp): readonly SwarmFinding[] {
     {
       check: 'data',
       level: 'warning',
-      saw: `${named.join(', ')} may start on another server without ${isOne ? 'its' : 'their'} data`,
-      effect: `After a failure or an update ${isOne ? 'it' : 'they'} can come up empty. The data stays where it is.`,
+      saw: `${named.join(', ')} may be rescheduled to another server without ${isOne ? 'its' : 'their'} data`,
+      effect: `After a failure or an update, ${isOne ? 'the service' : 'the services'} can start with empty volumes. The data stays on the original node.`,
       cures: [
         ...found.map(({ service, member }, i) => ({
-          to: i > 0 ? '' : `bind ${isOne ? 'it' : 'each'} to its data, which restarts nothing`,
+          to: i > 0 ? '' : `pin ${isOne ? 'the service' : 'each service'} to the node with its data (no tasks restart)`,
           type: REMEDIATION_COMMANDS.bindToNode(service.name, member.hostname),
         })),
         ...(ofStacks
           ? [
               {
-                to: "write the same into deploy.placement.constraints of its stack's file, or the next deployment undoes it",
+                to: 'add the same constraint to deploy.placement.constraints in the stack file, or the next deployment removes it',
               },
             ]
           : []),

@@ -59,7 +59,7 @@ async function collectCheckUp(
   { clock, signal }: CliContext,
 ): Promise<Result<CheckUp, Problem>> {
   if (provider.checkUp) return provider.checkUp(of, signal);
-  if (!('spec' in of)) throw new Error('this provider cannot go to a server');
+  if (!('spec' in of)) throw new Error('this provider cannot connect to a server');
   const { observe } = await import('../../../controller/observe.ts');
   provider.learn?.(of);
   const cluster = of.spec.metadata.name as ClusterName;

@@ -101,7 +101,7 @@ interface Awaited {
   readonly what: string;
 }
 
-const describeRemainingTasks = ({ name }: ServiceView): string => `tasks of ${name} still run there`;
+const describeRemainingTasks = ({ name }: ServiceView): string => `tasks of ${name} are still running on the node`;
 
 /**
  * What must finish before the drain starts: jobs, updates, and surge services that have not moved or not recovered
@@ -137,9 +137,9 @@ function waitUntilTimeout(
     hold: {
       reason: 'DrainTimedOut',
       what: `remove ${member.hostname}`,
-      why: `its drain lasts longer than ${describeDuration(pool.rollout.drainTimeoutMs)}, since ${formatUtcTime(since)}: ${say(kept)}`,
+      why: `the drain has taken longer than ${describeDuration(pool.rollout.drainTimeoutMs)}, since ${formatUtcTime(since)}: ${say(kept)}`,
       release:
-        'the tasks end or move; or set onDrainTimeout: Force, a longer drainTimeout, or the old count in the file, or label the service skep.drain=force',
+        'the tasks exit or move; or set onDrainTimeout: Force, a longer drainTimeout, or the previous count in the spec, or label the service skep.drain=force',
     },
   };
 }
@@ -148,7 +148,7 @@ function waitUntilTimeout(
 const SLOW_DRAIN_MS = 30_000;
 
 const describeDeadline = (awaited: readonly Awaited[], until: number): string =>
-  `, until ${formatUtcTime(until)} at most; what ends it: ${[...new Set(awaited.map(({ service }) => REMEDIATION_COMMANDS.skipInDrain(service.name)))].join('; ')}`;
+  `, until ${formatUtcTime(until)} at most; to stop waiting: ${[...new Set(awaited.map(({ service }) => REMEDIATION_COMMANDS.skipInDrain(service.name)))].join('; ')}`;
 
 function mayForce(service: ServiceView, pool: DrainPolicy): boolean {
   const manner = drainModeOf(service);

@@ -65,7 +65,7 @@ export function findIdleNodes(asks: readonly ScaleDownRequest[], at: LiveSituati
   );
 }
 
-const NO_CAPACITY = 'the others have no room for the tasks of one more';
+const NO_CAPACITY = "the remaining nodes lack capacity for another node's tasks";
 
 const tasksHere = ({ member }: Node, swarm: SwarmView): number =>
   member ? tasksOn(member.id, swarm).filter(occupiesNode).length : 0;
@@ -88,7 +88,7 @@ function reasonCannotRemove(
   if (data)
     return `${machine.id} stays, since ${data.why} (${REMEDIATION_COMMANDS.letNodesDataGo(member.hostname)} gives it up)`;
   const ended = permanentlyStoppedByDrain(member, swarm);
-  return ended ? `${ended.service.name} would not run again: ${ended.why}` : others.take(member);
+  return ended ? `${ended.service.name} would not restart: ${ended.why}` : others.take(member);
 }
 
 interface RemainingNodes {
@@ -114,14 +114,14 @@ function simulateRemainingNodes(swarm: SwarmView, isWindowDeclared: boolean): Re
 
   function whyNot(service: ServiceView, count: number, { hostname }: Member): string | null {
     const { id, name, reservations } = service;
-    if (isJob(service)) return `${name}, a job, runs on ${hostname}`;
+    if (isJob(service)) return `job ${name} is running on ${hostname}`;
     if (['surge', 'skip', 'force'].includes(drainModeOf(service) ?? '')) return null;
     if (reservations.nanoCpus + reservations.memoryBytes === 0)
-      return `${name} on ${hostname} reserves nothing, so nobody knows what it needs (give it --reserve-memory)`;
+      return `${name} on ${hostname} has no reservations, so nobody knows what it needs (set --reserve-memory)`;
     const all = running.get(id) ?? 0;
     const left = all - (stopped.get(id) ?? 0) - count;
     if (isWindowDeclared || left >= Math.ceil(all / 2)) return null;
-    const what = all === 1 ? `has its only task on ${hostname}` : `would keep ${left} of ${all} tasks for a moment`;
+    const what = all === 1 ? `has its only task on ${hostname}` : `would briefly run only ${left} of ${all} tasks`;
     return `${name} ${what} (label it skep.drain=surge)`;
   }
 

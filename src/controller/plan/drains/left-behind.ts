@@ -112,7 +112,5 @@ function releaseOf(service: ServiceView, { id, hostname }: Member, swarm: SwarmV
   }
   const discard = `let it start without its data: ${REMEDIATION_COMMANDS.letServicesDataGo(name)}`;
   if (isJob(service)) return `${name} ends; or ${discard}`;
-  return isAlone
-    ? `bind ${name} to its data: ${REMEDIATION_COMMANDS.bindToNode(name, target)}; or ${discard}`
-    : discard;
+  return isAlone ? `pin ${name} to its data: ${REMEDIATION_COMMANDS.bindToNode(name, target)}; or ${discard}` : discard;
 }

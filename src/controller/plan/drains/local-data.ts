@@ -34,8 +34,8 @@ export function localDataHold(
   const ways = [
     ...(member ? [REMEDIATION_COMMANDS.letNodesDataGo(member.hostname)] : []),
     ...services.slice(0, MAX_LISTED_ITEMS).map(REMEDIATION_COMMANDS.letServicesDataGo),
-    ...(machine.pool === MANAGERS ? [] : [`declare pool ${machine.pool} with localData: Discard`]),
-    ...(intent === 'remove' ? ['declare as many nodes as before'] : []),
+    ...(machine.pool === MANAGERS ? [] : [`set localData: Discard on pool ${machine.pool}`]),
+    ...(intent === 'remove' ? ['restore the previous node count'] : []),
   ];
   if (ways.length === 0) ways.push('remove its machine by hand');
   return {
@@ -45,7 +45,7 @@ export function localDataHold(
       kept.length > 0
         ? `its disk has data that no other node has: ${describeProtectedData(kept)}`
         : 'its engine does not answer, so skep does not know what data is on it',
-    release: `${kept.length > 0 ? 'move the data, or give it up' : 'the node answers again, or give its data up'}: ${ways.join('; or ')}`,
+    release: `${kept.length > 0 ? 'move the data, or discard it' : 'the node responds again, or discard its data'}: ${ways.join('; or ')}`,
   };
 }
 
@@ -56,7 +56,7 @@ export function localDataHold(
 export function planLeftDisks({ desired, infrastructure, swarm }: Situation): readonly Step[] {
   if (swarm === null) return [];
   const free = unusedDisks(infrastructure).filter((disk) => diskRetentionReason(disk, desired, swarm) === null);
-  const why = 'it was removed by hand, and its disk is left';
+  const why = 'the machine was removed by hand, and its disk remains';
   return free.map(({ machine }) => ({ kind: 'remove-machine', machine, why }));
 }
 
@@ -70,7 +70,7 @@ export function diskRetentionReason(
   { services }: Pick<SwarmView, 'services'>,
 ): string | null {
   if (pools.find(({ name }) => name === pool)?.localData === 'Discard') return null;
-  if (things === null) return 'skep does not know what is on it';
+  if (things === null) return 'its contents are unknown';
   const kept = protectedDataOf(things, services);
   return kept.length > 0 ? `it has data that no other node has: ${describeProtectedData(kept)}` : null;
 }

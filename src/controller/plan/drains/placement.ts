@@ -43,7 +43,7 @@ export const isUpdatePaused = ({ id }: ServiceView, { tasks }: SwarmView): boole
 
 /** The release text for a hold caused by a paused update. */
 export const pausedUpdateRemedy = ({ name }: ServiceView): string =>
-  `${REMEDIATION_COMMANDS.rollBack(name)}, or update it to what works`;
+  `${REMEDIATION_COMMANDS.rollBack(name)}, or update the service to a working spec`;
 
 /**
  * The service's drain mode, from the label `skep.drain`, or null. `wait`: never forced. `skip`: neither awaited nor
@@ -153,22 +153,22 @@ interface NodeFilter {
 const NODE_FILTERS: readonly NodeFilter[] = [
   {
     isMet: ({ member }, { constraints }) => meetsConstraints(constraints, member),
-    why: ({ constraints }) => `no other node that takes tasks meets ${constraints.join(' and ')}`,
+    why: ({ constraints }) => `no other schedulable node satisfies ${constraints.join(' and ')}`,
   },
   {
     isMet: ({ free }, { reservations }) =>
       free === null || (reservations.nanoCpus <= free.nanoCpus && reservations.memoryBytes <= free.memoryBytes),
-    why: ({ reservations }) => `no other node that it may run on has ${describe(reservations)} left`,
+    why: ({ reservations }) => `no other eligible node has ${describe(reservations)} available`,
   },
   {
     isMet: ({ hostPorts }, service) => service.hostPorts.every((port) => !hostPorts.has(port)),
-    why: ({ hostPorts }) => `host port ${hostPorts.join(', ')} is taken on every other node that it may run on`,
+    why: ({ hostPorts }) => `host port ${hostPorts.join(', ')} is in use on every other eligible node`,
   },
   {
     isMet: ({ tasks }, { id, maxReplicasPerNode }) =>
       maxReplicasPerNode === 0 || (tasks.get(id) ?? 0) < maxReplicasPerNode,
     why: ({ maxReplicasPerNode }) =>
-      `every other node that it may run on has its ${maxReplicasPerNode} (max_replicas_per_node)`,
+      `every other eligible node has reached the limit of ${maxReplicasPerNode} (max_replicas_per_node)`,
   },
 ];
 
@@ -177,7 +177,7 @@ export const canPlace = (room: NodeCapacity, service: ServiceView): boolean =>
 
 /** Returns why none of these nodes can run a task of this service, or null if one can. */
 export function unschedulableReason(service: ServiceView, rooms: readonly NodeCapacity[]): string | null {
-  if (rooms.length === 0) return 'no other node takes tasks';
+  if (rooms.length === 0) return 'no other node is schedulable';
   let left = rooms;
   for (const { isMet, why } of NODE_FILTERS) {
     left = left.filter((room) => isMet(room, service));

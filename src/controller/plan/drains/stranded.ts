@@ -76,7 +76,7 @@ function stepsLosingLastNode(swarm: SwarmView, after: After, changes: Changes): 
     what: `change the labels of ${lost.map(({ step }) => step.hostname).join(', ')}`,
     why: why.join('; '),
     release:
-      'first update the service so that it asks for another label, or for none (--constraint-rm); or label it skep.drain=force (skep stops it anyway)',
+      'first update the service to require another label, or none (--constraint-rm); or label it skep.drain=force (skep stops it anyway)',
   };
   return { held: new Set(lost.map(({ step }) => step)), holds: [hold] };
 }

@@ -24,8 +24,8 @@ export function planSurge(member: Member, swarm: SwarmView): Step | null {
   const isBusy =
     next.updating || degradedServices(member, swarm).some(({ service }) => drainModeOf(service) === 'surge');
   if (isBusy) return null;
-  const order = next.updateOrder === 'start-first' ? '' : ' (its update order is stop-first: it blinks)';
-  return constrain(next, member, true, `it leaves ${member.hostname} first${order}`);
+  const order = next.updateOrder === 'start-first' ? '' : ' (its update order is stop-first: expect a brief outage)';
+  return constrain(next, member, true, `the service moves off ${member.hostname} first${order}`);
 }
 
 type Named = Pick<Member, 'id'> & Partial<Pick<Member, 'hostname'>>;
@@ -74,7 +74,7 @@ export function planSurgeCleanup(changes: readonly Step[], swarm: SwarmView): Su
             service,
             swarm.members.find(({ id }) => id === node) ?? { id: node },
             false,
-            'its constraint against a node is no longer needed',
+            'the placement constraint that excludes the node is no longer needed',
           ),
         ),
     ],
@@ -106,6 +106,6 @@ const isMoving = ({ id, updating }: ServiceView, { tasks }: SwarmView): boolean 
 const pausedHold = (hostname: string, service: ServiceView): Hold => ({
   reason: 'Unplaceable',
   what: `let ${hostname} take tasks again`,
-  why: `a constraint of skep keeps service ${service.name} off the node, and removing it would restart the paused update of the service`,
+  why: `a placement constraint of skep excludes service ${service.name} from the node, and removing it would resume the service's paused update`,
   release: pausedUpdateRemedy(service),
 });

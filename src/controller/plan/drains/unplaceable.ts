@@ -28,7 +28,7 @@ interface Loss {
   readonly isOnlyRoom?: true;
 }
 
-const ELSEWHERE = 'make room for it elsewhere or change the service';
+const ELSEWHERE = 'free up capacity on another node or change the service';
 
 /**
  * Replicated services with a task on this node that could not be rescheduled after a drain, each with the reason.
@@ -60,7 +60,7 @@ export function unplaceable(member: Member, swarm: SwarmView, leaving: readonly 
 }
 
 const noCapacity = (service: ServiceView, rooms: readonly NodeCapacity[]): Loss => ({
-  why: unschedulableReason(service, rooms) ?? 'the other nodes have no room for all tasks that move together',
+  why: unschedulableReason(service, rooms) ?? 'the other nodes lack capacity for all tasks that move together',
   release: ELSEWHERE,
   isOnlyRoom: true,
 });
@@ -104,10 +104,10 @@ function reasonCannotRestart({ restarts, spared }: TaskView, service: ServiceVie
     return { why, release: pausedUpdateRemedy(service) };
   }
   if (restart === 'none')
-    return { why: 'its restart condition is none: a task that is stopped does not come back', release: ELSEWHERE };
+    return { why: 'its restart condition is none: a task that is stopped is not replaced', release: ELSEWHERE };
   if (restartMaxAttempts > 0 && restarts >= restartMaxAttempts) {
     const why = `its ${restartMaxAttempts} restart attempts are used up, and each move takes one`;
-    return { why, release: `${REMEDIATION_COMMANDS.startAnew(name)} begins to count anew` };
+    return { why, release: `${REMEDIATION_COMMANDS.startAnew(name)} resets the count` };
   }
   return null;
 }

@@ -221,7 +221,7 @@ function healthyRollout({ record }: Observed): Rollout | null {
 function desiredOf(declared: Declared, observed: Observed): Desired {
   if (observed.record.ok && observed.record.value) return effectiveSpec(declared, observed.record.value).desired;
   if (declared.kind === 'document') return declared.desired;
-  throw new Error('a forecast needs a document or a record');
+  throw new Error('a forecast requires a cluster spec or a record');
 }
 
 function digestOf(batches: Forecast['batches']): string {

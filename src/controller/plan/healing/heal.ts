@@ -57,18 +57,18 @@ function replacementHold(
   });
   // The operator removes a user-provided server from the spec instead of deleting the machine.
   const line = usesExistingMachines(desired.spec.spec.provider)
-    ? `take the line of ${machine.id} out of spec.hosts.machines`
+    ? `remove ${machine.id} from spec.hosts.machines`
     : null;
   if (!pool.health.replace) {
-    const back = line ? recoveryRemedy(node, swarm) : 'the node comes back';
+    const back = line ? recoveryRemedy(node, swarm) : 'the node recovers';
     const release = `${back}, or ${line ?? 'remove its machine by hand'}, or set health.replace: true`;
     return held('ReplacementHeld', `${symptom.what}, and health.replace is false`, release);
   }
   if (neverJoined(patient)) {
     const failed = failedStartups(node, all, record);
     if (failed >= pool.health.startupRetries) {
-      const why = `${symptom.what}, and ${failed} machines in a row before it never joined either`;
-      return { ...held('StartupFailed', why, `${SKEP.retry(record.cluster)}, or a changed document`), ask: 'retry' };
+      const why = `${symptom.what}, and the previous ${failed} machines also failed to join`;
+      return { ...held('StartupFailed', why, `${SKEP.retry(record.cluster)}, or change the spec`), ask: 'retry' };
     }
   }
   const brake = pool.name === MANAGERS ? null : circuitBreakerReason(node, pool, all);
@@ -80,7 +80,7 @@ function replacementHold(
   // removal of its machine is held (removal.ts).
   if (pool.localData !== 'Protect' || pool.name === MANAGERS) return null;
   const hold = localDataHold(node, swarm, 'replace', record.recoveredAt);
-  return hold && { ...hold, release: `the node comes back; or ${hold.release}` };
+  return hold && { ...hold, release: `the node recovers; or ${hold.release}` };
 }
 
 /** The unhealthy nodes and the action for each: start, replace, hold or wait (safety.md 4). */
@@ -163,13 +163,13 @@ export function planStarts(
       ...started.map(({ node: { machine }, symptom }) => ({
         kind: 'start-machine' as const,
         machine: machine.id,
-        why: machine.neverStarted ? 'it was made and never started' : symptom.what,
+        why: machine.neverStarted ? 'the machine was created but never started' : symptom.what,
       })),
       ...refused.map(({ node: { machine } }) => ({
         kind: 'start-machine' as const,
         machine: machine.id,
         isAnew: true as const,
-        why: machine.detail ?? 'it was refused',
+        why: machine.detail ?? 'the provider refused to create the machine',
       })),
     ],
     waits: stopped
@@ -242,17 +242,17 @@ function waitFor(
   switch (symptom.kind) {
     case 'stopped': {
       const starts = startsOf(machine, record.health, now).map((note) => note.at);
-      return until(Math.min(...starts) + START_WINDOW_MS, `was started ${starts.length} times, and again at`);
+      return until(Math.min(...starts) + START_WINDOW_MS, `was started ${starts.length} times, next attempt at`);
     }
     case 'sick':
       return until(
         since + pool.health.unhealthyAfterMs,
-        isReplaced ? 'and it is replaced unless it recovers by' : 'and skep waits for it until',
+        isReplaced ? 'and will be replaced unless it recovers by' : 'and skep waits for recovery until',
       );
     case 'startup':
       return until(
         since + OVERDUE_GRACE_MS,
-        isReplaced ? 'and it is replaced unless it joins by' : 'and skep waits for it until',
+        isReplaced ? 'and will be replaced unless it joins by' : 'and skep waits for the join until',
       );
   }
 }

@@ -7,7 +7,7 @@ import type { Node } from '../nodes.ts';
  * `Dispatcher.register`; reproduced in 1 of 97 targeted restarts). The swarm distinguishes the two cases only for
  * managers.
  */
-const RESTART = 'restart Docker there';
+const RESTART = 'restart Docker on the node';
 
 const isRejoinMissed = (member: Member | null): boolean =>
   member?.state === 'down' && member.manager?.reachability === 'reachable';
@@ -18,18 +18,19 @@ const isRejoinMissed = (member: Member | null): boolean =>
  */
 export function describePartition({ machine: { engine }, member, stage }: Node): string | null {
   if ((stage !== 'down' && stage !== 'unreachable') || engine?.swarm !== 'active') return null;
-  if (isRejoinMissed(member)) return `its engine runs, and the other managers reach it: if it stays down, ${RESTART}`;
+  if (isRejoinMissed(member))
+    return `its engine is running, and the other managers can reach it: if the node stays Down, ${RESTART}`;
   const cut =
-    'its engine runs, and the other managers do not reach it: look at the network between them (TCP 2377 and 7946, UDP 7946 and 4789)';
-  return member?.manager ? cut : `${cut}; if that is open, ${RESTART}`;
+    'its engine is running, and the other managers cannot reach it: check the network between them (TCP 2377 and 7946, UDP 7946 and 4789)';
+  return member?.manager ? cut : `${cut}; if those ports are open, ${RESTART}`;
 }
 
 /** The remediation that reconnects the node to a swarm with these members. */
 export function reconnectRemedy({ machine: { id }, member }: Node, members: readonly Member[]): string {
-  if (isRejoinMissed(member)) return `the swarm hears of ${id} again: ${RESTART}`;
+  if (isRejoinMissed(member)) return `${id} reconnects to the swarm: ${RESTART}`;
   const managers = member?.manager ? [member] : members.filter(({ manager }) => manager !== null);
   const where = managers.flatMap(({ address }) => (address === null ? [] : `${address}:2377`)).join(', ');
-  const mend = 'give back an address that changed, or open the port';
+  const mend = 'restore the previous IP address if it changed, or open the port';
   return member?.manager
     ? `the other managers reach ${id} at ${where}: ${mend}`
     : `${id} reaches a manager at ${where}: ${mend}, or else ${RESTART}`;

@@ -23,8 +23,8 @@ export function holdWithoutStandby<J extends ReplacementDecision>(judged: readon
     if (each.hold !== null || takeOne(pool)) return each;
     const { engine } = node.machine;
     const silence = engine === null ? ` and ${describeUnreachableEngine(node.machine)}` : '';
-    const why = `${symptom.what}${silence}, and no other host stands by for ${pool.name}`;
-    const release = `${recoveryRemedy(node, at.swarm)}; or another line with pool: ${pool.name} in spec.hosts.machines`;
+    const why = `${symptom.what}${silence}, and no standby host is available for ${pool.name}`;
+    const release = `${recoveryRemedy(node, at.swarm)}; or add an entry with pool: ${pool.name} to spec.hosts.machines`;
     return { ...each, hold: { reason: 'ReplacementHeld', what: `replace ${node.machine.id}`, why, release } };
   });
 }
@@ -33,7 +33,7 @@ export function holdWithoutStandby<J extends ReplacementDecision>(judged: readon
 export function recoveryRemedy(node: Node, swarm: Situation['swarm']): string {
   const { id, engine } = node.machine;
   return engine === null
-    ? `${id} answers again: start it on site, or at its provider`
+    ? `${id} responds again: start it on site or at its provider`
     : reconnectRemedy(node, swarm?.members ?? []);
 }
 

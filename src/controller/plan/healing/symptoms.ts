@@ -28,10 +28,10 @@ export function symptomOf(node: Node, at: Situation): Symptom | null {
   if (state === 'unknown' || engine?.swarm === 'locked' || isBeingUpgraded(node)) return null;
   if (isRestarting(node, at)) return null;
   if (state === 'stopped')
-    return { kind: 'stopped', what: `it is stopped${machine.detail ? ` (${machine.detail})` : ''}` };
+    return { kind: 'stopped', what: `the machine is stopped${machine.detail ? ` (${machine.detail})` : ''}` };
   if (at.swarm === null && at.record.swarmId !== null) return null;
   if (member === null && engine?.nodeId) {
-    return { kind: 'sick', what: `it says that it is member ${engine.nodeId}, which the swarm does not list` };
+    return { kind: 'sick', what: `its engine reports node ID ${engine.nodeId}, which the swarm does not list` };
   }
   if (member === null || isJoining(member)) {
     const isIn = member?.state === 'ready' || member?.state === 'unknown';
@@ -40,11 +40,11 @@ export function symptomOf(node: Node, at: Situation): Symptom | null {
       : { kind: 'startup', what: startupText(machine, member?.state, at.swarm) };
   }
   if (member.state === 'down' || member.state === 'disconnected') {
-    return { kind: 'sick', what: `the swarm calls it ${member.state}` };
+    return { kind: 'sick', what: `the swarm reports the node as ${member.state}` };
   }
   if (member.manager?.reachability === 'unreachable')
-    return { kind: 'sick', what: 'the other managers cannot reach it' };
-  if (engine?.swarm === 'error') return { kind: 'sick', what: `its engine says: ${engine.error ?? 'error'}` };
+    return { kind: 'sick', what: 'the other managers cannot reach the node' };
+  if (engine?.swarm === 'error') return { kind: 'sick', what: `its engine reports: ${engine.error ?? 'error'}` };
   return null;
 }
 
@@ -68,7 +68,7 @@ export function restartWait(nodes: readonly Node[], at: Situation): Wait | null 
 }
 
 export const waitFor = ({ machine, at }: Restart): Wait => ({
-  what: `${machine} restarts, since ${formatUtcTime(at)}`,
+  what: `${machine} has been rebooting since ${formatUtcTime(at)}`,
   recheckMs: SLOW_RECHECK_MS,
 });
 
@@ -79,14 +79,14 @@ export function isOverdue(machine: Machine, pool: DesiredPool, { record, now }: 
 }
 
 function startupText({ engine, detail }: Machine, member: string | undefined, swarm: SwarmView | null): string {
-  if (member !== undefined) return `it joined and the swarm calls it ${member}`;
+  if (member !== undefined) return `the node joined but the swarm reports it as ${member}`;
   if (engine === null) return `its engine never answered${detail ? ` (${detail})` : ''}`;
   const hint = mayRefuseManagers(engine, swarm) ? `; ${REFUSES_MANAGERS}` : '';
-  return `it never joined (${engine.error ?? engine.swarm}${hint})`;
+  return `the node never joined (${engine.error ?? engine.swarm}${hint})`;
 }
 
 const REFUSES_MANAGERS =
-  'Docker 28 and later needs a setting to join older managers: docs/guides/rollouts.md says it under "Between engine versions"';
+  'Docker 28 and later needs a setting to join older managers: see "Between engine versions" in docs/guides/rollouts.md';
 /**
  * Whether this incompatibility may explain a failed join. The engine does not report it: it retries for 20 s, longer
  * than skep's request timeout, and then discards the reason (observed with 28.5 and 20.10).

@@ -86,7 +86,7 @@ export function planJobs(
     // Start the run only once it is persisted.
     if (!isToBegin || known.run?.due !== run.due) continue;
     const { id, name, version } = service;
-    const why = `its time has come: ${schedule.text}`;
+    const why = `a scheduled run is due: ${schedule.text}`;
     const { replicas } = schedule;
     steps.push({ kind: 'run-job', service: id, name, version, due: isoTime(run.due), replicas, why });
   }

@@ -68,7 +68,7 @@ function updateCurrentRun(note: JobRecord, { service, now }: Job): JobRecord {
 function runResultOf({ deployment, replicas }: ServiceView, lastedMs: number) {
   const { run } = deployment ?? {};
   if (!run)
-    return lastedMs > LOST_RUN_TIMEOUT_MS ? { endedAt: null, why: 'the swarm has no trace of its tasks' } : null;
+    return lastedMs > LOST_RUN_TIMEOUT_MS ? { endedAt: null, why: 'the swarm lists no tasks for this run' } : null;
   return run.open > 0 || run.ended < (replicas ?? 1) ? null : run;
 }
 

@@ -5,9 +5,9 @@ import { MAX_COUNTED_RUNS } from '../schedules/times.ts';
 import { type Job, needsRerun } from './note.ts';
 
 const MISSED_REASONS: Readonly<Record<string, string>> = {
-  away: 'skep was away, or the swarm did not answer',
-  busy: 'the run before went on',
-  refused: 'the swarm did not begin it',
+  away: 'skep was down, or the swarm was unreachable',
+  busy: 'the previous run was still in progress',
+  refused: 'the swarm did not start the run',
 };
 
 /**
@@ -22,14 +22,14 @@ export function stateOf(note: JobRecord | null, { service, schedule, times, now 
     const isOver = seen !== undefined && seen.open === 0 && seen.endedAt !== null;
     const last = isOver ? { due: seen.madeAt, endedAt: seen.endedAt ?? seen.madeAt } : null;
     const state = isOver ? (seen.why ? 'Failed' : 'Done') : seen ? 'Running' : 'Waiting';
-    const who = `${note === null ? 'swarm-cronjob' : 'something that skep does not see'} starts it`;
+    const who = `${note === null ? 'swarm-cronjob' : 'an external scheduler'} starts it`;
     return { ...common, last, state, because: seen?.why ?? who };
   }
   const { run, missed } = note;
   const last = note.last ? { due: note.last.due, endedAt: note.last.endedAt } : null;
   const again = `${SKEP.retry('NAME')} runs it now`;
   const left = missed
-    ? `${countOf(missed.count)} left out, the last at ${formatUtcTime(missed.due)}: ${MISSED_REASONS[missed.why] ?? missed.why}`
+    ? `${countOf(missed.count)} skipped, most recently at ${formatUtcTime(missed.due)}: ${MISSED_REASONS[missed.why] ?? missed.why}`
     : '';
   if (run) return { ...common, last, state: 'Running', because: left };
   if (note.last?.why !== undefined) return { ...common, last, state: 'Failed', because: `${note.last.why}; ${again}` };

@@ -36,7 +36,7 @@ export function labellingSteps(desired: Desired, { infrastructure, swarm }: Obse
   return nodesOf(infrastructure.value, swarm.value, desired.pools).flatMap(({ machine, member, pool }) => {
     if (!member || !pool) return [];
     const labels = labelsFor(pool, machine, member);
-    const why = 'skep knows its nodes by these labels';
+    const why = 'skep identifies managed nodes by these labels';
     return isSameJson(labels, member.labels) ? [] : setNode(member, { availability: member.availability, labels, why });
   });
 }
@@ -50,7 +50,7 @@ export function unlabellingSteps({ members }: SwarmView): readonly SetNode[] {
     const { labels } = member;
     const availability = intentOf(member) === null ? member.availability : 'active';
     const kept = Object.fromEntries(Object.entries(labels).filter(([key]) => !key.startsWith('skep.')));
-    const why = 'skep keeps this swarm no more';
+    const why = 'skep no longer manages this swarm';
     return isSameJson(kept, labels) ? [] : setNode(member, { availability, labels: kept, why });
   });
 }

@@ -40,7 +40,7 @@ export function effectiveSpec(declared: Declared, record: ClusterRecord): { desi
       const why = refused.map((d) => `${d.subject}: ${d.change}`).join('; ');
       return {
         desired: last(),
-        holds: [invalid(why, 'put the old value back, or delete the cluster and make it anew')],
+        holds: [invalid(why, 'restore the previous value, or delete and recreate the cluster')],
       };
     }
     case 'broken':
@@ -54,7 +54,7 @@ export function effectiveSpec(declared: Declared, record: ClusterRecord): { desi
 
 const invalid = (why: string, release: string): Hold => ({
   reason: 'SpecInvalid',
-  what: 'apply the document',
+  what: 'apply the spec',
   why,
   release,
 });
@@ -75,21 +75,21 @@ export function harmfulEngineHold({ spec }: Desired, record: ClusterRecord | nul
 /** @param accepted the commit of the effective spec */
 const behindHold = (why: string, accepted: string): Hold => ({
   reason: 'SourceBehind',
-  what: 'apply the document',
+  what: 'apply the spec',
   why,
-  release: `update the checkout: ${ON_CONTROLLER_HOST.pullCommits()}, or ${ON_CONTROLLER_HOST.checkOut(accepted)}; or go back on purpose, with a commit: ${ON_CONTROLLER_HOST.commitWayBack(accepted)}`,
+  release: `update the checkout: ${ON_CONTROLLER_HOST.pullCommits()}, or ${ON_CONTROLLER_HOST.checkOut(accepted)}; or roll back deliberately with a commit: ${ON_CONTROLLER_HOST.commitWayBack(accepted)}`,
 });
 
 export function brokenHold(complaints: readonly SpecValidationError[]): Hold {
   const first = complaints[0] ? `, first at ${formatValidationError(complaints[0])}` : '';
-  return invalid(`its file has errors (${complaints.length})${first}`, 'correct the file');
+  return invalid(`the spec file has errors (${complaints.length})${first}`, 'correct the file');
 }
 
 export function conflictHold(places: readonly string[]): Hold {
   return {
     reason: 'NameConflict',
-    what: 'apply either document',
-    why: `${places.length} documents have this name: ${places.join(', ')}`,
+    what: 'apply either spec',
+    why: `${places.length} cluster specs have this name: ${places.join(', ')}`,
     release: 'remove or rename all but one',
   };
 }
@@ -105,9 +105,9 @@ export function pauseHold(
   const missing = { ...hold, release: `put the document back, then ${hold.release}` };
   const next = evaluateDeletion(record, declared.absence, facts, now);
   const isDeleted = next.kind === 'allowed' || (next.kind === 'wait' && next.wait.deletesAt !== undefined);
-  if (!isDeleted || hold.ask !== 'resume') return { ...missing, why: `${hold.why}; and its document is missing` };
+  if (!isDeleted || hold.ask !== 'resume') return { ...missing, why: `${hold.why}; and the cluster spec is missing` };
   const grace = describeDuration(facts.announced?.graceMs ?? 0);
-  const why = `${hold.why}; its document is missing, so ${grace} after the end of the pause skep deletes the cluster, unless the document is back by then`;
+  const why = `${hold.why}; the cluster spec is missing, so skep deletes the cluster ${grace} after the pause ends, unless the spec is restored by then`;
   return { ...missing, why, beginsDeletion: true };
 }
 
@@ -125,7 +125,7 @@ export const specPause = (desired: Desired): Hold => ({
   reason: 'Paused',
   what: PAUSED_WHOLE,
   why: `spec.paused is true in ${desired.source.path}`,
-  release: 'set spec.paused to false in it',
+  release: 'set spec.paused to false in that file',
 });
 
 /**
@@ -158,7 +158,7 @@ export function differencesOf(
       list.push({
         sign: '~',
         subject: `pool ${name}`,
-        change: `${outdated} of ${from} nodes made from another machine spec`,
+        change: `${outdated} of ${from} nodes created from another machine spec`,
       });
   }
   for (const text of infrastructure.shared.differences)
@@ -198,7 +198,7 @@ export function immutableDifferences(desired: Desired, record: ClusterRecord | n
       list.push({
         sign: '!',
         subject,
-        change: `${JSON.stringify(from)} → ${JSON.stringify(to)} cannot be changed on a living cluster`,
+        change: `${JSON.stringify(from)} → ${JSON.stringify(to)} cannot be changed on a running cluster`,
       });
     }
   };

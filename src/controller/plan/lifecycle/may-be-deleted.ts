@@ -20,7 +20,7 @@ export type DeletionVerdict =
  */
 export const orDelete = (cluster: string, provider: string | null): string =>
   usesExistingMachines(provider)
-    ? `; or take the swarm back as it is: ${SKEP.release(cluster)}; or end it with its services, secrets and configs: ${SKEP.confirm(cluster)}`
+    ? `; or stop managing the swarm and leave it running: ${SKEP.release(cluster)}; or delete it with its services, secrets and configs: ${SKEP.confirm(cluster)}`
     : `; or delete the cluster: ${SKEP.confirm(cluster)}`;
 
 /** Maximum delay after `settlesAt` of the listing that confirms an absence. */
@@ -56,7 +56,7 @@ export function evaluateDeletion(
   const then =
     verdict.kind === 'held'
       ? `its deletion is held, because ${verdict.hold.why}`
-      : 'skep keeps the cluster and no longer manages it';
+      : 'skep retains the cluster but no longer manages it';
   return { kind: 'wait', wait: { what: `its file is missing; from ${at} on ${then}`, recheckMs } };
 }
 
@@ -69,8 +69,8 @@ function pendingDeletion(
   // After the grace period, the deletion waits only for the next listing.
   const isOver = now - deletesAt >= MAX_LISTING_DELAY_MS;
   const when = isOver ? 'in a moment' : `at ${formatUtcTime(deletesAt)}`;
-  const since = commit ? `, which went with commit ${commit.slice(0, 12)}` : '';
-  const what = `this cluster will be deleted ${when} unless its file comes back${since}; to keep it without one: ${SKEP.pause(cluster)}`;
+  const since = commit ? ` (removed in commit ${commit.slice(0, 12)})` : '';
+  const what = `this cluster will be deleted ${when} unless its file comes back${since}; to retain it without a spec: ${SKEP.pause(cluster)}`;
   const recheckMs = deletesAt > now ? Math.max(50, deletesAt - now) : LISTING_TOLERANCE_MS;
   return { kind: 'wait', wait: { what, recheckMs, deletesAt } };
 }
@@ -81,13 +81,13 @@ function evaluateRemovedSpec(record: ClusterRecord, facts: PlanFacts): DeletionV
   const confirmed = confirmation(record);
   const cure = 'put the document back';
   if (policy === 'Retain') return { kind: 'retained' };
-  if (confirmed) return { kind: 'allowed', because: `document gone; confirmed by ${confirmed.by}` };
-  if (policy === 'Confirm') return held(record, 'its deletionPolicy is Confirm and no operator confirmed', cure);
+  if (confirmed) return { kind: 'allowed', because: `spec removed; confirmed by ${confirmed.by}` };
+  if (policy === 'Confirm') return held(record, 'deletionPolicy is Confirm and no operator has confirmed', cure);
   if (facts.deletionsLastHour >= facts.maxDeletions) {
     const why = `${facts.deletionsLastHour} clusters were deleted within the last hour, ${facts.maxDeletions} allowed`;
     return held(record, why, cure);
   }
-  return { kind: 'allowed', because: 'document gone; deletionPolicy is Delete' };
+  return { kind: 'allowed', because: 'spec removed; deletionPolicy is Delete' };
 }
 
 function held({ cluster, spec }: ClusterRecord, why: string, cure: string, mayConfirm = true): DeletionVerdict {

@@ -17,12 +17,12 @@ export function otherWriter(
   };
   const what = 'every change';
   if (minor(record.writer) > minor(facts.writer)) {
-    const why = `skep ${record.writer} wrote its record last and this is ${facts.writer}`;
+    const why = `the cluster record was last written by skep ${record.writer}, and this is ${facts.writer}`;
     return { reason: 'NewerWriter', what, why, release: 'run the newer skep' };
   }
   if (record.term > facts.term || (isElsewhere(record, facts.keeper) && !facts.takesOver)) {
     const why = `another skep keeps it${record.keeper ? `: ${describeController(record.keeper)}` : ''}`;
-    const release = `end this one; or end the other one, and then type here: ${SKEP.resume(record.cluster)}`;
+    const release = `stop this controller; or stop the other one, then run here: ${SKEP.resume(record.cluster)}`;
     return { reason: 'NewerWriter', what, why, release, ask: 'resume' };
   }
   return null;
@@ -42,6 +42,6 @@ export function unreadableRecord(problem: Problem): Hold {
     reason: 'NewerWriter',
     what: 'every change',
     why: describeProblem(problem),
-    release: 'run the skep that wrote it',
+    release: 'run the skep version that wrote the record',
   };
 }

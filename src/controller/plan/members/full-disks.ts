@@ -60,7 +60,7 @@ export function planImagePruning(at: Situation): readonly Step[] {
       images.push(id);
       missing -= size;
     }
-    const why = `its disk is more than ${limits.above} full, and no service needs them`;
+    const why = `its disk is more than ${limits.above} full, and no service needs these images`;
     if (images.length > 0) return [{ kind: 'remove-images', machine, images, why }];
   }
   return [];

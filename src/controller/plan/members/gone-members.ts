@@ -57,7 +57,7 @@ export function planGoneMembers(at: Situation): Part {
 }
 
 /** The reason for not waiting until the swarm detects the loss. */
-export const POWERED_OFF_REASON = 'its cloud says that it is off or deleted';
+export const POWERED_OFF_REASON = 'the cloud provider reports the machine as powered off or deleted';
 
 type DeadNode = Node & { readonly member: Member };
 

@@ -17,5 +17,5 @@ export function handoverWait(steps: readonly Step[], { swarm, now, facts }: Live
   // Allow for clock skew by including the near future. A timestamp far in the future does not block.
   const newest = swarm.members.find((m) => m !== leader && Math.abs(now - (m.changedAt ?? 0)) < CATCH_UP_MS);
   if (!newest) return null;
-  return { what: `${newest.hostname} catches up with raft before the leader hands over`, recheckMs: 1_000 };
+  return { what: `${newest.hostname} catches up with the Raft log before leadership is transferred`, recheckMs: 1_000 };
 }

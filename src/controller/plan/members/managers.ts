@@ -54,15 +54,15 @@ function planDeadManagers(at: LiveSituation, condemned: readonly Leaver[]): Part
     .map(({ hostname }) => ({ what: `${hostname} leaves raft`, recheckMs: RAFT_RECHECK_MS }));
   if (first === undefined) return { steps: [], holds, waits };
   const objection = isManagerChangeInProgress(raft)
-    ? 'another change of the managers is not over'
+    ? 'another change of the managers is in progress'
     : mayRemoveDead(raft)
       ? reasonToDoubtFailure(at, first)
       : 'too few managers are reachable';
   if (objection !== null) {
-    const wait = { what: `${first.hostname} is dead and stays in raft: ${objection}`, recheckMs: SLOW_RECHECK_MS };
+    const wait = { what: `${first.hostname} has failed but remains in Raft: ${objection}`, recheckMs: SLOW_RECHECK_MS };
     return { steps: [], holds, waits: [...waits, wait] };
   }
-  const why = gone.includes(first) ? memberRemovalReason(at.record.spec) : 'it did not come back';
+  const why = gone.includes(first) ? memberRemovalReason(at.record.spec) : 'the manager did not recover';
   const { id: node, version, hostname } = first;
   return { steps: [{ kind: 'demote', node, version, hostname, why }], holds, waits };
 }
@@ -98,20 +98,20 @@ export const removeRoleOnlyManager = ({ id, hostname }: Member): Step => ({
   node: id,
   hostname,
   force: true,
-  why: 'it is down, and a manager by role only: it is not in raft',
+  why: 'the node is down, and a manager by role only: it is not a Raft member',
 });
 
 const cannotLeaveRaftHold = ({ hostname }: Member): Hold => ({
   reason: 'MembershipUnsettled',
-  what: 'every change of the managers',
-  why: `${hostname} is demoted and cannot leave raft: the other reachable managers would be no majority`,
+  what: 'every change to the managers',
+  why: `${hostname} is demoted but cannot leave Raft: the other reachable managers would not form a quorum`,
   release: `other managers are reachable again, or ${REMEDIATION_COMMANDS.promote(hostname)}`,
 });
 
 const unmanagedManagerHold = (stranger: Member): Hold => ({
   reason: 'MembershipUnsettled',
-  what: 'every change of the managers',
-  why: `${stranger.hostname} is a manager that skep did not make, so skep does not count on it`,
+  what: 'every change to the managers',
+  why: `${stranger.hostname} is a manager that skep did not create, so skep does not rely on it`,
   release: (isRoleOnlyManager(stranger) ? REMEDIATION_COMMANDS.removeMember : REMEDIATION_COMMANDS.demote)(
     stranger.hostname,
   ),
@@ -230,8 +230,8 @@ function largeStateHold({ stateBytes = 0, members }: SwarmView): Hold | null {
   return {
     reason: 'MembershipUnsettled',
     what: 'make another node a manager',
-    why: `configs, secrets and services have about ${(stateBytes / 1e6).toFixed(0)} MB, and Docker ${first.engineVersion} on ${mixing.map(({ hostname }) => hostname).join(', ')} can lose a swarm that gets a manager with more than 4 MB`,
-    release: 'upgrade Docker there to 29.7.0 or newer, one node at a time',
+    why: `configs, secrets and services total about ${(stateBytes / 1e6).toFixed(0)} MB, and with Docker ${first.engineVersion} on ${mixing.map(({ hostname }) => hostname).join(', ')}, adding a manager can destroy a swarm with more than 4 MB of state`,
+    release: 'upgrade Docker on those nodes to 29.7.0 or newer, one node at a time',
   };
 }
 
@@ -247,7 +247,7 @@ function ghostsIn(swarm: SwarmView, nodes: readonly Node[]): readonly string[] {
 
 const ghostHold = (ghosts: readonly string[]): Hold => ({
   reason: 'MembershipUnsettled',
-  what: 'every change of the managers',
-  why: `raft has members that the node list lacks: ${ghosts.join(', ')}`,
+  what: 'every change to the managers',
+  why: `Raft has members that are missing from the node list: ${ghosts.join(', ')}`,
   release: 'the leader takes them out by itself as soon as enough managers are reachable',
 });

@@ -57,7 +57,7 @@ export function planLeaves(record: ClusterRecord, nodes: readonly Node[], swarm:
   return nodes.flatMap(({ machine }): readonly Step[] => {
     if (machine.engine?.swarm !== 'error' || !isNodeIdUnknown(machine)) return [];
     if (swarm && isExpired(machine) && swarm.members.every((m) => m.hostname !== machine.id || mayRejoin(m)))
-      return [{ kind: 'leave', machine: machine.id, why: 'its certificate ended while it was off' }];
+      return [{ kind: 'leave', machine: machine.id, why: 'its certificate expired while the node was offline' }];
     const isNobody = swarm
       ? swarm.members.every((m) => m.hostname !== machine.id)
       : record.swarmId === null && machine.id === record.founder;
@@ -78,7 +78,7 @@ function planLateLeaves({ record, nodes }: Situation): readonly Step[] | null {
   return nodes.flatMap(({ machine: { id, engine } }): readonly Step[] =>
     engine === null || engine.swarm === 'inactive'
       ? []
-      : [{ kind: 'leave', machine: id, why: 'the swarm that it was in is given up' }],
+      : [{ kind: 'leave', machine: id, why: 'its previous swarm was given up' }],
   );
 }
 
@@ -110,7 +110,7 @@ export function planAdmission(record: ClusterRecord, nodes: readonly Node[]): re
       setNode(member, {
         availability: pool.availability,
         labels: labelsFor(pool, machine, member, retiredLabelKeys(pool, record)),
-        why: 'it joined and has no labels yet',
+        why: 'the node joined and has no labels yet',
       }),
     ];
   });

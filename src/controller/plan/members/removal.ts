@@ -102,7 +102,7 @@ function planLeaving(
   const inRaft = member?.manager || member?.role === 'manager';
   const isStuck = member !== null && isRoleOnlyManager(member);
   if (!isStuck && (inRaft || (replaced && awaitsReplacementManager(at, node, leaving)))) {
-    const what = `${machine.id} is removed once ${inRaft ? 'it is out of raft' : 'another manager has taken its place'}`;
+    const what = `${machine.id} is removed once ${inRaft ? 'it is out of raft' : 'another manager has replaced it'}`;
     return { what, recheckMs: UNREACHABLE_RECHECK_MS };
   }
   // A manager that was removed from Raft while partitioned does not know it. For a listed member, the swarm's view is
@@ -166,7 +166,7 @@ function planLeaving(
     case 'over':
       if (isUrgent) return { what: `${machine.id} is drained, and ${why}`, recheckMs: UNREACHABLE_RECHECK_MS };
       if (machine.state === 'running' && machine.engine === null && member.state !== 'down') return silent;
-      return remove(`${why}; its drain is over`);
+      return remove(`${why}; the drain is complete`);
   }
 }
 
@@ -181,7 +181,7 @@ export function planDrainCancellations(staying: readonly Node[]): readonly Step[
       setNode(member, {
         availability: pool.availability,
         labels: { ...labelsFor(pool, machine, member), ...labels },
-        why: 'its drain is no longer wanted',
+        why: 'the drain is no longer needed',
       }),
     ];
   });
@@ -226,7 +226,7 @@ function managerHold(machine: string, { spec }: Desired): Hold {
   return {
     reason: 'MembershipUnsettled',
     what: `remove ${machine}`,
-    why: 'it says that it is a manager, and the swarm does not list it as a worker',
+    why: 'the node reports that it is a manager, and the swarm does not list it as a worker',
     release: `the node learns of its demotion; or ${REMEDIATION_COMMANDS.leave(machine, spec.spec.provider)}`,
   };
 }

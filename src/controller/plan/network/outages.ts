@@ -42,6 +42,6 @@ function beforeRestart({ service }: TrackedFault, { swarm, nodes }: Situation): 
   const [home, ...more] = homes.length === 1 && displaced ? displaced.from : homes;
   if (home === undefined) return '';
   return more.length > 0
-    ? `see to it that its tasks stay with their data on ${listed(homes)}; then `
-    : `bind it to its data: ${REMEDIATION_COMMANDS.bindToNode(service.name, home)}; then `;
+    ? `ensure that the service's tasks stay with their data on ${listed(homes)}; then `
+    : `pin the service to its data: ${REMEDIATION_COMMANDS.bindToNode(service.name, home)}; then `;
 }

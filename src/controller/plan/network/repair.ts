@@ -55,7 +55,7 @@ export function planNetworkRepair(at: Situation, isCalm: boolean): NetworkRepair
     reasonCannotRestartTasks(service, at.swarm) === null
   ) {
     const { id, name, version } = service;
-    const why = 'nodes do not find it by its name, though its tasks run';
+    const why = 'DNS record missing: nodes cannot resolve the service although its tasks are running';
     return {
       ...nothing,
       ...ways,
@@ -108,7 +108,7 @@ function repairOverlayEntries({
     const last = record.corrections[subject];
     // Wait for the next probe to show the effect of the previous repair.
     const isDue = !last || now >= dueAt(last, now) + (last.at <= now ? FAST_PROBE_INTERVAL_MS : 0);
-    const why = 'it does not reach them, though Docker shows all green';
+    const why = 'FDB or neighbor entries are missing, although Docker reports no problem';
     const step: Step = { kind: 'mend-way', machine: machine.id, entries: its, why };
     return its.length > 0 && isDue && machine.engine !== null && holdLabelOf(member) === null
       ? [{ step, subject }]
@@ -146,9 +146,9 @@ const mayRestartNow = ({ isLostToAll }: TrackedFault, at: Situation): boolean =>
 function reasonCannotRestartTasks(service: ServiceView, swarm: SwarmView): string | null {
   const { mode, updating, localData, labels } = service;
   if (mode !== 'replicated' && mode !== 'global') return 'it is a job';
-  if (localData.length > 0) return 'it has data on a disk';
+  if (localData.length > 0) return 'the service has local data';
   if (labels[LABEL.drain] === 'wait') return 'it is labelled skep.drain=wait';
-  return updating || isUpdatePaused(service, swarm) ? 'its update is not over' : null;
+  return updating || isUpdatePaused(service, swarm) ? 'its update has not finished' : null;
 }
 
 /**
@@ -170,8 +170,9 @@ export function automaticRepairOf(
     own !== undefined && (own.forceUpdate !== service?.forceUpdate || at.now - own.at >= RESTART_DEADLINE_MS);
   if (!service || isTried || fault.isUnheard || reasonCannotRestartTasks(service, at.swarm) !== null) return null;
   if (!own && isWidespreadFault(at, recent)) return null;
-  if (own || mayRestartNow(fault, at)) return { answer: 'skep restarts its tasks, one after the other', waits: false };
-  const answer = `skep restarts its tasks in the next maintenance window; at once: ${SKEP.rolloutNow(at.record.cluster)}`;
+  if (own || mayRestartNow(fault, at))
+    return { answer: "skep restarts the service's tasks one at a time", waits: false };
+  const answer = `skep restarts the service's tasks in the next maintenance window; to restart now: ${SKEP.rolloutNow(at.record.cluster)}`;
   return { answer, waits: true };
 }
 

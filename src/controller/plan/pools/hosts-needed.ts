@@ -44,14 +44,14 @@ function hostNeededHold(pool: DesiredPool, there: number, { desired, infrastruct
   const why = [
     `${pool.count} declared, ${there} there`,
     ...reasons.map((each) => `${namesFor(each)}: ${each}`),
-    ...(aside.length > 0 ? [`${aside.join(', ')}: skep took it out before, because it looked bad`] : []),
+    ...(aside.length > 0 ? [`${aside.join(', ')}: previously taken out of service as unhealthy`] : []),
   ];
   const release = [
-    ...(barred.length > 0 ? ['correct that'] : []),
-    ...(aside.length > 0 ? [`${SKEP.retry(desired.cluster)} takes it again`] : []),
-    `another line with pool: ${pool.name} in spec.hosts.machines`,
+    ...(barred.length > 0 ? ['fix the problem'] : []),
+    ...(aside.length > 0 ? [`${SKEP.retry(desired.cluster)} makes the host eligible again`] : []),
+    `add an entry with pool: ${pool.name} to spec.hosts.machines`,
   ];
-  const what = `take a host into ${pool.name}`;
+  const what = `add a host to ${pool.name}`;
   return {
     reason: 'HostNeeded',
     what,

@@ -149,7 +149,7 @@ const heldChange = ({ digest, what, why }: HeldChange, { cluster }: ClusterRecor
   reason: 'ReplacementHeld',
   what,
   why,
-  release: `${SKEP.confirm(cluster, digest)}, or take the change back`,
+  release: `${SKEP.confirm(cluster, digest)}, or revert the change`,
   change: digest,
   ask: 'confirm-change',
 });
@@ -181,13 +181,13 @@ export function planMachines(at: Situation, wanted: MachineCounts): Part {
     steps: [...(underWay || rests ? [] : planInfrastructure(at)), ...missing],
     holds: [
       ...hostsNeeded(at, wanted.counted, missing),
-      ...(stuck ? [{ reason: 'StackNeedsHuman', what: 'change what carries its machines', ...stuck } as const] : []),
+      ...(stuck ? [{ reason: 'StackNeedsHuman', what: 'change the shared infrastructure', ...stuck } as const] : []),
       ...waiting.map((change) => heldChange(change, at.record)),
     ],
     waits: [
       ...(underWay ? [{ what: underWay, recheckMs: IN_PROGRESS_RECHECK_MS }] : []),
       ...unseen.map(({ hostname }) => ({
-        what: `${hostname} answers, or the managers say that it serves`,
+        what: `${hostname} responds, or the managers report that it is in service`,
         recheckMs: IN_PROGRESS_RECHECK_MS,
       })),
     ],
@@ -204,9 +204,9 @@ function planInfrastructure({ desired, record, infrastructure, nodes, swarm }: S
     ...(confirmed.length > 0 && { confirmed }),
     why,
   });
-  if (shared.state === 'absent') return [ensure('nothing carries its machines yet')];
+  if (shared.state === 'absent') return [ensure('the shared infrastructure does not exist yet')];
   if (shared.state === 'partial')
-    return [ensure(shared.differences.join('; ') || 'some of its infrastructure is missing')];
+    return [ensure(shared.differences.join('; ') || 'part of the infrastructure is missing')];
   if (traitsOf(desired.spec).publishes(desired.spec).length > 0) {
     const same = shared.forwardTo !== null && [...shared.forwardTo].sort().join() === forwardTo.join();
     if (!same) return [ensure('published ports follow the ready nodes')];

@@ -150,19 +150,19 @@ function describeAutoscaling(
   const parts = [
     ...(isFull
       ? [
-          `at its maximum, without room for ${tasks}: ${SKEP.scale('NAME', pool.name, `${min}..${max + 1}`)} allows more`,
+          `at maximum size, with no capacity for ${tasks}: ${SKEP.scale('NAME', pool.name, `${min}..${max + 1}`)} raises the limit`,
         ]
       : []),
     ...(coming > 0 ? [`${coming} more ${coming === 1 ? 'comes' : 'come'}`] : []),
-    ...(waiting.size > 0 && !isFull && (coming > 0 || wanted.has(pool.name)) ? [`no room yet for ${tasks}`] : []),
-    ...(isLate ? ['a machine that was asked for does not come'] : []),
+    ...(waiting.size > 0 && !isFull && (coming > 0 || wanted.has(pool.name)) ? [`no capacity yet for ${tasks}`] : []),
+    ...(isLate ? ['a requested machine is overdue'] : []),
     ...(most < count && pool.range
-      ? [`${most} are enough, and the others go at ${formatUtcTime(since + pool.range.idleAfterMs)} if that stays so`]
+      ? [`only ${most} needed, scaling down at ${formatUtcTime(since + pool.range.idleAfterMs)} unless demand rises`]
       : []),
     ...(asked?.size && asked.until !== null
-      ? [`${asked.by} asked for at least ${asked.size.count} until ${formatUtcTime(asked.until)}`]
+      ? [`${asked.by} requested at least ${asked.size.count} until ${formatUtcTime(asked.until)}`]
       : []),
-    ...(idle?.nodes.length === 0 && idle.objection ? [`none may go: ${idle.objection}`] : []),
+    ...(idle?.nodes.length === 0 && idle.objection ? [`cannot scale down: ${idle.objection}`] : []),
   ];
   const range = `${here.length} of ${min}–${max} nodes`;
   return [range, parts.join(', ')].filter((part) => part !== '').join('; ');

@@ -14,9 +14,9 @@ export function planBackupStop({ record, infrastructure, swarm, nodes, now, fact
   if (recovery === null) return null;
   const over = (why: string) => dropIntent(record, 'backup', why, facts);
   const until = recovery.until ?? 0;
-  if (now >= until) return over('the backup is done, or its time is over');
+  if (now >= until) return over('the backup finished or timed out');
   const node = nodes.find((n) => n.machine.id === recovery.machine);
-  if (node === undefined) return over('the manager that was to be read is gone');
+  if (node === undefined) return over('the manager to back up no longer exists');
   const { id, state } = node.machine;
   const managers = infrastructure.machines.filter((m) => m.pool === node.machine.pool);
   const isStopped = state === 'stopped';
@@ -27,9 +27,9 @@ export function planBackupStop({ record, infrastructure, swarm, nodes, now, fact
   if (isStopped) return waitingFor(`${id} is read until ${formatUtcTime(until)}`);
   const raft = raftOf(swarm.members);
   const isAlone = raft.n === 1 && managers.length === 1;
-  if (isManagerChangeInProgress(raft)) return waitingFor('another change of the managers is not over');
-  if (!isAlone && raft.margin < 1) return over('no manager can be spared');
-  if (!isAlone && node.member?.manager?.leader !== false) return over(`${id} leads the swarm, or is no manager`);
+  if (isManagerChangeInProgress(raft)) return waitingFor('another change of the managers is in progress');
+  if (!isAlone && raft.margin < 1) return over('stopping a manager would lose the quorum');
+  if (!isAlone && node.member?.manager?.leader !== false) return over(`${id} is the swarm leader, or is not a manager`);
   return planWithSteps([
     { kind: 'stop-machine', machine: id, why: 'its swarm state is read while its engine is stopped' },
   ]);

@@ -15,7 +15,7 @@ import { type OverridePlan, planWithSteps, waitingFor } from './override-plan.ts
  */
 export function planNewSwarm({ desired, record, now, facts }: Situation, nodes: readonly Node[]): OverridePlan {
   const leaving = nodes.flatMap(({ machine: { id, state, neverStarted, engine } }): readonly Step[] => {
-    const why = 'the swarm that it was in is given up';
+    const why = 'its previous swarm was given up';
     if (state === 'stopped' && !neverStarted) return [{ kind: 'start-machine', machine: id, why }];
     return engine === null || engine.swarm === 'inactive' ? [] : [{ kind: 'leave', machine: id, why }];
   });

@@ -32,7 +32,7 @@ export function splitBrainRisks(
   return olds.flatMap(({ machine }) => {
     const { id, state, engine, detail } = machine;
     if (removes.includes(id)) return [];
-    if (state === 'stopped') return [`${id} is stopped, and its disk holds the swarm`];
+    if (state === 'stopped') return [`${id} is stopped, and its disk holds the swarm state`];
     if (state === 'unknown') return [`${id} could not be looked at`];
     if (engine !== null) return [];
     // skep cannot tell whether a user-provided server is running.
@@ -48,7 +48,7 @@ export function splitBrainRisks(
 export const stopsOf = (olds: readonly Node[], removes: readonly MachineId[]): readonly Step[] =>
   olds.flatMap(({ machine: { id, state } }) =>
     removes.includes(id) && state !== 'stopped'
-      ? [{ kind: 'stop-machine', machine: id, why: 'it would come back as an old manager' }]
+      ? [{ kind: 'stop-machine', machine: id, why: 'it would return as a manager with the old swarm state' }]
       : [],
   );
 
@@ -56,7 +56,7 @@ export const stopsOf = (olds: readonly Node[], removes: readonly MachineId[]): r
 export const removalsOf = (nodes: readonly Node[], removes: readonly MachineId[]): readonly Step[] =>
   nodes.flatMap(({ machine: { id }, member }) =>
     removes.includes(id) && !member?.manager
-      ? [{ kind: 'remove-machine', machine: id, why: 'it would come back as an old manager' }]
+      ? [{ kind: 'remove-machine', machine: id, why: 'it would return as a manager with the old swarm state' }]
       : [],
   );
 
@@ -79,12 +79,12 @@ export function holdOldManagersStopped(plan: OverridePlan, { record, swarm, node
   const hold: Hold = {
     reason: 'QuorumLost',
     what: WHAT,
-    why: `${survivor} was told to go on as the only manager, and its swarm does not answer; ${removes.join(', ')} would be a second swarm beside it, and stay off`,
+    why: `${survivor} was told to continue as the only manager, and its swarm does not answer; ${removes.join(', ')} would form a second swarm (split brain), and stay stopped`,
     release: machine?.engine
       ? SKEP.recover(record.cluster)
       : usesExistingMachines(record.spec.spec.provider)
         ? silentServers(record, [machine ?? { id: survivor, detail: null }]).release
-        : `${survivor} answers: restart its machine; only if it is lost for good, remove its machine: then skep starts the old managers`,
+        : `${survivor} responds: restart its machine; only if it is permanently lost, remove its machine: skep then starts the old managers`,
   };
   // Drop holds that would advise waiting for the old managers.
   const others = plan.holds.filter((each) => !isSwarmWideHold(each));

@@ -51,7 +51,7 @@ export function planRecovery(at: Situation): OverridePlan | null {
   const recovery = intent.recovery;
   const over = (why: string) => dropIntent(record, 'recover', why, facts);
   if (recovery === undefined || !isRecoveryForSwarm(recovery, record))
-    return over('the agreed recovery was about another swarm');
+    return over('the approved recovery was for another swarm');
   const isNew = isSwarmAbandoned(recovery, record);
   const isTheirs = usesExistingMachines(desired.spec.spec.provider);
   if (swarm !== null) {
@@ -62,13 +62,13 @@ export function planRecovery(at: Situation): OverridePlan | null {
       : dropIntent(
           withLost({ ...record, recoveredAt: now }, isOld ? record.lost : lostManagersIn(record)),
           'recover',
-          'its swarm answers',
+          'the swarm is reachable',
           facts,
         );
   }
   if (isNew) return null;
   if (intent.until !== null && now >= intent.until) {
-    const why = 'the agreed recovery has expired';
+    const why = 'the approved recovery has expired';
     if (!isRecoveryStarted(recovery))
       return planWithSteps([recordStep(stamp({ ...record, intents: withoutExpired(record) }, facts), why)]);
     // The survivor's disk may hold a swarm that has continued without the others.
@@ -86,11 +86,11 @@ export function planRecovery(at: Situation): OverridePlan | null {
   const olds = oldManagers(nodes, goesOnWith);
   if (recovery.how === 'survivor' && intent.until !== null && intent.until - now < EXPIRY_MARGIN_MS) {
     return waitingFor(
-      `it is too late to begin the agreed recovery; after ${formatUtcTime(intent.until)} run ${SKEP.recover(record.cluster)} again`,
+      `it is too late to start the approved recovery; after ${formatUtcTime(intent.until)} run ${SKEP.recover(record.cluster)} again`,
     );
   }
   if (recovery.how !== 'survivor' && olds.some(({ machine }) => machine.engine?.isManager)) {
-    return over('a manager of the swarm answers: the operator agreed while none did');
+    return over('a manager of the swarm answers: the operator approved the recovery while none did');
   }
   const dangers = splitBrainRisks(olds, recovery.removes, isTheirs);
   if (dangers.length > 0) {
@@ -99,7 +99,7 @@ export function planRecovery(at: Situation): OverridePlan | null {
     );
     const cure = isTheirs
       ? describeUnreachableServers(silent, record.cluster).cure
-      : `the old managers answer: ${unreachableManagerAdvice(isManager(nodes, goesOnWith))}`;
+      : `the old managers respond: ${unreachableManagerAdvice(isManager(nodes, goesOnWith))}`;
     return heldBy([splitBrainHold(record, dangers, cure)]);
   }
   // skep cannot stop an unreachable server: see returned.ts.
@@ -132,7 +132,7 @@ function recoverFromSurvivor(
   const { survivor, removes } = recovery;
   const machine = nodes.find((n) => n.machine.id === survivor)?.machine;
   const again = (why: string) => heldBy([survivorHold(record, survivor, why)]);
-  if (machine === undefined) return again('it is gone');
+  if (machine === undefined) return again('it no longer exists');
   const why = 'it is to be the only manager of its swarm';
   if (machine.state === 'stopped') return planWithSteps([{ kind: 'start-machine', machine: survivor, why }]);
   if (machine.engine === null) return waitingFor(describeUnreachableEngine(machine));
@@ -141,13 +141,15 @@ function recoverFromSurvivor(
     return planWithSteps([{ kind: 'stop-machine', machine: survivor, why: 'it was unlocked' }]);
   if (isExpired(machine)) {
     // Docker can force a new cluster from an expired certificate, but only on an engine that is not in a swarm.
-    return planWithSteps([{ kind: 'stop-machine', machine: survivor, setsAside: true, why: 'its certificate ended' }]);
+    return planWithSteps([
+      { kind: 'stop-machine', machine: survivor, setsAside: true, why: 'its certificate expired' },
+    ]);
   }
-  if (!machine.engine.isManager && !machine.engine.holdsSwarm) return again('it is no manager');
+  if (!machine.engine.isManager && !machine.engine.holdsSwarm) return again('it is not a manager');
   if (removes.length > 0 && !isRecoveryStarted(recovery)) {
     const begun = { ...recovery, isBegun: true } as const;
     const intents = record.intents.map((i) => (i === latestIntent(record, 'recover') ? { ...i, recovery: begun } : i));
-    const note = `${survivor} goes on alone: ${removes.join(', ')} must not come back`;
+    const note = `${survivor} continues as the only manager: ${removes.join(', ')} must not return`;
     return planWithSteps([recordStep(stamp({ ...record, intents }, facts), note)]);
   }
   const security = record.security ?? { ...DEFAULT_SWARM_SECURITY, autolock: recovery.wasLocked === true };
@@ -165,24 +167,26 @@ function prepareRestoreTarget(
   const { machine: id, address, restored } = recovery;
   if (record.swarmId !== restored) {
     const next = stamp({ ...record, swarmId: restored }, facts);
-    return planWithSteps([recordStep(next, `a backup of swarm ${restored} is to be restored`)]);
+    return planWithSteps([recordStep(next, `a backup of swarm ${restored} will be restored`)]);
   }
   if (shared.state !== 'ready') {
     const forwardTo = shared.forwardTo ?? [];
-    return planWithSteps([{ kind: 'ensure-carriers', forwardTo, why: 'nothing carries its machines' }]);
+    return planWithSteps([{ kind: 'ensure-carriers', forwardTo, why: 'the shared infrastructure is not ready' }]);
   }
   const [pool] = desired.pools;
   const machine = machines.find((m) => m.id === id);
   if (machine === undefined) {
     const request = { ...requestFor(pool, id, pool.zones[0] ?? ''), address };
-    const why = 'a backup is to be put into it';
+    const why = 'a backup will be restored to this machine';
     return planWithSteps([{ kind: 'grow-pool', pool: MANAGERS, count: pool.count, machines: [request], why }]);
   }
   if (machine.state === 'stopped' && !machine.neverStarted) return waitingFor(`${id} waits for the backup`);
   if (machine.state === 'stopped')
-    return planWithSteps([{ kind: 'start-machine', machine: id, why: 'it was never started' }]);
+    return planWithSteps([{ kind: 'start-machine', machine: id, why: 'the machine was never started' }]);
   if (machine.engine === null) return waitingFor(describeUnreachableEngine(machine));
-  return planWithSteps([{ kind: 'stop-machine', machine: id, why: 'a backup is put in while its engine is stopped' }]);
+  return planWithSteps([
+    { kind: 'stop-machine', machine: id, why: 'the backup is restored while its engine is stopped' },
+  ]);
 }
 
 const isManager = (nodes: readonly Node[], id: MachineId | null): boolean =>
@@ -200,7 +204,7 @@ const withKey = ({ cluster }: ClusterRecord): string => SKEP.recover(cluster, { 
 const keysHold = (record: ClusterRecord): Hold => ({
   reason: 'QuorumLost',
   what: WHAT,
-  why: 'autolock is on, and Docker cannot begin a swarm anew from locked keys',
+  why: 'autolock is on, and Docker cannot force a new cluster from locked keys',
   release: withKey(record),
 });
 

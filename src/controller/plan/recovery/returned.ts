@@ -75,7 +75,7 @@ function reinstateOldSwarm({ record, facts }: Situation, returned: readonly Retu
   const intents = record.intents.filter(({ kind }) => kind !== 'recover');
   const next = stamp(withLost({ ...rest, swarmId: old, intents }, lost), facts);
   return planWithBatch([
-    recordStep(next, `${back.join(', ')} came back with swarm ${old}, and no other one has begun`),
+    recordStep(next, `${back.join(', ')} came back with swarm ${old}, and no new swarm has been initialized`),
   ]);
 }
 
@@ -83,6 +83,6 @@ function stepFor({ id, as }: ReturnedMachine, isLive: boolean): readonly Step[] 
   if (as === 'free' || (as === 'stopped' && !isLive)) return [];
   const was = 'it was given up as lost, and came back with the swarm as it knew it';
   return isLive
-    ? [{ kind: 'leave', machine: id, why: `${was}; then it joins again as a new node` }]
-    : [{ kind: 'stop-machine', machine: id, why: `${was}, which would be a second one` }];
+    ? [{ kind: 'leave', machine: id, why: `${was}; it then rejoins as a new node` }]
+    : [{ kind: 'stop-machine', machine: id, why: `${was}, which would cause a split brain` }];
 }

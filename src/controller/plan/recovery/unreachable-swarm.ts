@@ -18,16 +18,16 @@ import type { LiveSituation, Situation } from '../situation.ts';
 
 /** Returns a hold for the first reason to doubt the identity of the swarm or of a member. */
 export function identityHold({ record, nodes, swarm }: LiveSituation): Hold | null {
-  const what = 'every change of the swarm';
+  const what = 'every change to the swarm';
   if (record.swarmId !== null && record.swarmId !== swarm.id) {
     const runs = swarm.services.length;
-    const why = `its record names swarm ${record.swarmId} and ${swarm.through} is in swarm ${swarm.id}${runs > 0 ? `, with ${runs} service(s)` : ''}`;
+    const why = `the cluster record names swarm ${record.swarmId} but ${swarm.through} is in swarm ${swarm.id}${runs > 0 ? `, with ${runs} service(s)` : ''}`;
     // Never advise leaving a swarm that runs services.
     const orLeave =
       runs > 0
         ? ''
         : `; or, since nothing runs in ${swarm.id}, on each of its machines: ${REMEDIATION_COMMANDS.leave(swarm.through, record.spec.spec.provider)}`;
-    return { reason: 'IdentityConflict', what, why, release: `swarm ${record.swarmId} answers again${orLeave}` };
+    return { reason: 'IdentityConflict', what, why, release: `swarm ${record.swarmId} responds again${orLeave}` };
   }
   const seen = new Map<string, string>();
   for (const { machine } of nodes) {
@@ -35,14 +35,14 @@ export function identityHold({ record, nodes, swarm }: LiveSituation): Hold | nu
     if (!id) continue;
     const other = seen.get(id);
     if (other) {
-      const why = `${other} and ${machine.id} both say that they are member ${id}`;
-      return { reason: 'IdentityConflict', what, why, release: 'remove the copy' };
+      const why = `${other} and ${machine.id} both report node ID ${id}`;
+      return { reason: 'IdentityConflict', what, why, release: 'remove the duplicate' };
     }
     seen.set(id, machine.id);
   }
   for (const { machine, member } of nodes) {
     if (!machine.engine?.isManager || machine.engine.nodeId === null || member !== null) continue;
-    const why = `${machine.id} says that it manages a swarm, as ${machine.engine.nodeId}, and ${swarm.through} does not know it`;
+    const why = `${machine.id} reports that it is a swarm manager with node ID ${machine.engine.nodeId}, but ${swarm.through} does not list it`;
     return {
       reason: 'IdentityConflict',
       what,
@@ -58,7 +58,7 @@ export function identityHold({ record, nodes, swarm }: LiveSituation): Hold | nu
     what,
     why: 'the certificate authority is being rotated',
     release: [
-      'the rotation ends',
+      'the rotation completes',
       ...down.map((m) => `if ${m.hostname} never returns: ${REMEDIATION_COMMANDS.removeMember(m.hostname)}`),
     ].join('; '),
   };
@@ -70,7 +70,7 @@ export function lockedHold(nodes: readonly Node[], { spec }: ClusterSpec): Hold 
   const why = `${id} is locked (autolock)`;
   return {
     reason: 'Locked',
-    what: 'every change of the swarm',
+    what: 'every change to the swarm',
     why,
     release: REMEDIATION_COMMANDS.unlock(id, spec.provider),
   };
@@ -82,7 +82,7 @@ const RECHECK_MS = 1_000;
  * reboot a minute or two.
  */
 const ELECTION_TIMEOUT_MS = 5 * 60_000;
-const WHAT = 'every change of the swarm';
+const WHAT = 'every change to the swarm';
 
 interface Silence {
   readonly holds: readonly Hold[];
@@ -98,10 +98,10 @@ export function planUnreachableSwarm(at: Situation, silentSince: number | null, 
   const locked = lockedHold(nodes, desired.spec);
   if (locked) {
     if (desired.pools[0].count === 1) return held(locked);
-    const alone = `if the other managers are lost for good: ${SKEP.recover(record.cluster, { unlockKeyFile: 'FILE' })}`;
+    const alone = `if the other managers are permanently lost: ${SKEP.recover(record.cluster, { unlockKeyFile: 'FILE' })}`;
     return held({
       ...locked,
-      release: `${locked.release}, and the same on most of the managers, since the swarm needs a majority; ${alone}`,
+      release: `${locked.release}, and repeat on a majority of the managers, since the swarm needs a quorum; ${alone}`,
     });
   }
   const managers = nodes.filter((n) => n.machine.pool === MANAGERS);
@@ -130,24 +130,24 @@ export function planUnreachableSwarm(at: Situation, silentSince: number | null, 
     const count = `${silent.length} of ${total} managers`;
     if (usesExistingMachines(record.spec.spec.provider)) {
       const { why, release } = silentServers(record, machines);
-      return held({ reason: 'SwarmUnreachable', what: WHAT, why: `${why}; ${count} are silent`, release });
+      return held({ reason: 'SwarmUnreachable', what: WHAT, why: `${why}; ${count} are unreachable`, release });
     }
     const why = `${count} run and are silent: ${machines.map(describeUnreachableEngine).join('; ')}`;
     const release = machines.every(({ isPaused }) => isPaused)
       ? REMEDIATION_COMMANDS.unpause(machines.map(({ id }) => id).join(' '))
-      : `their engines answer: ${unreachableManagerAdvice(false)}`;
+      : `their engines respond: ${unreachableManagerAdvice(false)}`;
     return held({ reason: 'SwarmUnreachable', what: WHAT, why, release });
   }
   const expired = managers.filter(({ machine }) => isExpired(machine)).map(({ machine }) => machine.id);
   if (expired.length > 0 && alive.length + expired.length > total / 2) {
-    const why = `${expired.join(', ')}: the certificate ended while it was off, and without a majority it cannot be renewed`;
+    const why = `${expired.join(', ')}: the certificate expired while the node was offline, and cannot be renewed without a quorum`;
     return held({ reason: 'QuorumLost', what: WHAT, why, release: recoverCommand(record) });
   }
   const what =
-    leaderlessSince === null ? 'the swarm has no majority' : `no manager leads since ${formatUtcTime(leaderlessSince)}`;
+    leaderlessSince === null ? 'the swarm has no quorum' : `no manager leads since ${formatUtcTime(leaderlessSince)}`;
   // Docker's no-leader error would only repeat this message.
   const said = at.silence?.kind === 'no-leader' ? '' : ` (${detail})`;
-  const why = `${alive.length} of ${total} managers answer and ${what}${said}`;
+  const why = `${alive.length} of ${total} managers respond and ${what}${said}`;
   return held({ reason: 'QuorumLost', what: WHAT, why, release: quorumLossRemedy(record, alive, managers) });
 }
 
@@ -158,7 +158,7 @@ export function planUnreachableSwarm(at: Situation, silentSince: number | null, 
  *   copy.
  */
 export const unreachableManagerAdvice = (isSaved: boolean): string =>
-  `wait half a minute; restart the machine of a manager that stays silent${isSaved ? ', or remove it' : ': its disk may be the last that holds the swarm'}`;
+  `wait half a minute; restart the machine of a manager that stays unreachable${isSaved ? ', or remove it' : ': its disk may hold the last copy of the swarm state'}`;
 
 /**
  * Why user-provided servers are unreachable, and the remediation. Suggests declaring them lost only if the SSH errors
@@ -171,7 +171,7 @@ export function silentServers(
   const { why, cure } = describeUnreachableServers(silent, record.cluster);
   const mayBeLost = silent.every((machine) => outageEvidenceOf(machine) === 'off');
   const giveUp = recoverCommand(record, { lost: silent.map(({ id }) => id) });
-  return { why, release: mayBeLost ? `${cure}; only if they are off for good: ${giveUp}` : cure };
+  return { why, release: mayBeLost ? `${cure}; only if they are permanently off: ${giveUp}` : cure };
 }
 
 const held = (hold: Hold): Silence => ({ holds: [hold], waits: [] });
@@ -218,20 +218,20 @@ export function planUnreachableManagers(at: Situation): Silence {
   const restart = restartWait(managers, at);
   if (restart) return waitingFor(restart);
   if (machines.length === 0) return { holds: [], waits: [] };
-  const others = 'no other machine says that it is in the swarm';
+  const others = 'no other machine reports being in the swarm';
   if (usesExistingMachines(record.spec.spec.provider)) {
     // Include recently started managers, because an operator who declares managers lost must name all unreachable ones.
     const { why, release } = silentServers(record, silent);
     return held({ reason: 'SwarmUnreachable', what: WHAT, why: `${why}; ${others}`, release });
   }
   const why = `the engine of ${machines.map(({ id }) => id).join(', ')} does not answer, and ${others}`;
-  const release = `their engines answer: ${unreachableManagerAdvice(false)}; if they are lost for good: ${recoverCommand(record)}`;
+  const release = `their engines respond: ${unreachableManagerAdvice(false)}; if they are permanently lost: ${recoverCommand(record)}`;
   return held({ reason: 'SwarmUnreachable', what: WHAT, why, release });
 }
 
 function quorumLossRemedy(record: ClusterRecord, [survivor]: readonly MachineId[], managers: readonly Node[]): string {
   if (managers.length === 0) return noSurvivorRemedy(record.cluster);
-  return `enough managers come back (stopped ones are started); if they are lost for good: ${recoverCommand(record, { survivor })}`;
+  return `enough managers return (skep starts stopped ones); if they are permanently lost: ${recoverCommand(record, { survivor })}`;
 }
 
 const recoverCommand = ({ cluster, security }: ClusterRecord, options: RecoverOptions = {}): string =>
@@ -239,14 +239,14 @@ const recoverCommand = ({ cluster, security }: ClusterRecord, options: RecoverOp
 
 /** The release text when no manager survives. */
 const noSurvivorRemedy = (cluster: string): string =>
-  `the managers come back with their disks; if they are lost for good: ${SKEP.recover(cluster, { from: 'BACKUP', keyFile: 'FILE' })}, or without a backup: ${SKEP.recover(cluster, { startOver: true })}`;
+  `the managers return with their disks; if they are permanently lost: ${SKEP.recover(cluster, { from: 'BACKUP', keyFile: 'FILE' })}, or without a backup: ${SKEP.recover(cluster, { startOver: true })}`;
 
 export function swarmGoneHold(record: ClusterRecord, machines: readonly Machine[]): Hold {
   const holders = machines.filter(({ engine }) => engine?.holdsSwarm).map(({ id }) => id);
   const [rest, release] =
     holders.length > 0
-      ? [`the disk of ${holders.join(', ')} holds that swarm`, recoverCommand(record)]
+      ? [`the disk of ${holders.join(', ')} holds that swarm's state`, recoverCommand(record)]
       : ['skep never starts a second swarm by itself', noSurvivorRemedy(record.cluster)];
-  const why = `its record names swarm ${record.swarmId} and no machine is in a swarm; ${rest}`;
+  const why = `the cluster record names swarm ${record.swarmId} but no machine is in a swarm; ${rest}`;
   return { reason: 'SwarmUnreachable', what: WHAT, why, release };
 }

@@ -60,6 +60,6 @@ function holdBackStep(member: Member, availability: 'pause' | 'active', term: nu
   return setNode(member, {
     availability,
     labels: isBack ? labels : { ...labels, [LABEL.intent]: `${HOLD_BACK}:${term}` },
-    why: isBack ? 'it is held back no longer' : 'it is outdated: new tasks go to newer nodes',
+    why: isBack ? 'the node is no longer held back' : 'the node is outdated: new tasks go to newer nodes',
   });
 }

@@ -45,7 +45,7 @@ export function planManagersTurn(
     ...demoted.map(
       (node): Leaver => ({
         node,
-        why: 'it was demoted, and is never promoted again',
+        why: 'the node was demoted, and is never promoted again',
         intent: 'replace',
         replaced: true,
       }),

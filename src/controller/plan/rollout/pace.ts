@@ -118,9 +118,9 @@ function unhealthyNodesIn({ pool, here }: PoolSnapshot): readonly string[] {
   return here.flatMap(({ machine, member }) => {
     if (member === null || isJoining(member) || member.state === 'unknown') return [];
     if (machine.state === 'stopped') return [`${machine.id} is stopped`];
-    if (member.state !== 'ready') return [`the swarm calls ${machine.id} ${member.state}`];
+    if (member.state !== 'ready') return [`the swarm reports ${machine.id} as ${member.state}`];
     if (pool.role === 'manager' && member.role === 'manager' && member.manager?.reachability !== 'reachable')
-      return [`the other managers do not reach ${machine.id}`];
+      return [`the other managers cannot reach ${machine.id}`];
     return [];
   });
 }
@@ -182,21 +182,22 @@ export function gateOf(at: Situation, next: GateInput): Gate {
   const aborted = isAborted(record);
   if (aborted) {
     const why = `the rollout was aborted by ${aborted.by}${aborted.reason ? `: ${aborted.reason}` : ''}`;
-    const release = `${SKEP.rolloutNow(record.cluster)}, or a changed document`;
+    const release = `${SKEP.rolloutNow(record.cluster)}, or change the spec`;
     return {
       open: false,
       hold: { reason: 'ReplacementHeld', what: 'replace outdated nodes', why, release, ask: 'rollout', isWished: true },
     };
   }
-  if (rollout === null) return waitFor('the rollout begins');
+  if (rollout === null) return waitFor('the rollout is starting');
   if (seen.unsure) return waitFor('the swarm does not know all its members yet');
   if (seen.moving !== null) return { open: false };
   if (isRolloutForced(record)) return { open: true };
   if (seen.dip !== null) return regressionGate(at, next, rollout, seen.dip);
-  if (rollout.state === 'moving' || rollout.state === 'dipped') return waitFor('all is well again; it has to settle');
+  if (rollout.state === 'moving' || rollout.state === 'dipped')
+    return waitFor('the cluster is healthy again and must settle');
   const settledAt = rollout.since + pool.rollout.settleMs;
   if (rollout.state === 'well' && now < settledAt) {
-    const what = `the next node of ${pool.name} follows at ${formatUtcTime(settledAt)}, if all stays well`;
+    const what = `the next node of ${pool.name} follows at ${formatUtcTime(settledAt)}, if the cluster stays healthy`;
     const isOpenThen = outsideWindow({ ...at, now: settledAt }, '') === null;
     return { ...waitFor(what, settledAt - now), mayPrepare: isOpenThen && !next.isCanaryNewest };
   }
@@ -211,9 +212,7 @@ export function outsideWindow({ desired, record, now }: Situation, what: string)
   const { open, changesAt } = windowAt(desired.maintenance, now);
   if (open) return null;
   const opens =
-    changesAt === null
-      ? 'no window of spec.maintenance opens any more'
-      : `the next opens at ${formatUtcTime(changesAt)}`;
+    changesAt === null ? 'spec.maintenance has no future window' : `the next opens at ${formatUtcTime(changesAt)}`;
   return {
     reason: 'OutsideWindow',
     what,
@@ -237,14 +236,14 @@ function regressionGate(
 ): Gate {
   const since = rollout.state === 'dipped' ? rollout.since : now;
   const heldAt = since + pool.health.unhealthyAfterMs;
-  if (now < heldAt) return waitFor(`the next node of ${pool.name} is replaced once all is well: ${dip}`);
+  if (now < heldAt) return waitFor(`the next node of ${pool.name} is replaced once the cluster is healthy: ${dip}`);
   return {
     open: false,
     hold: {
       reason: isCanary ? 'CanaryFailed' : 'ReplacementHeld',
       what: `replace outdated nodes of ${pool.name}`,
       why: `${dip}, since ${formatUtcTime(since)}`,
-      release: `it is well again, or a changed document, or ${SKEP.rolloutNow(record.cluster)}`,
+      release: `the cluster is healthy again, or change the spec, or ${SKEP.rolloutNow(record.cluster)}`,
       ask: 'rollout',
     },
   };

@@ -60,10 +60,10 @@ function pendingRestartOf(node: Node, pool: PoolSnapshot, { desired, record, now
   const isAwaited = asked && (asked.until === null || now < asked.until) && (last?.at ?? 0) < asked.at;
   const needed = signs.find(({ sign }) => sign === 'RebootNeeded');
   const wanted = { node, now: pool, ...(needed && { needed: needed.what }) };
-  if (isAwaited) return { ...wanted, why: `${asked.by} asked for its restart`, isAsked: true };
+  if (isAwaited) return { ...wanted, why: `${asked.by} requested a reboot`, isAsked: true };
   if (desired.spec.spec.care?.reboot !== 'WhenNeeded' || !needed || isRebootFutile(needed, last)) return null;
   if (last && now - last.at < MIN_AUTO_REBOOT_INTERVAL_MS) return null;
-  return { ...wanted, why: `it needs a restart${needed.what ? ` for ${needed.what}` : ''}`, isAsked: false };
+  return { ...wanted, why: `a reboot is required${needed.what ? ` for ${needed.what}` : ''}`, isAsked: false };
 }
 
 export interface Restarts {
@@ -159,12 +159,12 @@ function restartHold({ node, isAsked }: PendingRestart, at: LiveSituation): Hold
   const barred = machine.signs?.find(({ sign, atConsole }) => sign === 'RebootBarred' && !(atConsole && isAsked));
   if (barred) {
     const release = barred.atConsole
-      ? `somebody sits at its console and types: ${SKEP.reboot(at.record.cluster, machine.id)}`
-      : 'correct that there; skep asks again within 15 minutes';
-    return { reason: 'ReplacementHeld', what, why: `it may not come back: ${barred.what}`, release };
+      ? `with an operator at the server's console, run: ${SKEP.reboot(at.record.cluster, machine.id)}`
+      : 'fix the problem on the server; skep checks again within 15 minutes';
+    return { reason: 'ReplacementHeld', what, why: `the server might not come back up: ${barred.what}`, release };
   }
   if (member?.manager && at.swarm.security?.autolock) {
-    const why = 'autolock is on, so it would wait for the unlock key of the swarm';
+    const why = 'autolock is enabled, so the manager would wait for the swarm unlock key';
     return { reason: 'ReplacementHeld', what, why, release: REMEDIATION_COMMANDS.endAutolock() };
   }
   return manualAvailabilityHold(node, what)[0] ?? maintenanceHold(node, at, { what, maySpare: true });
@@ -267,12 +267,12 @@ const failedHold = ({ record }: Situation, { machine }: Restart, why: string, is
   reason: 'CanaryFailed',
   what: `restart ${machine}`,
   why,
-  release: `correct that on ${machine}: skep tries again twice a minute${isBegun ? '' : `; or call it off: ${SKEP.abort(record.cluster)}`}`,
+  release: `fix the problem on ${machine}: skep retries every 30 seconds${isBegun ? '' : `; or cancel the reboot: ${SKEP.abort(record.cluster)}`}`,
 });
 
 const lostHold = ({ record }: Situation, { machine, at }: Restart): Hold => ({
   reason: 'CanaryFailed',
   what: 'restart other servers',
   why: `${machine} was restarted at ${formatUtcTime(at)} and does not answer`,
-  release: `look at its console; it is back, or, to go on without it: ${SKEP.retry(record.cluster)}`,
+  release: `check the server's console; wait until it is back, or continue without it: ${SKEP.retry(record.cluster)}`,
 });

@@ -38,7 +38,7 @@ export function checkReturningNodes(nodes: readonly Node[], at: Situation): Retu
 function reactivationBlocker(node: Node, { infrastructure: { network }, record, now }: Situation): Wait | Hold | null {
   const { machine, member } = node;
   if (!member || !isReturning(node) || network === undefined || isRolloutForced(record)) return null;
-  const looks = `${machine.id} is up to date; it takes tasks when its network carries`;
+  const looks = `${machine.id} is up to date; it accepts tasks once the network check passes`;
   if (!network.asked.includes(machine.id)) return { what: looks, recheckMs: SLOW_RECHECK_MS };
   const fault = network.faults.find(
     (one) => isPathFault(one) && one.servers.includes(member.id) && !record.rollout?.weak.includes(one.key),
@@ -48,9 +48,9 @@ function reactivationBlocker(node: Node, { infrastructure: { network }, record, 
     return { what: `${looks}: ${fault.saw}`, recheckMs: SLOW_RECHECK_MS };
   return {
     reason: 'CanaryFailed',
-    what: `let ${machine.id} take tasks`,
+    what: `let ${machine.id} accept tasks`,
     why: `it is up to date, and ${fault.saw}`,
-    release: `${remedyForFault(fault)}; or, to go on all the same: ${SKEP.rolloutNow(record.cluster)}`,
+    release: `${remedyForFault(fault)}; or, to continue anyway: ${SKEP.rolloutNow(record.cluster)}`,
     ask: 'rollout',
   };
 }

@@ -78,7 +78,7 @@ export function planTurnover(at: LiveSituation, nodes: readonly Node[], checked:
   const rollout = isOutdated ? nextRollout(record.rollout, seen, { isAnew, now }) : null;
   const next = nextPoolOf(pools);
   const gate = next && mayShrink ? gateFor(at, next, pools, seen) : CLOSED;
-  const closed = outsideWindow(at, 'take healthy nodes away');
+  const closed = outsideWindow(at, 'remove healthy nodes');
   const turns = pools.map((pool) => turnOf(at, pool, checked, { next, gate, isWindowOpen: closed === null }));
   const undeclared = planUndeclared(nodes, pools, closed === null);
   const keeps = turns.some((t) => t.kept > 0) || undeclared.kept > 0;
@@ -203,6 +203,6 @@ function planUndeclared(
     else if (serves && lacking) waiting += 1;
     else leavers.push({ node, why, intent: 'remove' });
   }
-  const what = `nodes of pools that are not declared go once ${lacking?.pool.name} is whole`;
+  const what = `nodes of undeclared pools are removed once ${lacking?.pool.name} has all its nodes`;
   return { leavers, kept, waits: waiting > 0 ? [{ what, recheckMs: 1_000 }] : [] };
 }

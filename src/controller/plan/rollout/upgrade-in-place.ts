@@ -63,7 +63,7 @@ export function planInPlaceUpgrades(
   const order = [...next.here.filter(isStale)].sort((a, b) => Number(leads(a)) - Number(leads(b)));
   const judged = order.map((node) => ({
     node,
-    hold: maintenanceHold(node, at, { what: `bring ${node.machine.id} up to date` }),
+    hold: maintenanceHold(node, at, { what: `upgrade ${node.machine.id}` }),
   }));
   const free = judged.flatMap(({ node, hold }) => (hold === null ? [node] : []));
   if (free.length === 0) return { ...NO_UPGRADES, holds: judged.flatMap(({ hold }) => hold ?? []) };
@@ -71,7 +71,7 @@ export function planInPlaceUpgrades(
   const spared = workersWithinBudget(next, free);
   return spared.length > 0
     ? { ...NO_UPGRADES, leavers: spared.map(upgraded) }
-    : budgetExhausted(next, `bring the engines of ${next.pool.name} up to date`);
+    : budgetExhausted(next, `upgrade the engines of ${next.pool.name}`);
 }
 
 /**
@@ -96,12 +96,15 @@ const maxUnavailableOf = ({ rollout }: PoolSnapshot['pool']): number => Math.max
 export function budgetExhausted({ pool, here, available }: PoolSnapshot, what: string): InPlaceUpgrades {
   const aside = here.flatMap((node) => manualAvailabilityHold(node, what));
   if (aside.length > 0) return { ...NO_UPGRADES, holds: aside };
-  const missing = `${pool.count - available.size} of ${pool.count} nodes of ${pool.name} do not serve`;
+  const missing = `${pool.count - available.size} of ${pool.count} nodes of ${pool.name} are unavailable`;
   const isComing = here.some((node) => !available.has(node) && node.machine.engine !== null);
   if (isComing)
-    return { ...NO_UPGRADES, waits: [{ what: `${missing}; then skep goes on`, recheckMs: SLOW_RECHECK_MS }] };
+    return {
+      ...NO_UPGRADES,
+      waits: [{ what: `${missing}; skep continues once they are available`, recheckMs: SLOW_RECHECK_MS }],
+    };
   const why = `${missing}, and rollout.maxUnavailable allows ${maxUnavailableOf(pool)}`;
-  const release = 'these nodes serve again, or a higher rollout.maxUnavailable, or a lower count';
+  const release = 'restore these nodes, raise rollout.maxUnavailable, or lower count';
   return { ...NO_UPGRADES, holds: [{ reason: 'ReplacementHeld', what, why, release }] };
 }
 
@@ -114,9 +117,9 @@ function preflightHold(at: LiveSituation, hindered: readonly Node[]): Hold {
   const next = nextTry(at, times.length > 0 ? Math.max(...times) : undefined);
   return {
     reason: 'ReplacementHeld',
-    what: 'bring its engines up to date',
+    what: 'upgrade the engines',
     why: hindered.map(({ machine }) => `${machine.id}: ${machine.stale?.hindrance}`).join('; '),
-    release: `correct that (skep asks again ${next}), or put the old spec.engine.version back`,
+    release: `fix the problem (skep checks again ${next}), or revert spec.engine.version`,
   };
 }
 
@@ -132,7 +135,7 @@ export function quorumWait({ swarm }: LiveSituation): Wait | null {
   const raft = raftOf(swarm.members);
   const isSafe = raft.n === 1 || raft.reachable - 1 >= majority(raft.n);
   if (isSafe && raft.reachable === raft.n && !isManagerChangeInProgress(raft)) return null;
-  return { what: 'skep stops no manager before all managers are reachable', recheckMs: SLOW_RECHECK_MS };
+  return { what: 'skep will not stop a manager until all managers are reachable', recheckMs: SLOW_RECHECK_MS };
 }
 
 /** @param how the held action, and whether downtime is accepted for services that fit nowhere else */
@@ -163,14 +166,14 @@ export function maintenanceHold(
 
 /** The machine stays drained, and no other upgrade starts. */
 function failedHold(at: LiveSituation, machine: string, why: string, triesAgainAt?: number): Hold {
-  const release = `correct that on ${machine}: skep tries again ${nextTry(at, triesAgainAt)}`;
-  return { reason: 'CanaryFailed', what: `bring ${machine} up to date`, why, release };
+  const release = `fix the problem on ${machine}: skep retries ${nextTry(at, triesAgainAt)}`;
+  return { reason: 'CanaryFailed', what: `upgrade ${machine}`, why, release };
 }
 
 const nextTry = ({ desired: { cluster } }: LiveSituation, triesAgainAt?: number): string =>
   triesAgainAt === undefined
-    ? 'twice a minute'
-    : `at ${formatUtcTime(triesAgainAt)}, or at once after: ${SKEP.retry(cluster)}`;
+    ? 'every 30 seconds'
+    : `at ${formatUtcTime(triesAgainAt)}, or immediately after: ${SKEP.retry(cluster)}`;
 
 /** The next steps, holds and waits for a machine being upgraded. */
 export function planInPlaceUpgrade(at: LiveSituation, leaver: Leaver): readonly (Step | Hold | Wait)[] {
@@ -195,7 +198,7 @@ function planNext(at: LiveSituation, { node, why }: Leaver): Step | Hold | Wait 
   if (!member || !pool) return upgrade;
   // The hold label may be set after the drain has started.
   const kept = hasUpgradeStarted(node) ? null : holdLabelOf(member);
-  if (kept !== null) return labelHold(`bring ${machine.id} up to date`, machine.id, kept);
+  if (kept !== null) return labelHold(`upgrade ${machine.id}`, machine.id, kept);
   const isByHand = member.availability === 'drain' && !isLeaving(node);
   if (isByHand && tasksOn(member.id, at.swarm).every(({ state }) => state !== 'running')) return upgrade;
   const drain = planDrain({
@@ -213,7 +216,7 @@ function planNext(at: LiveSituation, { node, why }: Leaver): Step | Hold | Wait 
     case 'begin':
       return drain.step;
     case 'held':
-      return { ...drain.hold, what: `bring ${machine.id} up to date` };
+      return { ...drain.hold, what: `upgrade ${machine.id}` };
     case 'running':
       return drain.wait;
     case 'over':

@@ -72,7 +72,7 @@ export function planWorkers(now: PoolSnapshot, may: WorkerRolloutLimits, all: re
   return { leavers: [...leavers.values()], surge: Math.max(0, surge), kept, holds };
 }
 
-export const OUTDATED = 'it was made from another machine spec';
+export const OUTDATED = 'it was created from another machine spec';
 
 const tooMany = ({ pool, here }: PoolSnapshot): string => `${pool.name}: ${pool.count} declared, ${here.length} there`;
 

@@ -23,9 +23,9 @@ export function planPorts({ desired, infrastructure: { ports }, swarm, nodes, no
     ports.open.length > 0 && ports.forwardTo !== undefined && ports.forwardTo?.join() !== forwardTo.join();
   const why =
     isMissing || isSurplus
-      ? 'ports follow the services that publish them'
+      ? 'open ports must match the ports that services publish'
       : isAstray
-        ? 'ports follow the ready nodes'
+        ? 'ports must forward to the ready nodes'
         : ports.difference;
   if (!why) return NOTHING;
   return { ...NOTHING, steps: [{ kind: 'follow-ports', ports: wanted, forwardTo, why }] };

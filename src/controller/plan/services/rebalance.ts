@@ -55,7 +55,7 @@ export function planRebalance(
     const service = swarm.services.find((s) => s.id === id && s.mode === 'replicated');
     const isMade = service !== undefined && service.forceUpdate !== forceUpdate;
     if (service && isMade && isBusy(service, swarm) && begunAt !== null && now - begunAt <= limitMs)
-      return waitFor(`service ${service.name} is spread anew`, { services: [...left, ...later], begunAt });
+      return waitFor(`service ${service.name} is being rebalanced`, { services: [...left, ...later], begunAt });
     if (service && !isMade && !isBusy(service, swarm) && isUneven(service, swarm)) {
       const why = `${because}, and its tasks are spread unevenly`;
       const { name, version } = service;
@@ -67,8 +67,8 @@ export function planRebalance(
   const holds = paused.map(
     ({ service }): Hold => ({
       reason: 'Unplaceable',
-      what: `spread service ${service.name} anew`,
-      why: 'its update is paused, and spreading the service would restart that update',
+      what: `rebalance service ${service.name}`,
+      why: 'its update is paused, and rebalancing the service would restart that update',
       release: pausedUpdateRemedy(service),
     }),
   );
@@ -124,14 +124,14 @@ export function planSpreading(at: Situation, rollout: Rollout | null, isCalm: bo
   const isAnew = hasEnded || (asked !== null && record.rebalance === null);
   if (isAnew && swarm !== null) {
     const next = initialRebalance(swarm);
-    const waits = next ? [{ what: 'services are spread anew', recheckMs: RECHECK_MS }] : [];
+    const waits = next ? [{ what: 'services are being rebalanced', recheckMs: RECHECK_MS }] : [];
     return { ...nothing, waits, next, isOver: next === null };
   }
   const kept = { ...nothing, next: record.rebalance };
   if (record.rebalance === null || swarm === null || !isCalm) return kept;
-  const closed = outsideWindow(at, 'spread services anew');
+  const closed = outsideWindow(at, 'rebalance services');
   if (closed) return { ...kept, holds: [closed] };
-  const because = asked ? `${asked.by} asked for it` : 'the rollout has ended';
+  const because = asked ? `${asked.by} requested a rebalance` : 'the rollout has finished';
   const spread = planRebalance(record.rebalance, swarm, { now, limitMs: durationMs(drainTimeout), because });
   return { ...spread, isOver: spread.next === null };
 }

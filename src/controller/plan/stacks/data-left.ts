@@ -43,8 +43,8 @@ export function dataLeftBy(one: StackSituation, names: readonly string[], agreed
   const homes = [...new Set(left.map(({ name, hostname }) => `${name} run on ${hostname}`))].join(' and ');
   // A move requires a backup repository.
   const moves = at.desired.spec.spec.backups
-    ? left.flatMap(({ name, goal }) => (goal ? `, or take it along: ${SKEP.move('NAME', name, goal)}` : []))
+    ? left.flatMap(({ name, goal }) => (goal ? `, or move the data: ${SKEP.move('NAME', name, goal)}` : []))
     : [];
-  const because = `its files would start ${what.join(', and ')}; to keep the data let ${homes}${moves.join('')}; ${confirm} deploys it without the data, which stays where it is`;
+  const because = `its files would start ${what.join(', and ')}; to keep the data, let ${homes}${moves.join('')}; ${confirm} deploys the stack without the data, which stays in place`;
   return { because, change, isHeld };
 }

@@ -48,7 +48,7 @@ export function renewLogin({ look, declared, seen, at }: StackSituation, note: S
   const isDue = isAsked || at.now - (note.loginAt ?? 0) >= LOGIN_RENEWAL_MS;
   const isWanted = declared.registryAuth || seen.some(({ labels }) => labels['swarm.cronjob.registry-auth'] === 'true');
   if (!isWanted || services.length === 0 || !isDue || look.doing !== null) return null;
-  const why = `nodes have no image for ${services.join(', ')}, and get the registry login of where skep runs`;
+  const why = `nodes have no image for ${services.join(', ')}; sending them the registry credentials from skep's host`;
   return {
     state: note.isClean ? 'Degraded' : 'Deploying',
     because: why,
@@ -89,7 +89,7 @@ function evaluateServices(one: StackSituation, note: StackRecord): StackPlan {
     return { state: 'Failed', because, recheckMs };
   }
   const { running, declared: wanted } = strength;
-  const run = wanted === 0 ? 'none of its tasks has to run on' : `${running} of ${wanted} tasks run`;
+  const run = wanted === 0 ? 'no long-running tasks are expected' : `${running} of ${wanted} tasks running`;
   const left = firstJobProblem(jobs, one);
   const healthy =
     left === null ? ({ state: 'Healthy', because: run } as const) : ({ state: 'Degraded', because: left } as const);
@@ -101,7 +101,8 @@ function evaluateServices(one: StackSituation, note: StackRecord): StackPlan {
   const services = seen.filter((service) => !all.includes(service)).map(({ name }) => name);
   const state = services.length > 0 ? awaitingRemoval(services, cleaned?.problem) : healthy;
   if (doing !== null || dueMs > 0) return { ...state, recheckMs: doing ? STACK_RECHECK_MS : dueMs };
-  const why = services.length > 0 ? `its files no longer have ${services.join(', ')}` : 'it is healthy';
+  const why =
+    services.length > 0 ? `the compose files no longer declare ${services.join(', ')}` : 'the stack is healthy';
   const step = { kind: 'clean-deployment', stack: look.name, hash: desired.hash, services, why } as const;
   return { ...state, recheckMs: STACK_RECHECK_MS, steps: [step], isAgain: cleaned !== null };
 }
@@ -152,13 +153,14 @@ function evaluateStoppedUpdates(
     others > 0 ? `; the other ${others === 1 ? 'service has' : `${others} services have`} the new version` : '';
   const what = paused ? `the update of ${name} stopped` : `${name} was rolled back`;
   // With start-first, Docker stops no old task before a new one is healthy.
-  const goesOn = paused && !isJob(paused) && !isUnderReplicated(paused, at.swarm) ? '; it still has all its tasks' : '';
+  const goesOn =
+    paused && !isJob(paused) && !isUnderReplicated(paused, at.swarm) ? '; all its tasks are still running' : '';
   const because = `${what}${why && `: ${explainTaskError(why, declared)}`}${goesOn}${rest}; ${retryHint(declared)}`;
   return { state: paused ? 'Failed' : 'RolledBack', because };
 }
 
 function retryHint({ images }: StackSituation['declared']): string {
-  const moved = images === 'Follow' ? 'another image behind its tag, ' : '';
+  const moved = images === 'Follow' ? 'a new image for the tag, ' : '';
   return `${moved}a new commit or ${SKEP.retry('NAME')} tries again`;
 }
 
@@ -168,5 +170,5 @@ function pinToFirstNode(one: StackSituation, own: readonly ServiceView[], note: 
   const names = servicesAwaitingPin(one);
   const isBusy = look.doing !== null || own.some(({ updating }) => updating);
   if (names.length === 0 || isBusy || remainingBackoffMs(look.name, desired.hash, at) > 0) return null;
-  return { ...deploy(one, names, `${names.join(', ')} stay where their data is`, note), isAgain: true };
+  return { ...deploy(one, names, `pinning ${names.join(', ')} to the node with the data`, note), isAgain: true };
 }

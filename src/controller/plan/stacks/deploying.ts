@@ -56,7 +56,7 @@ export function evaluatePendingDeployment(
     const names = all.filter((service) => !different.includes(service)).map(({ name }) => name);
     return {
       state: 'Deploying',
-      because: `its run goes on; after that the new version comes: ${names.join(', ')}`,
+      because: `waiting for the current job run to finish before updating: ${names.join(', ')}`,
       recheckMs: STACK_RECHECK_MS,
     };
   }
@@ -69,7 +69,7 @@ export function evaluatePendingDeployment(
       note: deployedRecordOf(one, note),
     };
   if (doing?.kind === 'deploy' && doing.hash === desired.hash)
-    return { state: 'Deploying', because: 'docker updates its services', recheckMs: STACK_RECHECK_MS };
+    return { state: 'Deploying', because: 'Docker is updating the services', recheckMs: STACK_RECHECK_MS };
   const unready = declared.after.filter((name) => !isSettled(before.find((other) => other.name === name)));
   if (unready.length > 0) return { state: 'Waiting', because: `it is deployed when ${unready.join(', ')} is healthy` };
   const isTheirs = !note && seen.length > 0 && seen.every(({ labels }) => labels[LABEL.deployed] === undefined);
@@ -78,12 +78,12 @@ export function evaluatePendingDeployment(
     if (held !== null) return held;
   }
   const why =
-    different.length === 0 ? 'an operator asked for it' : describeChangedServices(different, desired, seen, note);
+    different.length === 0 ? 'an operator requested a retry' : describeChangedServices(different, desired, seen, note);
   const failure = last?.kind === 'deploy' && last.hash === desired.hash ? last.problem : null;
   const dueMs = failure === null ? 0 : remainingBackoffMs(look.name, desired.hash, at);
   if (dueMs > 0) {
     const { count = 0 } = at.record.corrections[backoffKeyOf({ stack: look.name, hash: desired.hash })] ?? {};
-    const because = `${failure}; tried again at ${formatUtcTime(at.now + dueMs)}`;
+    const because = `${failure}; retrying at ${formatUtcTime(at.now + dueMs)}`;
     return { state: count < ATTEMPTS_BEFORE_FAILED ? 'Deploying' : 'Failed', because, recheckMs: dueMs };
   }
   const names = [...different.map(({ name }) => name), ...again, ...unhealthyServices(seen, at), ...touchedBy(one)];
@@ -120,11 +120,11 @@ function takeover(one: StackSituation): StackPlan | null {
   const digest = takeoverDigest(one.desired.hash, one.seen);
   if (record.intents.some(({ takeovers, until }) => takeovers?.includes(digest) && now < (until ?? 0))) return null;
   const gone = leftoversOf(one).map((service) => service.name);
-  const removes = gone.length > 0 ? ` and removes ${gone.join(', ')}, which its files do not have` : '';
+  const removes = gone.length > 0 ? ` and removes ${gone.join(', ')}, which the compose files do not declare` : '';
   const restarts = restartsOf(one);
   const rest = restarts.length > 0 ? `${gone.length > 0 ? ',' : ''} and restarts ${restarts.join(', ')}` : '';
   const held = confirmation(one.at, [`take over ${name}`, ...gone].join(' '));
-  const because = `services of a stack ${name} are there that skep did not deploy; ${SKEP.confirm('NAME', held.change)} lets skep deploy over them${removes}${rest}`;
+  const because = `stack ${name} has existing services that skep did not deploy; ${SKEP.confirm('NAME', held.change)} lets skep deploy over them${removes}${rest}`;
   return held.isGiven ? null : { state: 'Held', because, change: held.change };
 }
 

@@ -84,7 +84,7 @@ function changeOf(service: ServiceView, desired: DesiredService, followed: Decla
     if (why !== '') return `taken over and restarted: ${why}`;
     return desired.otherwise?.length === 0
       ? 'taken over without a restart'
-      : 'taken over; restarted only if its files say otherwise than what runs';
+      : 'taken over; restarted only if its files differ from the running service';
   }
   const before = labels[LABEL.image] ?? labels[STACK_IMAGE_LABEL];
   const { image, fields } = desired;
@@ -92,11 +92,11 @@ function changeOf(service: ServiceView, desired: DesiredService, followed: Decla
   const isSame = digest ? before?.endsWith(digest) : before === image;
   const changed = changedFields(service, desired);
   if (changed !== null && (!digest || isSame || hasOtherImage(service, desired))) return changed;
-  if (!before || !image || isSame) return 'its files changed';
+  if (!before || !image || isSame) return 'compose files changed';
   // Part of the image name came from the env file.
-  if (fields?.image !== undefined && fields.image !== image) return 'its image';
+  if (fields?.image !== undefined && fields.image !== image) return 'image changed';
   const after = digest ? `${image}@${digest}` : image;
-  return `its image: ${before} → ${after}`.replaceAll(/(sha256:\w{12})\w+/g, '$1');
+  return `image: ${before} → ${after}`.replaceAll(/(sha256:\w{12})\w+/g, '$1');
 }
 
 /**
@@ -115,9 +115,9 @@ function takeoverRestartReason(
   const told = ['image', 'placement', ...renamed.map((one) => `${one.split(' ')[0]}s`)];
   const fields = otherwise.filter((field) => !told.includes(field));
   return [
-    ...((before !== undefined && !isSame) || otherwise.includes('image') ? ['another image'] : []),
+    ...((before !== undefined && !isSame) || otherwise.includes('image') ? ['different image'] : []),
     ...(fields.length > 0 ? [`changes in ${fields.join(', ')}`] : []),
-    ...(mode.endsWith('-job') && !isScheduled(labels) ? ['Docker runs a job again at each deployment'] : []),
+    ...(mode.endsWith('-job') && !isScheduled(labels) ? ['Docker reruns jobs on every deployment'] : []),
     ...(renamed.length > 0 ? [`new names for ${renamed.join(', ')}`] : []),
   ].join(', ');
 }

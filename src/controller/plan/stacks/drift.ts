@@ -44,7 +44,7 @@ function driftedServices(one: StackSituation, note: StackRecord): readonly Drift
 function describe(drifted: readonly Drifted[]): string {
   const list = (heading: string, some: readonly Drifted[]): readonly string[] => {
     const items = some.map(({ name, fields }) =>
-      fields === null ? `${name} is gone` : fields.length > 0 ? `${name} (${fields.join(', ')})` : name,
+      fields === null ? `${name} is missing` : fields.length > 0 ? `${name} (${fields.join(', ')})` : name,
     );
     return items.length > 0 ? [`${heading}: ${items.join(', ')}`] : [];
   };
@@ -78,15 +78,15 @@ export function evaluateDrift(one: StackSituation, note: StackRecord): StackPlan
   if (names.length === 0)
     return waiting(`the engine may not support the setting: correct the file, or run ${SKEP.retry('NAME')}`);
   if (isUpdating || names.some((name) => isScheduledJobRunning(name, one)))
-    return waiting(`skep deploys the stack again after the current ${isUpdating ? 'update' : 'run'}`, STACK_RECHECK_MS);
+    return waiting(`skep redeploys the stack after the current ${isUpdating ? 'update' : 'run'}`, STACK_RECHECK_MS);
   const dueMs = remainingBackoffMs(look.name, desired.hash, at);
-  if (dueMs > 0) return waiting(`skep deploys the stack again at ${formatUtcTime(at.now + dueMs)}${hint}`, dueMs);
+  if (dueMs > 0) return waiting(`skep redeploys the stack at ${formatUtcTime(at.now + dueMs)}${hint}`, dueMs);
   const correction = deploy(one, names, why, note);
   if (correction.state === 'Held') return { ...correction, drift: report(why, 'the correction is held') };
-  return { ...correction, isAgain: true, drift: report(why, `skep deploys the stack again${hint}`) };
+  return { ...correction, isAgain: true, drift: report(why, `skep redeploys the stack${hint}`) };
 }
 
-const ONLY_REPORTED = 'skep only reports it: drift is Report';
+const ONLY_REPORTED = 'not corrected because drift is Report';
 const AUTOSCALER_HINT = `; if an autoscaler sets the replicas, add the label ${LABEL.replicas}: live to the file`;
 
 const mayBeScaled = ({ name, fields }: Drifted, one: StackSituation): boolean =>

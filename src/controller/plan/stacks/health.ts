@@ -33,10 +33,10 @@ interface HealthContext {
 
 /** Docker's error, with a remediation if an image pull failed. */
 export function explainTaskError(why: string, { registryAuth }: StackDeclaration): string {
-  if (REGISTRY_UNREACHABLE.test(why)) return `${why}: the node does not reach the registry`;
+  if (REGISTRY_UNREACHABLE.test(why)) return `${why}: the node cannot reach the registry`;
   if (!mayLackLogin(why)) return why;
-  const cure = registryAuth ? `log in where skep runs, then ${SKEP.retry('NAME')}` : 'declare registryAuth: true';
-  return `${why}: the registry does not have it, or refuses the nodes; for a private image ${cure}`;
+  const cure = registryAuth ? `log in where skep runs, then ${SKEP.retry('NAME')}` : 'set registryAuth: true';
+  return `${why}: the image is not in the registry, or the nodes are denied access; for a private image, ${cure}`;
 }
 
 /** Describes the first unhealthy service, or returns null if the stack is healthy. */
@@ -50,7 +50,7 @@ export function firstHealthProblem(
     const { startedAt = null, monitorMs = 0, error } = service.deployment ?? {};
     // Ignore errors of tasks that were created from a different spec.
     const why = error && (error.at > since || error.isOfThis) ? explainTaskError(error.why, stack) : null;
-    if (isJob(service) && why !== null) return `${service.name} has not done its work (${why})`;
+    if (isJob(service) && why !== null) return `job ${service.name} failed (${why})`;
     if (isUnderReplicated(service, swarm)) {
       const { running, declared } = taskCountsOf([service], swarm);
       const waiting = swarm.tasks.find(
@@ -81,11 +81,11 @@ export function firstJobProblem(
       const note = record.jobs?.[name];
       const isOurs = note !== undefined && !note.byOthers;
       const cure = isOurs && !run?.open ? `; ${SKEP.retry('NAME')} runs it now` : '';
-      return `${name} has not done its work (${explainTaskError(why, stack)})${cure}`;
+      return `job ${name} failed (${explainTaskError(why, stack)})${cure}`;
     }
     const waiting = swarm.tasks.find((t) => t.serviceId === id && occupiesNode(t) && t.state !== 'running');
     if (run && waiting && now - run.madeAt > JOB_START_TIMEOUT_MS)
-      return `${name} waits to run${waiting.detail ? ` (${waiting.detail})` : ''}`;
+      return `${name} is waiting to run${waiting.detail ? ` (${waiting.detail})` : ''}`;
   }
   return null;
 }
@@ -97,7 +97,7 @@ export function firstJobProblem(
 function describePinnedWait({ labels }: ServiceView, { members }: SwarmView): string | null {
   const home = pinnedNodeFromLabels(labels);
   if (home === null || members.some((member) => member.hostname === home && acceptsTasks(member))) return null;
-  return `it waits for ${home}, where its data is; if that is lost for good, name another node in its file: node.hostname==NODE under deploy.placement.constraints`;
+  return `it waits for ${home}, where its data is; if that node is permanently lost, specify another in the compose file: node.hostname==NODE under deploy.placement.constraints`;
 }
 
 /**

@@ -29,20 +29,20 @@ export function homesOf({ desired, seen, at }: StackSituation, names: readonly s
     const [home] = hostnames;
     if (hostnames.length > 1) return { at: found, because: ambiguousHomeMessage(name, hostnames) };
     if (home === undefined && places.length === 0 && unknown.length > 0) {
-      const because = `${name} starts only where its data is, and ${unknown.join(', ')} has not said whether it is there; it goes on when each node has answered, or when its files name one`;
+      const because = `${name} starts only where its data is, and ${unknown.join(', ')} has not reported whether it has the data; it goes on once every node has responded or the compose files specify a node`;
       return { at: found, because };
     }
     if (home === undefined) continue;
     const twins = at.swarm.members.filter(({ hostname, state }) => hostname === home && state !== 'down');
     if (twins.length > 1)
-      return { at: found, because: `${name} has its home on ${home}, and ${twins.length} nodes have that name` };
+      return { at: found, because: `${name} is pinned to ${home}, but ${twins.length} nodes have that hostname` };
     found.set(name, home);
   }
   return { at: found, because: null };
 }
 
 const ambiguousHomeMessage = (name: string, hostnames: readonly string[]): string =>
-  `${hostnames.join(' and ')} have data of ${name}, and it may have one home: say which, as node.hostname==${hostnames[0]} under deploy.placement.constraints in its file`;
+  `${hostnames.join(' and ')} have data for ${name}, which can be pinned to only one node: choose one, e.g. node.hostname==${hostnames[0]} under deploy.placement.constraints in the compose file`;
 
 /** Running services that should be pinned but are not yet, or whose constraint was removed. */
 export const servicesAwaitingPin = (one: StackSituation): readonly string[] =>

@@ -147,7 +147,7 @@ export function withUnpinning(one: StackSituation, plan: StackPlan): StackPlan {
   const because = problem ? `${plan.because}; could not unpin ${services.join(', ')}: ${problem}` : plan.because;
   if (dueMs > 0) return { ...plan, because, recheckMs };
   const versions = Object.fromEntries(pinned.map(({ name, version }) => [name, version]));
-  const why = 'the deployment is over';
+  const why = 'the deployment has finished';
   const step = { kind: 'unpin-services', stack: look.name, hash: desired.hash, services, versions, why } as const;
   return { ...plan, because, recheckMs, steps: [step], isAgain };
 }

@@ -14,11 +14,11 @@ export function evaluateRemovedStack({ name, doing, last }: ObservedStack, at: L
   const isGone = last?.kind === 'remove-deployment' && last.problem === null;
   if (isGone || deletionPolicy === 'Retain') return { state: null, because: '', note: null };
   if (doing?.kind === 'remove-deployment')
-    return { state: 'Removing', because: 'docker removes it', recheckMs: STACK_RECHECK_MS };
-  if (!at.isDocumented) return { state: 'Healthy', because: 'its document is missing: nothing is changed' };
+    return { state: 'Removing', because: 'Docker is removing the stack', recheckMs: STACK_RECHECK_MS };
+  if (!at.isDocumented) return { state: 'Healthy', because: 'the cluster spec is missing: no changes are made' };
   const held = confirmation(at, `remove ${name}`);
   if (deletionPolicy === 'Confirm' && !held.isGiven && note?.hash !== REMOVING_HASH) {
-    const because = `the document no longer has it, and deletionPolicy is Confirm; ${SKEP.confirm('NAME', held.change)} removes it`;
+    const because = `the stack is no longer in the cluster spec, and deletionPolicy is Confirm; ${SKEP.confirm('NAME', held.change)} removes it`;
     return { state: 'Held', because, change: held.change };
   }
   const dueMs = remainingBackoffMs(name, '', at);
@@ -26,10 +26,10 @@ export function evaluateRemovedStack({ name, doing, last }: ObservedStack, at: L
   if (problem !== null && dueMs > 0)
     return {
       state: 'Removing',
-      because: `${problem}; tried again at ${formatUtcTime(at.now + dueMs)}`,
+      because: `${problem}; retrying at ${formatUtcTime(at.now + dueMs)}`,
       recheckMs: dueMs,
     };
-  const why = 'the document no longer has it';
+  const why = 'the stack is no longer in the cluster spec';
   const step = { kind: 'remove-deployment', stack: name, hash: '', why } as const;
   const because = `${why}; its volumes stay on their nodes`;
   return {

@@ -101,10 +101,10 @@ function evaluateStack(
   const seen = servicesOf(look.name, at.swarm);
   if (!look.desired.ok) {
     const { problem } = look.desired;
-    const rest = seen.length > 0 ? '; until then its services run on as they are' : '';
+    const rest = seen.length > 0 ? '; until then its services run unchanged' : '';
     return problem.startsWith(MISSING_ENV_PREFIX)
-      ? { state: 'Held', because: `${problem}; git may leave it out: copy it there${rest}` }
-      : { state: 'Failed', because: `its files are wrong: ${problem}; what ends it: correct them${rest}` };
+      ? { state: 'Held', because: `${problem}; the file may be ignored by git: copy it there${rest}` }
+      : { state: 'Failed', because: `invalid stack files: ${problem}; correct them to continue${rest}` };
   }
   const one: StackSituation = { look, declared, desired: look.desired.value, seen, at };
   const why = stoppedForDataOperation(at) ?? placedInBatch(beside);
@@ -140,7 +140,7 @@ function stoppedForDataOperation({
  */
 function placedInBatch(beside: readonly Step[]): ReturnType<typeof stoppedForDataOperation> {
   const services = beside.flatMap((step) => (step.kind === 'place-service' ? [step.name] : []));
-  return services.length > 0 ? { services, what: 'gets its place first' } : null;
+  return services.length > 0 ? { services, what: 'is waiting for its placement to be updated' } : null;
 }
 
 /** Plans a stack whose files are unchanged since the last deployment. A retry redeploys its unhealthy services. */

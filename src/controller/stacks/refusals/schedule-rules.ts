@@ -12,7 +12,7 @@ export function* scheduleRefusals(key: string, { deploy = {}, labels }: ComposeS
       yield {
         path: [...path, 'labels'],
         word: LABEL.schedule,
-        why: `service ${key} has ${LABEL.schedule} on its containers: write it under deploy.labels`,
+        why: `service ${key} sets ${LABEL.schedule} as a container label: move it under deploy.labels`,
       };
     return;
   }
@@ -22,6 +22,6 @@ export function* scheduleRefusals(key: string, { deploy = {}, labels }: ComposeS
   if (deploy.restart_policy?.condition === 'any')
     yield {
       path: [...path, 'deploy', 'restart_policy', 'condition'],
-      why: `service ${key} has a schedule and the condition any, which starts it again whenever it ends: none or on-failure`,
+      why: `service ${key} has a schedule and restart condition any, which restarts it whenever it exits: use none or on-failure`,
     };
 }

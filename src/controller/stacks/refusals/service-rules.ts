@@ -22,28 +22,31 @@ export function* serviceRefusals(stack: string, key: string, service: ComposeSer
   if (!/^[a-z\d]([-_]*[a-z\d]+)*$/i.test(name))
     yield {
       path,
-      why: `service ${key} has a name that Docker refuses: letters, digits, - and _ are allowed, and - and _ not at its end`,
+      why: `service ${key} has an invalid name: use only letters, digits, - and _, and do not end with - or _`,
     };
   if (name.length > MAX_SERVICE_NAME_LENGTH)
     yield {
       path,
-      why: `service ${key} has a name that Docker refuses: ${name} has more than ${MAX_SERVICE_NAME_LENGTH} characters`,
+      why: `service ${key} has an invalid name: ${name} is longer than ${MAX_SERVICE_NAME_LENGTH} characters`,
     };
 
   if (image === '')
     yield {
       path,
-      why: `service ${key} has no image${service.build ? ': a swarm builds none, so name the one that your pipeline makes' : ''}`,
+      why: `service ${key} has no image${service.build ? ': Swarm does not build images, so specify the one that your pipeline builds' : ''}`,
     };
   else {
     const problem = imageProblem(image);
-    if (problem) yield at('image', `has the image ${image}: ${problem}`);
+    if (problem) yield at('image', `has invalid image ${image}: ${problem}`);
   }
 
   for (const [field, allowed] of CHOICES) {
     const value = valueAt(deploy, field);
     if (value !== undefined && !allowed.includes(String(value)))
-      yield at(`deploy.${field}`, `has the ${field.split('.').at(-1)} ${value}: Docker knows ${allowed.join(', ')}`);
+      yield at(
+        `deploy.${field}`,
+        `has invalid ${field.split('.').at(-1)} ${value}: must be one of ${allowed.join(', ')}`,
+      );
   }
   for (const field of NOT_NEGATIVE)
     if (String(valueAt(deploy, field) ?? '').startsWith('-'))
@@ -54,26 +57,27 @@ export function* serviceRefusals(stack: string, key: string, service: ComposeSer
       yield at(`deploy.${field}.max_failure_ratio`, 'has a max_failure_ratio that is not between 0 and 1');
   }
   if (deploy.update_config && String(deploy.mode).endsWith('-job'))
-    yield at('deploy.update_config', 'is a job, and jobs have no update_config');
+    yield at('deploy.update_config', 'is a job, and jobs do not support update_config');
 
   for (const constraint of deploy.placement?.constraints ?? []) {
     const problem = constraintProblem(constraint);
-    if (problem) yield at('deploy.placement.constraints', `has the constraint "${constraint}": ${problem}`, constraint);
+    if (problem)
+      yield at('deploy.placement.constraints', `has invalid constraint "${constraint}": ${problem}`, constraint);
   }
 
   for (const kind of ['limits', 'reservations'] as const) {
     const { memory = 0, cpus = 0 } = (valueAt(deploy, `resources.${kind}`) ?? {}) as Resources;
     const bytes = parseDockerSize(String(memory));
     if (bytes > 0 && bytes < MIN_MEMORY_BYTES)
-      yield at(`deploy.resources.${kind}.memory`, 'gets less than 4M of memory');
+      yield at(`deploy.resources.${kind}.memory`, 'specifies less than the minimum of 4M of memory');
     if (Number(cpus) > 0 && Number(cpus) < MIN_CPUS)
-      yield at(`deploy.resources.${kind}.cpus`, 'gets less than 0.001 cpus');
+      yield at(`deploy.resources.${kind}.cpus`, 'specifies less than the minimum of 0.001 cpus');
   }
 
   const published = new Set<string>();
   for (const { published: port, protocol = 'tcp', mode } of ports) {
     if (deploy.endpoint_mode === 'dnsrr' && mode !== 'host')
-      yield at('deploy.endpoint_mode', 'publishes a port, which goes with endpoint_mode dnsrr only in mode: host');
+      yield at('deploy.endpoint_mode', 'publishes a port, which requires mode: host with endpoint_mode dnsrr');
     if (!port) continue;
     if (published.has(`${port}/${protocol}`))
       yield at('ports', `publishes port ${port}/${protocol} twice`, String(port));
@@ -82,12 +86,12 @@ export function* serviceRefusals(stack: string, key: string, service: ComposeSer
 
   const targets = new Set<string>();
   for (const { target = '', bind } of volumes) {
-    if (targets.has(target)) yield at('volumes', `mounts two things at ${target}`, target);
+    if (targets.has(target)) yield at('volumes', `has duplicate mount point ${target}`, target);
     targets.add(target);
     if (bind?.propagation && !PROPAGATIONS.includes(bind.propagation))
       yield at(
         'volumes',
-        `has the propagation ${bind.propagation}: Docker knows ${PROPAGATIONS.join(', ')}`,
+        `has invalid propagation ${bind.propagation}: must be one of ${PROPAGATIONS.join(', ')}`,
         bind.propagation,
       );
   }
@@ -103,7 +107,7 @@ export function* serviceRefusals(stack: string, key: string, service: ComposeSer
   ] as const;
   for (const [field, text] of templates) {
     const problem = typeof text === 'string' && text.includes('{{') ? templateProblem(text) : null;
-    if (problem) yield at(field, `has a template in ${field} that Docker cannot fill in: ${problem}`, '{{');
+    if (problem) yield at(field, `has an invalid template in ${field}: ${problem}`, '{{');
   }
 }
 
@@ -139,8 +143,8 @@ const valueAt = (fields: object, path: string): unknown =>
 /** Follows the parser in swarmkit's `manager/constraint`. */
 function constraintProblem(constraint: string): string | null {
   const [, key, value] = /^(.*?)(?:==|!=)(.*)$/s.exec(constraint) ?? [];
-  if (key === undefined || value === undefined) return 'it needs == or !=';
+  if (key === undefined || value === undefined) return 'expected == or !=';
   if (!/^[a-z_][\w\-.]+$/i.test(key.trim())) return `${key.trim() || 'nothing'} is no name of a property`;
-  if (!/^[a-z0-9:\-_\s.*()?+[\]\\^$|/]+$/i.test(value.trim())) return 'its value has characters that Docker refuses';
+  if (!/^[a-z0-9:\-_\s.*()?+[\]\\^$|/]+$/i.test(value.trim())) return 'the value contains invalid characters';
   return null;
 }

@@ -37,7 +37,7 @@ function* portRefusals({ services }: StackFile): Generator<Refusal> {
       yield {
         path: ['services', one.key, 'ports'],
         word: String(one.published),
-        why: `service ${one.key} publishes port ${one.port}, as ${other.key} does`,
+        why: `service ${one.key} publishes port ${one.port}, which ${other.key} also publishes`,
       };
     if (!other || one.isMesh) first.set(one.port, one);
   }
@@ -53,7 +53,7 @@ function* networkRefusals({ networks = {}, services }: StackFile): Generator<Ref
     if (isUsed && LOCAL_DRIVERS.includes(network.driver ?? ''))
       yield {
         path: ['networks', key, 'driver'],
-        why: `network ${key} has the driver ${network.driver}, which ends at its node: services of a swarm need overlay`,
+        why: `network ${key} uses driver ${network.driver}, which is local to one node: Swarm services require overlay`,
       };
     for (const { subnet } of network.ipam?.config ?? []) {
       const [address = '', bits = ''] = (subnet ?? '').split('/');
@@ -62,11 +62,11 @@ function* networkRefusals({ networks = {}, services }: StackFile): Generator<Ref
         yield {
           path: ['networks', key, 'ipam'],
           word: subnet,
-          why: `network ${key} has the subnet ${subnet}, which is none`,
+          why: `network ${key} has invalid subnet ${subnet}`,
         };
     }
     if (network.name !== undefined && !/^[a-z\d]([-_]*[a-z\d]+)*$/i.test(network.name))
-      yield { path: ['networks', key, 'name'], why: `network ${key} has a name that Docker refuses: ${network.name}` };
+      yield { path: ['networks', key, 'name'], why: `network ${key} has an invalid name: ${network.name}` };
   }
 }
 
@@ -83,13 +83,13 @@ function* contentRefusals(
     const size = sizes.get(file);
     if (size === null) yield { path: [...path, 'file'], why: `there is no file ${file}` };
     if (size === 0)
-      yield { path: [...path, 'file'], why: `the file of the ${kind} ${key} is empty, and Docker keeps no empty ones` };
+      yield { path: [...path, 'file'], why: `the file for ${kind} ${key} is empty, which Docker does not allow` };
     if (size && size >= SIZE_LIMIT_BYTES[kind])
       yield {
         path: [...path, 'file'],
-        why: `the file of the ${kind} ${key} has ${Math.ceil(size / 1024)} KiB, and Docker takes less than ${SIZE_LIMIT_BYTES[kind] / 1024}`,
+        why: `the file for ${kind} ${key} is ${Math.ceil(size / 1024)} KiB; Docker requires less than ${SIZE_LIMIT_BYTES[kind] / 1024} KiB`,
       };
     if (name !== undefined && !/^[a-z\d]([\w.-]{0,62}[a-z\d])?$/i.test(name))
-      yield { path: [...path, 'name'], why: `${kind} ${key} has a name that Docker refuses: ${name}` };
+      yield { path: [...path, 'name'], why: `${kind} ${key} has an invalid name: ${name}` };
   }
 }

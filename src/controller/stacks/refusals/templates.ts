@@ -22,11 +22,11 @@ const ACTION = /\{\{((?:\/\*[\s\S]*?\*\/|"(?:\\.|[^"\\])*"|`[^`]*`|'[^']*'|[^"`'
 const PLAIN = /^-?\s*\.([\w.]+)\s*-?$/;
 
 export function templateProblem(text: string): string | null {
-  if (text.replace(ACTION, '').includes('{{')) return 'a {{ has no }}';
+  if (text.replace(ACTION, '').includes('{{')) return '{{ has no closing }}';
   for (const [, action = ''] of text.matchAll(ACTION)) {
     const field = PLAIN.exec(action)?.[1];
     if (field !== undefined && !FIELDS.includes(field) && !/^(Service|Node|Task)$/.test(field))
-      return `.${field} is none of ${FIELDS.map((one) => `.${one}`).join(', ')}`;
+      return `.${field} is not one of ${FIELDS.map((one) => `.${one}`).join(', ')}`;
   }
   return null;
 }

@@ -30,9 +30,9 @@ export function imageOf(image: string): ImageName {
 /** Returns why Docker would reject the image reference, or null if it is valid. */
 export function imageProblem(image: string): string | null {
   const { repository, tag } = imageOf(image);
-  if (/[A-Z]/.test(repository)) return 'the name of an image has no capitals';
+  if (/[A-Z]/.test(repository)) return 'the repository name must be lowercase';
   const isName = repository.split('/').every((part) => /^[a-z\d]+((\.|__?|-+)[a-z\d]+)*$/.test(part));
-  return isName && /^\w[\w.-]{0,127}$/.test(tag) ? null : 'that is no name of an image';
+  return isName && /^\w[\w.-]{0,127}$/.test(tag) ? null : 'invalid reference format';
 }
 
 export interface RunningService {

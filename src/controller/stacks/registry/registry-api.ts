@@ -86,18 +86,18 @@ export const resolveTag: ResolveTag = async (
     return digest === null ? refusal(answer) : { ok: true, digest };
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException;
-    return refused(limit.aborted ? 'does not answer' : `cannot be reached (${code ?? 'the answer makes no sense'})`);
+    return refused(limit.aborted ? 'does not answer' : `cannot be reached (${code ?? 'invalid response'})`);
   }
 
   function refusal({ statusCode, headers }: IncomingMessage): TagLookupResult {
-    if (statusCode === 429) return refused('asks skep to wait: too many requests', retryAfterMs(headers, now));
+    if (statusCode === 429) return refused('is rate limiting skep: too many requests', retryAfterMs(headers, now));
     if (statusCode === 401 || statusCode === 403)
       return refused(
         login
           ? 'refuses the login: log in where skep runs (docker login)'
-          : 'wants a login: log in where skep runs (docker login)',
+          : 'requires authentication: log in where skep runs (docker login)',
       );
-    if (statusCode === 404) return refused(`has no ${repository}:${tag}, or hides it`);
+    if (statusCode === 404) return refused(`has no ${repository}:${tag}, or denies access to it`);
     return refused(`answers ${statusCode}`, retryAfterMs(headers, now));
   }
 };

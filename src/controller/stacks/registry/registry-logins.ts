@@ -61,16 +61,12 @@ export function createLogins(run: RunProgram, env: Env): FindLogins {
     const options = { env: filterEnv(env, () => true), input: registry, limitMs: HELPER_TIMEOUT_MS };
     const ran = await run(program, ['get'], options, signal).catch((error: NodeJS.ErrnoException) => {
       if (error.code !== 'ENOENT') throw error;
-      throw new Error(
-        `the docker login for ${registry} is kept by ${program}, which is not on the PATH where skep runs`,
-      );
+      throw new Error(`the Docker credentials for ${registry} are stored by ${program}, which is not in skep's PATH`);
     });
     const answer = ran.stdout.toString();
     if (ran.code !== 0) {
       if (/credentials not found/.test(answer)) return null;
-      throw new Error(
-        `${program} has no login for ${registry}: ${ran.said || answer.trim() || 'it did not end in time'}`,
-      );
+      throw new Error(`${program} has no login for ${registry}: ${ran.said || answer.trim() || 'timed out'}`);
     }
     const { Username = '', Secret = '' } = JSON.parse(answer) as {
       readonly Username?: string;
@@ -98,6 +94,6 @@ function parsed(text: string, where: string): ClientConfig {
   try {
     return JSON.parse(text) as ClientConfig;
   } catch {
-    throw new Error(`${where} is no JSON`);
+    throw new Error(`${where} is not valid JSON`);
   }
 }

@@ -35,7 +35,7 @@ export async function authorize(header: string, asked: TokenRequest): Promise<Au
   const basic = login?.auth ? `Basic ${login.auth}` : null;
   if (!bearer) return { ok: true, authorization: basic };
   const { realm = '', service = '', scope = `repository:${repository}:pull` } = bearer.values;
-  if (!URL.canParse(realm)) return { ok: false, why: 'names no server for its tokens', waitMs: 0 };
+  if (!URL.canParse(realm)) return { ok: false, why: 'did not specify a valid token server', waitMs: 0 };
   const url = new URL(realm);
   // Send a password over plain HTTP only if the registry itself uses plain HTTP.
   if (url.protocol !== 'https:' && !isPlain) return { ok: true, authorization: null };
@@ -61,7 +61,7 @@ export async function authorize(header: string, asked: TokenRequest): Promise<Au
   const said = await text(answer);
   const { statusCode: status = 0, headers } = answer;
   if (status === 429 || status >= 500)
-    return { ok: false, why: `has a server of tokens that answers ${status}`, waitMs: retryAfterMs(headers, now) };
+    return { ok: false, why: `has a token server that returned HTTP ${status}`, waitMs: retryAfterMs(headers, now) };
   if (status !== 200) return { ok: true, authorization: null };
   const { token, access_token: other } = JSON.parse(said) as {
     readonly token?: string;

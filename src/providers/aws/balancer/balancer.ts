@@ -93,15 +93,18 @@ export function createBalancer({ owner, cloudformation, autoscaling, clock }: Ba
       if (desired === null) return close(ref, sweep, signal);
       const { name, listeners } = desired;
       if (stack && !isOwn(stack, ref, owner))
-        return refused(`the stack ${name} is there already and belongs to others`);
+        return refused(`the stack ${name} already exists and has a different owner`);
       if (listeners.length > MAX_LISTENERS)
-        return refused(`a balancer has ${MAX_LISTENERS} ports at most, and ${listeners.length} are published`);
+        return refused(
+          `a load balancer supports at most ${MAX_LISTENERS} ports, but ${listeners.length} are published`,
+        );
       const what = stack ? actionForStatus(stack.status) : 'make';
       if (what === 'wait') return ok(undefined);
-      if (stack && what === 'person') return refused(`it is ${stack.status}: ${stackRemediation(stack.status, name)}`);
+      if (stack && what === 'person')
+        return refused(`the stack is ${stack.status}: ${stackRemediation(stack.status, name)}`);
       const failed = stack ? await callAws(name, signal, () => failureOf(desired, stack, signal)) : ok(null);
       if (!failed.ok) return failed;
-      if (failed.value) return refused(`${failed.value}; skep tries the same again after ten minutes`);
+      if (failed.value) return refused(`${failed.value}; skep retries this change after ten minutes`);
       if (stack && what === 'recreate') return removeStack(cloudformation, stack, signal);
 
       const template: { Resources: object } = JSON.parse(desired.template);
@@ -116,7 +119,7 @@ export function createBalancer({ owner, cloudformation, autoscaling, clock }: Ba
         if (!changed.ok) return changed;
         if (changed.value !== 'held') return ok(undefined);
       }
-      return refused(`this would give the balancer another address. To let it: ${AWS_CLI.deleteStack(name)}`);
+      return refused(`this would change the load balancer's address. To allow it, run: ${AWS_CLI.deleteStack(name)}`);
     },
   };
 }

@@ -119,12 +119,12 @@ function differenceOf(ref: ClusterRef, sweep: Sweep, open: readonly string[], ow
   const stack = balancerOf(ref, sweep);
   const desired = desiredBalancer(ref, sweep, open, owner);
   if (!desired) return stack ? `${stack.name} is no longer declared` : null;
-  if (!stack) return `${desired.name}: it is not there yet`;
+  if (!stack) return `${desired.name}: the stack does not exist yet`;
   const [difference] = differencesFrom(stack, desired);
-  if (difference) return difference.includes(TAG.template) ? `${stack.name} is not as declared` : difference;
+  if (difference) return difference.includes(TAG.template) ? `${stack.name} differs from the spec` : difference;
   const ours = [...targetsIn(stack).values()];
   const astray = groupsOf(ref, sweep).find(({ group, isLedTo }) =>
     ours.some((arn) => group.targetGroups.includes(arn) !== isLedTo),
   );
-  return astray ? `${stack.name} does not lead to the pools that are declared` : null;
+  return astray ? `${stack.name} does not forward to the declared pools` : null;
 }

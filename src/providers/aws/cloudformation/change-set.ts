@@ -105,7 +105,7 @@ export function changeSetFor(
         await client.send(new ExecuteChangeSetCommand({ ...at, ...how }), { abortSignal: signal });
       }),
 
-    reasons: ({ ChangeSetId = '', StatusReason = 'CloudFormation does not say why' }) =>
+    reasons: ({ ChangeSetId = '', StatusReason = 'CloudFormation gave no reason' }) =>
       reasonsOf(client, ChangeSetId, StatusReason, signal),
 
     drop: () =>

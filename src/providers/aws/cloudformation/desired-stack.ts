@@ -62,7 +62,7 @@ export function differencesFrom(stack: Stack, desired: DesiredStack): readonly s
     ...different('parameter', without(stack.parameters, sourced), parameters),
     ...sourced
       .filter((key) => !isAsDesired(stack, desired, key))
-      .map((key) => `${stack.name}: parameter ${key} is not what its source says`),
+      .map((key) => `${stack.name}: parameter ${key} does not match its source`),
     ...different('tag', stack.tags, tags),
     ...missing.map((key) => `${stack.name}: tag ${key} is missing`),
     ...surplus.map((key) => `${stack.name}: tag ${key} is not declared`),

@@ -68,7 +68,7 @@ export const blockingFailure = (
 
 /** @param failure the result of `blockingFailure` */
 export const describeFailed = ({ status }: Stack, failure: Failure | null): string =>
-  failure ? `it is ${status}: ${failure.cause}` : `it is ${status}`;
+  failure ? `the stack is ${status}: ${failure.cause}` : `the stack is ${status}`;
 
 const failureOf = (
   {

@@ -74,7 +74,7 @@ export function destructiveEffectsOf(
     if (desired.own && isLaunchChange(change))
       return [`change what machines are made from, ${name}: an UpdatePolicy replaces them without draining them`];
     if (isReplaced(change, desired)) {
-      const how = change.Replacement === 'True' ? 'replace' : 'perhaps replace';
+      const how = change.Replacement === 'True' ? 'replace' : 'possibly replace';
       return [`${how} ${name}${causeOf(change)}: this loses ${describeLoss(change, loss)}`];
     }
     if (desired.own && change.Action === 'Remove' && loss)
@@ -85,11 +85,13 @@ export function destructiveEffectsOf(
 
 function causeOf(change: ResourceChange): string {
   const names = replacementPropertiesOf(change);
-  return names.length > 0 ? `, by its ${[...new Set(names)].sort().join(', ')}` : '';
+  return names.length > 0 ? `, due to a change in ${[...new Set(names)].sort().join(', ')}` : '';
 }
 
 const describeLoss = ({ PolicyAction }: ResourceChange, loss: string | null): string =>
-  PolicyAction?.endsWith('Retain') ? 'nothing, the old one is kept and no longer used' : (loss ?? 'what it holds');
+  PolicyAction?.endsWith('Retain')
+    ? 'nothing (the old resource is retained but no longer used)'
+    : (loss ?? 'its contents');
 
 /**
  * Whether the change replaces any resource. CloudFormation does not replace resources while rollback is disabled

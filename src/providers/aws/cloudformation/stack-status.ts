@@ -64,18 +64,18 @@ export function stackRemediation(status: StackStatus, stack: string, resource?: 
   switch (status) {
     case 'UPDATE_ROLLBACK_FAILED':
       return resource
-        ? `correct that, then ${AWS_CLI.continueRollback(stack)}; or leave ${resource} as it is: ${AWS_CLI.continueRollback(stack, resource)}`
+        ? `fix the cause, then run ${AWS_CLI.continueRollback(stack)}; or skip ${resource}: ${AWS_CLI.continueRollback(stack, resource)}`
         : AWS_CLI.continueRollback(stack);
     case 'UPDATE_FAILED':
       return AWS_CLI.rollBackStack(stack);
     case 'CREATE_FAILED':
-      return `${AWS_CLI.deleteStack(stack)}, then skep makes it again; or set onStackFailure: Rollback`;
+      return `${AWS_CLI.deleteStack(stack)}, then skep recreates the stack; or set onStackFailure: Rollback`;
     case 'DELETE_FAILED':
       // CloudFormation times out waiting for instances with scale-in protection.
       return isPoolStack(stack)
-        ? `${AWS_CLI.deleteGroup(stack)}, which ends its machines, then ${AWS_CLI.deleteStack(stack)}`
-        : `${AWS_CLI.deleteStack(stack)}, which ends its machines`;
+        ? `${AWS_CLI.deleteGroup(stack)}, which terminates its machines, then ${AWS_CLI.deleteStack(stack)}`
+        : `${AWS_CLI.deleteStack(stack)}, which terminates its machines`;
     default:
-      return `see the stack ${stack} in CloudFormation's console`;
+      return `see the stack ${stack} in the CloudFormation console`;
   }
 }

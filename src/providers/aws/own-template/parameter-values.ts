@@ -103,7 +103,7 @@ export async function readSource(
     fromEnv === undefined
       ? await readText(resolve(specs, dirname(from), fromFile)).catch(toReadFailure)
       : (variable(fromEnv) ?? null);
-  if (read === null) return fail(`${what} is not there where the controller runs`);
+  if (read === null) return fail(`${what} does not exist in the controller's environment`);
   if (typeof read !== 'string') return fail(`${what} ${read.why}`);
   if (read === '') return fail(`${what} is empty`);
   return read.length > MAX_VALUE ? fail(`${what} is longer than ${MAX_VALUE} characters`) : ok(read);
@@ -120,7 +120,7 @@ async function readText(path: string): Promise<string | ReadFailure> {
   try {
     return new TextDecoder('utf-8', { fatal: true }).decode(bytes).replace(/\r?\n$/, '');
   } catch {
-    return { why: 'is not text in UTF-8' };
+    return { why: 'is not valid UTF-8' };
   }
 }
 

@@ -20,7 +20,7 @@ export function planCustomStack(
   const plan = planStack(desiredCustomStack(ref, counts, values, options), there, ref, hasAgent);
   if (plan.answer !== 'change') return plan;
   const missing = pools.filter(({ pool }) => !plan.groups.some((each) => each.pool === pool));
-  const differences = missing.map(({ group }) => `${plan.name}: it has no Auto Scaling group ${group}`);
+  const differences = missing.map(({ group }) => `${plan.name}: the stack has no Auto Scaling group ${group}`);
   return { ...plan, differences: [...differences, ...plan.differences] };
 }
 

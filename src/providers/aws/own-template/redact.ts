@@ -25,7 +25,7 @@ type Secrets = readonly string[] | null;
 /** Returns the text or, if it may contain a secret, a placeholder that says where to find the original. */
 export const redactSecrets = (text: string, values: Secrets): string =>
   values === null || values.some((value) => mentions(oneLine(text), oneLine(value)))
-    ? "AWS's words may repeat a parameter whose value comes from a variable or a file, so only the events of the stack show them"
+    ? "The AWS message is redacted because it may contain a parameter value from a variable or file; see the stack's events"
     : text;
 
 export const redactResult = <T>(result: Result<T, Problem>, values: Secrets): Result<T, Problem> =>

@@ -13,7 +13,7 @@ export const requireAgentReport = (swarm: Swarm): Swarm => ({
       ? fail({
           kind: 'unreachable',
           what: `the swarm of ${ref.cluster}`,
-          detail: 'no machine has an agent that reports',
+          detail: 'no machine has a reporting agent',
         })
       : swarm.observe(ref, machines, signal),
 });

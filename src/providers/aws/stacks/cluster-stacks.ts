@@ -58,6 +58,6 @@ function unmanagedReason(tags: Stack['tags'], owner: string): string {
   if (!whose) return `it has no tag ${TAG.owner}`;
   if (whose !== owner) return `it belongs to owner ${whose}`;
   return TAG.template in tags
-    ? "it is made from a user's own template, which its document no longer names"
+    ? 'it was created from a custom template that the cluster spec no longer references'
     : "it is made from skep's own template";
 }

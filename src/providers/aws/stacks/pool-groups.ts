@@ -50,7 +50,9 @@ export function groupDifferences(its: PoolGroup, around: StackContext, isAtRest:
         ? [`${name}: Auto Scaling launches nothing for it while it is attached to a balancer that is gone`]
         : []),
       ...processDifferences(group),
-      ...(desired === size ? [] : [`${name}: its desired capacity is ${desired}, ${instances.length} are there`]),
+      ...(desired === size
+        ? []
+        : [`${name}: its desired capacity is ${desired}, but its instance count is ${instances.length}`]),
       ...(isAtRest ? settingDifferences(group, around.stack) : []),
     ];
   return [

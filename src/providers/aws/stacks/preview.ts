@@ -82,6 +82,8 @@ export async function previewChange(
       );
       return ok([...changes, ...taken]);
     }
-    return ok([`${desired.name}: CloudFormation did not work the change out within ${CHANGE_SET_TIMEOUT_MS / 1000} s`]);
+    return ok([
+      `${desired.name}: CloudFormation did not compute the change set within ${CHANGE_SET_TIMEOUT_MS / 1000} s`,
+    ]);
   }
 }

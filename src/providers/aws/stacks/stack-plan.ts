@@ -35,10 +35,12 @@ export function planStack(
   const { name } = desired;
   const about = (text: string): string => `${name}: ${text}`;
   const none = { name, desired, hasAgent, changes: [] };
-  if (!there) return { ...none, stack: null, groups: [], answer: 'make', differences: [about('it is not there yet')] };
+  if (!there)
+    return { ...none, stack: null, groups: [], answer: 'make', differences: [about('the stack does not exist yet')] };
   const { stack, groups } = there;
   const plan = { ...none, stack, groups, answer: actionForStatus(stack.status, desired.keepsFailure) };
-  if (isCreateFailed(stack.status)) return { ...plan, differences: [about(`it could not be made (${stack.status})`)] };
+  if (isCreateFailed(stack.status))
+    return { ...plan, differences: [about(`the stack could not be created (${stack.status})`)] };
   const changes = hasAgent && hasSurplusInstances(desired, groups) ? [] : differencesFrom(stack, desired);
   const isProtectionWanted = spec.spec.aws?.terminationProtection ?? true;
   const differences = [

@@ -84,12 +84,10 @@ async function faultIn(
     const words = describeFailed(stack, failure);
     const why = redactStackMessage(words, desired, stack);
     const release = stackRemediation(stack.status, name, failure?.resource);
-    return stuckOf(lost, why === words ? why : `it is ${stack.status}. ${why}`, release);
+    return stuckOf(lost, why === words ? why : `the stack is ${stack.status}. ${why}`, release);
   }
   const faulty = plans.find(({ desired }) => desired?.fault);
-  const release = faulty?.desired?.own
-    ? 'correct the document, the template or what they name'
-    : 'correct the document';
+  const release = faulty?.desired?.own ? 'correct the spec, the template or what they reference' : 'correct the spec';
   return faulty ? stuckOf(faulty, faulty.desired?.fault ?? '', release) : null;
 }
 
@@ -102,7 +100,7 @@ function refusalIn(plans: readonly StackPlan[], { refusals, now }: ViewOptions):
     const { desired, differences } = plan;
     const refusal = desired && differences.length > 0 ? refusals.get(nameOfChange(desired, plan)) : undefined;
     if (!desired || !refusal || now - refusal.at >= RETRY_DELAY_MS) continue;
-    const release = 'undo the change in the document, or make it yourself; skep tries it again after ten minutes';
+    const release = 'revert the change in the spec, or apply it manually; skep retries it after ten minutes';
     return stuckOf(plan, redactSecrets(refusal.why, secretsOf(desired)), release);
   }
   return null;
@@ -120,9 +118,9 @@ async function failureIn(
     const failure = await lastFailure(client, stack.id, signal);
     const isSame = failure?.token?.startsWith(nameOfChange(desired, plan)) ?? false;
     if (failure === null || !isSame || now - failure.at > RETRY_DELAY_MS) continue;
-    const release = missingBoundaryRemediation(failure.cause, desired) ?? 'correct the document';
+    const release = missingBoundaryRemediation(failure.cause, desired) ?? 'correct the spec';
     const why = redactSecrets(failure.cause, secretsOf(desired));
-    return stuckOf(plan, why, `${release}; skep tries the same change again after ten minutes`);
+    return stuckOf(plan, why, `${release}; skep retries this change after ten minutes`);
   }
   return null;
 }
@@ -137,7 +135,7 @@ function missingBoundaryRemediation(
 ): string | null {
   const role = /iam:PutRolePolicy on resource: role (\S+)/.exec(cause)?.[1];
   return role && boundary
-    ? `its role was made without a boundary: ${AWS_CLI.setBoundary(role, boundary)}, and the same for the cluster's other role`
+    ? `the role was created without a permissions boundary: run ${AWS_CLI.setBoundary(role, boundary)}, and repeat for the cluster's other role`
     : null;
 }
 
@@ -172,15 +170,13 @@ export async function viewDeletingStacks(
     if (status !== 'DELETE_FAILED' && status !== 'DELETE_IN_PROGRESS') continue;
     const failure = await lastFailure(client, id, signal);
     if (failure === null && status === 'DELETE_IN_PROGRESS') continue;
-    const why = `${name} could not be deleted: ${failure ? redactStackMessage(failure.cause, desired, stack) : 'CloudFormation does not say why'}`;
+    const why = `${name} could not be deleted: ${failure ? redactStackMessage(failure.cause, desired, stack) : 'CloudFormation gave no reason'}`;
     return { ...view, stuck: { why, release: deletionRemediation(name, failure) } };
   }
   return view;
 }
 
 function deletionRemediation(stack: string, failure: Failure | null): string {
-  const mend = 'correct what stops it, and skep tries again by itself';
-  return failure?.resource
-    ? `${mend}; or leave that resource behind: ${AWS_CLI.deleteStack(stack, failure.resource)}`
-    : mend;
+  const mend = 'fix the cause, and skep retries automatically';
+  return failure?.resource ? `${mend}; or retain that resource: ${AWS_CLI.deleteStack(stack, failure.resource)}` : mend;
 }

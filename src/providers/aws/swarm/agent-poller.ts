@@ -115,7 +115,9 @@ export function createAgentPoller(options: TableSwarmOptions): AgentPoller {
       if (!begun.ok) return begun;
       const look = begun.value ?? 0;
       const answered = await poll(options, times.lookMs, () => viewOf(cluster, look, signal), signal);
-      return answered ?? fail({ kind: 'unreachable', what: `the swarm of ${cluster}`, detail: 'no manager reports' });
+      return (
+        answered ?? fail({ kind: 'unreachable', what: `the swarm of ${cluster}`, detail: 'no manager is reporting' })
+      );
     },
   };
 

@@ -30,7 +30,7 @@ export function createInit(swarm: TableSwarmOptions): Swarm['init'] {
     // All machines of the old swarm may be gone. A second swarm is initialized only if an operator declared the old one
     // lost, or if its only member was a founder that no longer exists.
     if (now && before !== null && !givenUp.includes(before) && !givenUp.includes(now.founder))
-      return refused(`swarm ${before} of ${cluster} was founded already, by ${now.founder}`);
+      return refused(`swarm ${before} of ${cluster} was already initialized by ${now.founder}`);
     if (before === null && now?.founder === founder && now.term === term) return ok(now.nonce);
     const nonce = random.id(16);
     const done = await appointFounder(table, cluster, { founder, nonce, term, options }, before, signal);

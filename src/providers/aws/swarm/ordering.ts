@@ -80,7 +80,8 @@ const isOrderFinished = ({ state }: Order): boolean => state === 'done' || state
 function outcomeOf(cluster: ClusterName, order: Order | null): Result<void, Problem> {
   const what = `the swarm of ${cluster}`;
   if (order?.answer) return order.answer.problem ? fail(order.answer.problem) : ok(undefined);
-  if (order === null) return fail({ kind: 'unreachable', what, detail: 'the order was replaced by another one' });
-  const detail = order.claim === null ? 'no manager took the order' : 'the manager that took the order did not answer';
+  if (order === null) return fail({ kind: 'unreachable', what, detail: 'the request was replaced by another one' });
+  const detail =
+    order.claim === null ? 'no manager accepted the request' : 'the manager that accepted the request did not respond';
   return fail({ kind: 'unreachable', what, detail });
 }

@@ -28,7 +28,9 @@ export function createRequestSender(
       () => readNodeResponse(options, cluster, machine, id, signal),
       signal,
     );
-    return answered ?? fail({ kind: 'unreachable', what: machine, detail: `its agent did not answer "${what.verb}"` });
+    return (
+      answered ?? fail({ kind: 'unreachable', what: machine, detail: `its agent did not respond to "${what.verb}"` })
+    );
   };
 }
 

@@ -34,6 +34,6 @@ export function parseSwarmOperation(stored: unknown): Result<SwarmOperation, Pro
   const read = swarmOperationSchema.safeParse(stored);
   if (read.success) return ok(read.data);
   const verb = z.object({ verb: z.string() }).safeParse(stored);
-  const detail = `this agent cannot do ${verb.success ? `"${verb.data.verb}"` : 'what was ordered'} as it was ordered`;
+  const detail = `this agent does not support ${verb.success ? `"${verb.data.verb}"` : 'the operation'} as requested`;
   return refused(detail);
 }

@@ -20,7 +20,7 @@ export interface BootFailure {
 }
 
 export const BOOT: ItemFormat<BootFailure> = {
-  what: 'the boot of a node',
+  what: 'the boot report of a node',
   format: 1,
   schema: z.object({ machine: brandedString<MachineId>(), step: z.string(), lines: z.array(z.string()) }),
   columns: () => ({}),

@@ -18,7 +18,7 @@ export interface DigestKey {
 export const DIGEST_KEY_LENGTH = 50;
 
 export const DIGEST_KEY: ItemFormat<DigestKey> = {
-  what: 'the key of the digests',
+  what: 'the digest key',
   format: 1,
   schema: z.object({ key: z.string().min(1), term: z.int() }),
   columns: ({ term }) => ({ term }),

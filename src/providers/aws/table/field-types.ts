@@ -7,7 +7,7 @@ export const brandedString = <Name extends string>() => z.string().transform((te
 const unknownProblem: Problem = {
   kind: 'unreachable',
   what: 'the node',
-  detail: 'it reported a problem that this version of skep does not know',
+  detail: 'it reported a problem unknown to this version of skep',
 };
 
 /**

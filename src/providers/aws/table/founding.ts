@@ -18,7 +18,7 @@ export interface Founding {
 }
 
 export const FOUNDING: ItemFormat<Founding> = {
-  what: 'the founding of the swarm',
+  what: 'the swarm initialization record',
   format: 1,
   schema: z.object({
     founder: brandedString<MachineId>(),

@@ -18,7 +18,7 @@ export interface JoinInfo {
 }
 
 export const JOIN_INFO: ItemFormat<JoinInfo> = {
-  what: 'how to join the swarm',
+  what: 'the swarm join information',
   format: 1,
   schema: z.object({ addresses: z.array(z.string()), workerToken: z.string(), revision: z.int() }),
   columns: ({ revision }) => ({ revision }),

@@ -40,7 +40,7 @@ export async function listLeftoverItems(
 ): Promise<Result<readonly Key[], Problem>> {
   const founding = await readFounding(table, cluster, signal);
   const founder = founding.ok && founding.value ? [founding.value.founder] : [];
-  return callAws(`what is left of ${cluster} in the table`, signal, async () => {
+  return callAws(`the remaining items of ${cluster} in the table`, signal, async () => {
     const within = async ({ pk }: Key): Promise<readonly Key[]> =>
       (await table.sortKeys(pk, signal)).map((sk) => ({ pk, sk }));
     const there = async (keys: readonly Key[]): Promise<readonly Key[]> => {
@@ -71,7 +71,7 @@ export async function deleteLeftoverItems(
   const remains = await listLeftoverItems(options, cluster, signal);
   if (!remains.ok) return remains;
   const named = new Set([pollKey, foundingKey, orderKey, digestKeyKey].map((keyOf) => keyOf(cluster).pk));
-  const what = `what is left of ${cluster} in the table`;
+  const what = `the remaining items of ${cluster} in the table`;
   const remove = (key: Key): Promise<boolean> => {
     // Items keyed by swarm or instance need no fencing, and a new cluster rewrites its view and wake-up signal.
     const condition = named.has(key.pk) ? { atMost: { term }, orAbsent: true as const } : null;

@@ -37,7 +37,7 @@ export interface OrderResult {
 }
 
 export const ORDER: ItemFormat<Order> = {
-  what: 'the order',
+  what: 'the request to the managers',
   format: 1,
   schema: z.object({
     id: z.string(),

@@ -19,7 +19,7 @@ export interface AgentPoll {
 }
 
 export const AGENT_POLL: ItemFormat<AgentPoll> = {
-  what: 'the look',
+  what: 'the agent poll',
   format: 1,
   schema: z.object({ look: z.int(), term: z.int(), managers: z.exactOptional(z.int()) }),
   columns: ({ look, term }) => ({ look, term }),

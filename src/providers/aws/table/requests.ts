@@ -61,7 +61,9 @@ export function createRequests({ client, clock, random }: RequestsOptions, Table
       wanted = UnprocessedKeys?.[TableName]?.Keys ?? [];
       if (wanted.length === 0) return items;
     }
-    throw Object.assign(new Error(`${wanted.length} items were left out again and again`), { name: 'UnprocessedKeys' });
+    throw Object.assign(new Error(`${wanted.length} items were left out of the response after all retries`), {
+      name: 'UnprocessedKeys',
+    });
   }
 
   return {

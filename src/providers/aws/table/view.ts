@@ -78,7 +78,8 @@ export async function readView(
   const bytes = rows.value.flatMap((row) => (row && typeof row.body !== 'string' ? [row.body] : []));
   if (bytes.length < count) return fail({ kind: 'conflict', what: HEAD.what });
   const read = viewSchema.safeParse(unpack(Buffer.concat(bytes)));
-  if (!read.success) return fail({ kind: 'unreadable', what: HEAD.what, detail: 'it is not a view that skep wrote' });
+  if (!read.success)
+    return fail({ kind: 'unreadable', what: HEAD.what, detail: 'the data is not a view written by skep' });
   return ok(readSwarmView(read.data as unknown as SwarmView));
 }
 

@@ -14,7 +14,7 @@ export interface Wakeup {
 }
 
 export const WAKEUP: ItemFormat<Wakeup> = {
-  what: 'the wake-up call',
+  what: 'the wake-up signal',
   format: 1,
   schema: z.object({ ring: z.string() }),
   columns: () => ({}),

@@ -33,7 +33,7 @@ export const createPluginRunner =
     const directory = env.SKEP_PROGRAMS || PROGRAMS;
     const file = findProgram(program, directory);
     if (file !== null) return runProgram(file, asker, request, { env, clock }, closing);
-    const message = `it is not in ${directory}, or skep may not run it: put it there and make it executable, or set SKEP_PROGRAMS to its directory`;
+    const message = `it is not in ${directory}, or is not executable by skep: install the plugin there and make it executable, or set SKEP_PROGRAMS to its directory`;
     return { error: { kind: 'refused', message, retryAfterMs: null } };
   };
 

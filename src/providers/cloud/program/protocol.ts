@@ -55,7 +55,7 @@ const machineSchema = z.object({
   /** The size name, as in `about`. */
   size: z.string().nullish(),
   /** The SSH destination. Validated because any other value would make skep's persisted state unreadable. */
-  address: optionalOrNull(z.string().regex(DESTINATION, 'no address')),
+  address: optionalOrNull(z.string().regex(DESTINATION, 'invalid address')),
   /** The address that the cluster's other machines use. If null, they use `address`. */
   private: optionalOrNull(z.string().min(1)),
   createdAt: optionalOrNull(z.iso.datetime({ offset: true })),
@@ -100,7 +100,7 @@ const sizeSchema = z.object({
   /** The monthly price cap. If null, a month costs the sum of its hours. */
   perMonth: optionalOrNull(z.number().min(0)),
   /** ISO 4217. */
-  currency: optionalOrNull(z.string().regex(/^[A-Z]{3}$/, 'no currency')),
+  currency: optionalOrNull(z.string().regex(/^[A-Z]{3}$/, 'invalid currency code')),
   /** Whether there is currently capacity for this size. */
   available: z.boolean().nullish(),
 });
@@ -156,7 +156,7 @@ export type ProgramAnswer =
   | { readonly about: About }
   | { readonly done: Done };
 
-export const NO_JSON = 'its answer is no JSON';
+export const NO_JSON = 'the response is not valid JSON';
 
 /** Parses the output of a plugin that exited with 0. Anything but a complete response is `unclear`. */
 export function parseAnswer(request: Request['do'], text: string): ProgramAnswer {
@@ -164,32 +164,31 @@ export function parseAnswer(request: Request['do'], text: string): ProgramAnswer
   try {
     said = JSON.parse(text);
   } catch {
-    return unclear(text.trim() === '' ? 'it answered nothing' : NO_JSON);
+    return unclear(text.trim() === '' ? 'the response is empty' : NO_JSON);
   }
-  if (typeof said !== 'object' || said === null || Array.isArray(said)) return unclear('its answer is no JSON object');
+  if (typeof said !== 'object' || said === null || Array.isArray(said))
+    return unclear('the response is not a JSON object');
   if ('error' in said) {
     const { data } = errorSchema.safeParse(said);
-    if (!data) return unclear('it answered an error that skep does not know');
+    if (!data) return unclear('the response contains an unrecognized error');
     const { kind, message, retryAfter } = data.error;
     return { error: { kind, message, retryAfterMs: retryAfter === null ? null : retryAfter * 1_000 } };
   }
   if (request === 'about') {
     const about = aboutSchema.safeParse(said);
-    return about.success
-      ? { about: about.data }
-      : unclear(describeSchemaError('what it says of its cloud', about.error));
+    return about.success ? { about: about.data } : unclear(describeSchemaError('the cloud catalog', about.error));
   }
   if (request !== 'list') {
     const done = doneSchema.safeParse(said);
-    return done.success ? { done: done.data } : unclear('the id in its answer is no text');
+    return done.success ? { done: done.data } : unclear('the id in the response is not a valid string');
   }
   const listing = listingSchema.safeParse(said);
   if (listing.success) return { listing: listing.data };
-  return unclear(describeSchemaError('its list', listing.error));
+  return unclear(describeSchemaError('the machine list', listing.error));
 }
 
 function describeSchemaError(what: string, { issues: [first] }: z.ZodError): string {
-  return `${what} has a fault at ${first?.path.join('.') || 'the top'}: ${first?.message}`;
+  return `${what} is invalid at ${first?.path.join('.') || 'the top level'}: ${first?.message}`;
 }
 
 export const unclear = (message: string): { readonly error: ProgramError } => ({

@@ -51,7 +51,7 @@ export const runProgram = (...how: Parameters<typeof run>): Promise<ProgramAnswe
   // Node throws some spawn errors synchronously, and emits others later.
   run(...how).catch((error: Error) => unclear(spawnErrorMessage(error)));
 
-const spawnErrorMessage = ({ message }: Error): string => `it could not be started: ${message}`;
+const spawnErrorMessage = ({ message }: Error): string => `the plugin could not be started: ${message}`;
 
 async function run(
   { command, args }: ProgramFile,
@@ -117,8 +117,8 @@ async function run(
     .catch(() => {}); // the plugin exited in time
 
   const failure = await ended;
-  if (isTooLong) return unclear('its answer is too long');
-  if (isLate) return unclear(`it did not answer within ${limitMs / 1_000} s`);
+  if (isTooLong) return unclear('the response is too long');
+  if (isLate) return unclear(`the plugin did not respond within ${limitMs / 1_000} s`);
   const reason = failureReasonOf(said, env);
   if (failure !== null) return unclear(reason === null ? failure : `${failure}: ${reason}`);
   const answer = parseAnswer(request.do, out);

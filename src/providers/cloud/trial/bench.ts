@@ -126,7 +126,7 @@ export function createBench({ file, settings, zone, env, clock, run = runProgram
   async function ours(signal: AbortSignal): Promise<readonly ListedMachine[]> {
     const answer = await insist({ do: 'list' }, signal);
     if ('listing' in answer) return answer.listing.machines.filter(({ tags }) => tags['skep-owner'] === owner);
-    throw new CheckFailed(`list: ${'error' in answer ? answer.error.message : 'it gave no list'}`);
+    throw new CheckFailed(`list: ${'error' in answer ? answer.error.message : 'the plugin returned no machine list'}`);
   }
 
   async function listed(isSo: (ours: readonly ListedMachine[]) => boolean, signal: AbortSignal) {

@@ -22,16 +22,16 @@ export async function logIn(bench: Bench, signal: AbortSignal, { machine, hostKe
     const begun = bench.clock.monotonic();
     for (;;) {
       const [now] = (await bench.ours(signal)).filter(({ id }) => id === machine.id);
-      if (!now) throw new CheckFailed('the list has lost it');
+      if (!now) throw new CheckFailed('the machine is no longer listed');
       const args = now.address && connectionArgs({ ssh: now.address, hostKey, options: ssh }, { known, via: null });
       const ran = args ? await ask([...args, 'sudo -n hostname']) : null;
       if (ran?.code === 0) {
         const name = ran.stdout.toString('utf8').trim();
         if (name === machine.name) return;
-        throw new CheckFailed(`it calls itself ${name}, and skep would not find it in the swarm`);
+        throw new CheckFailed(`the machine's hostname is ${name}, so skep would not find it in the swarm`);
       }
       if (bench.clock.monotonic() - begun > BOOT_TIMEOUT_MS)
-        throw new CheckFailed(`five minutes later: ${ran?.said || 'it has no address'}`);
+        throw new CheckFailed(`after five minutes: ${ran?.said || 'the machine has no address'}`);
       await bench.clock.sleep(PAUSE_MS, signal);
     }
   } finally {

@@ -30,9 +30,9 @@ export function createTrial(request: PluginTestRequest, { cwd, ...options }: Tri
   const bench = createBench({ ...request, ...options, file });
   return {
     steps: async (signal) => [
-      `skep has ${program} make a machine${logsIn ? ', and logs in to it' : ''}`,
-      `skep has it make ${MACHINES - 1} more, one after the other, and kills the program while it works${await priceOfAll(bench, request, signal)}`,
-      `skep has everything deleted that carries the tag skep-owner=${bench.owner}`,
+      `skep creates a machine with ${program}${logsIn ? ', and logs in to it' : ''}`,
+      `skep creates ${MACHINES - 1} more, one at a time, and kills the plugin mid-request${await priceOfAll(bench, request, signal)}`,
+      `skep deletes everything tagged skep-owner=${bench.owner}`,
     ],
     run: (onFinding, signal) => run(bench, logsIn, onFinding, signal),
     clean: (signal) => clean(bench, signal),
@@ -46,7 +46,7 @@ async function priceOfAll(bench: Bench, { settings, zone }: PluginTestRequest, s
   const { sizes, sizeIn } = answer.about;
   const size = sizes.find((each) => each.name === settings[sizeIn] && (zone === null || (each.zone ?? zone) === zone));
   if (!size?.perHour || size.currency === null) return '';
-  return `; all of them cost ${(size.perHour * MACHINES).toFixed(2)} ${size.currency}, if each is paid for an hour`;
+  return `; total cost: ${(size.perHour * MACHINES).toFixed(2)} ${size.currency} if each is billed for one hour`;
 }
 
 async function run(
@@ -71,7 +71,7 @@ async function run(
   if (!(await look(LISTS, () => checkEmptyListing(bench, signal)))) return;
   for (const { what, run: check } of CHECKS_BEFORE_CREATE)
     await look(what, () => check(bench, signal, undefined as never));
-  const made = await look('makes a machine, and lists it with its tags', () => createTestMachine(bench, signal));
+  const made = await look('creates a machine and lists it with its tags', () => createTestMachine(bench, signal));
   if (made === undefined) return;
   for (const { what, run: check } of [...CHECKS_WITH_MACHINE, ...(logsIn ? [LOGIN] : []), ...FINAL_CHECKS])
     await look(what, () => check(bench, signal, made));
@@ -86,7 +86,7 @@ async function clean(bench: Bench, signal: AbortSignal): Promise<readonly string
   const tell = ({ name, id }: ListedMachine, why: string) => left.push(`machine ${name} (${id}): ${why}`);
   for (const machine of await bench.listed((ours) => isWhole(ours.map(({ name }) => name)), signal)) {
     // A faulty plugin may list unrelated machines with this tag.
-    if (!asked.has(machine.name)) tell(machine, 'it has the tag of this trial, which never asked for it');
+    if (!asked.has(machine.name)) tell(machine, 'tagged for this test, but never requested by it');
     else
       await bench.delete(machine, signal).catch((error) => {
         if (!(error instanceof CheckFailed)) throw error;
@@ -95,6 +95,6 @@ async function clean(bench: Bench, signal: AbortSignal): Promise<readonly string
   }
   const ended = await bench.insist({ do: 'end', cluster: owner }, signal);
   if ('error' in ended && ended.error.kind !== 'unsupported')
-    left.push(`what came with the first machine: ${ended.error.message}`);
+    left.push(`resources created with the first machine: ${ended.error.message}`);
   return left;
 }

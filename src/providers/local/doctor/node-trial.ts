@@ -64,7 +64,7 @@ async function runTrial(
   const reasons: string[] = [];
   for (const further of local.privileged ? [{}, MINIMAL_PRIVILEGES] : [{}]) {
     const how = Object.keys(further).length > 0 ? ' without privileged' : '';
-    needs.onProgress(`trying whether a node runs here${how} …`);
+    needs.onProgress(`testing whether a node can run here${how} …`);
     const why = await runOne(needs, { ...local, ...further }, signal);
     if (why === null) return { kind: 'runs', imageOrigin: image.origin, further };
     reasons.push(why);
@@ -130,7 +130,7 @@ async function waitForEngine(
       return `its engine ended with code ${State.ExitCode}: ${log.trim().split('\n').at(-1)?.slice(-200) ?? ''}`;
     await clock.sleep(200, signal);
   }
-  return `its engine did not answer within ${NODE_START_TIMEOUT_MS / 1_000} s`;
+  return `its engine did not respond within ${NODE_START_TIMEOUT_MS / 1_000} s`;
 }
 
 async function logOf(host: Engine, name: string, signal: AbortSignal): Promise<string> {

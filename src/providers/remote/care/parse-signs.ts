@@ -71,7 +71,11 @@ const CONDITION_PARSERS: Readonly<Record<string, (said: string, now: number) => 
     return { sign: 'RebootNeeded', what, ...(since && { since: Number(since) * 1_000 }) };
   },
   barred: (said) => ({ sign: 'RebootBarred', what: said }),
-  console: (said) => ({ sign: 'RebootBarred', what: `at boot it asks for the passphrase of ${said}`, atConsole: true }),
+  console: (said) => ({
+    sign: 'RebootBarred',
+    what: `the passphrase for ${said} must be entered at boot`,
+    atConsole: true,
+  }),
   engine: (said) => ({ sign: 'EngineMayRestart', what: said }),
   waiting(said) {
     const [count = '', ...system] = said.split(/ +/);

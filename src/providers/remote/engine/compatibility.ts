@@ -66,22 +66,22 @@ export function findIncompatibility({
 }: EngineFacts): string | null {
   if (Math.abs(aheadMs) > MAX_CLOCK_SKEW_MS) {
     const far = `${Math.round(Math.abs(aheadMs) / 60_000)} min ${aheadMs > 0 ? 'ahead of' : 'behind'}`;
-    return `its clock is ${far} that of skep, and certificates fail by that: ${ON_SERVER.setClock()} where it is wrong`;
+    return `the host's clock is ${far} that of skep, which breaks certificate validation: run ${ON_SERVER.setClock()} on the machine with the wrong time`;
   }
   if (liveRestore)
-    return `live-restore is on, and with it an engine in a swarm does not start again: ${DISABLE_LIVE_RESTORE}`;
+    return `live-restore is enabled, and an engine in a swarm does not start with that setting: ${DISABLE_LIVE_RESTORE}`;
   if (offered === null) return null;
   if (runs !== null && compareVersions(offered, runs) < 0)
-    return `it runs ${runs}, and Docker cannot go back to ${offered} with its data: declare ${runs} or newer`;
+    return `the host runs ${runs}, and Docker cannot be downgraded to ${offered} with its existing data: specify ${runs} or newer`;
   const harm = runs === offered ? null : describeEngineBug(offered);
   if (harm !== null) return harm;
   const removed = REMOVED_DRIVERS[driver];
   if (removed !== undefined && compareVersions(offered, removed) >= 0)
-    return `its images and containers lie in ${driver}, which Docker ${removed} took out: drain it, write "storage-driver": "overlay2" into /etc/docker/daemon.json, then: ${ON_SERVER.restartEngine()}`;
+    return `the host uses the ${driver} storage driver, which Docker ${removed} removed: drain the node, write "storage-driver": "overlay2" into /etc/docker/daemon.json, then run: ${ON_SERVER.restartEngine()}`;
   const hasOtherKeys = (version: string): boolean =>
     INCOMPATIBLE_ENCRYPTION_RELEASES.some((each) => isInReleaseRange(each, version));
   const [network] = encrypted;
   if (network !== undefined && runs !== null && hasOtherKeys(offered) && !hasOtherKeys(runs))
-    return `on the encrypted network ${network} nothing would pass between Docker ${offered} and hosts that still run ${runs}: declare 29.7.0 or newer, or a 28 from 28.3 on`;
+    return `Docker ${offered} cannot exchange traffic on the encrypted network ${network} with hosts that still run ${runs}: specify 29.7.0 or newer, or a 28 release from 28.3 on`;
   return null;
 }

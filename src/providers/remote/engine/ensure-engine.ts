@@ -63,7 +63,7 @@ export function createEnsureEngine(options: EnsureEngineOptions): EnsureEngine {
     const refuse = (why: string): Result<void, Problem> => refused(`${machine}: ${why}`);
     const lack = await tunnels.lack(sshTargetOf(place), signal);
     if (lack?.engine === 'bare' && want === null)
-      return refuse(`${lack.message}: install one, or declare spec.engine.version, and skep does`);
+      return refuse(`${lack.message}: install Docker, or set spec.engine.version to have skep install it`);
     if (lack && lack.engine !== 'bare') return refuse(lack.message);
     if (want === null) return ok(undefined);
     const isWrong =

@@ -109,7 +109,7 @@ export function createSwarmStates(places: SshMachines, tunnels: Tunnels, failpoi
   async function startMachine({ cluster }: ClusterRef, machine: MachineId, signal: AbortSignal) {
     const isOff = await on(cluster, machine, signal, (way) => tunnels.isOff(way, signal));
     if (isOff.ok && !isOff.value)
-      return refused(`skep cannot switch ${machine} on: do that on site, or at its provider`);
+      return refused(`skep cannot power on ${machine}: power it on manually or through its hosting provider`);
     return isOff.ok ? run(cluster, machine, startScript, START_STOP_TIMEOUT_MS, signal) : isOff;
   }
 

@@ -14,7 +14,7 @@ const MAX_WAIT_MS = 20_000;
 /** How long results are cached. Blockers expire sooner because operators fix them, but each check costs a login. */
 const CLEAR_TTL_MS = 300_000;
 const BLOCKED_TTL_MS = 30_000;
-const AWAITS = 'fetches packages, to see whether Docker can be upgraded there';
+const AWAITS = 'is downloading packages to check whether Docker can be upgraded';
 
 export interface UpgradeBlocker {
   /** What blocks the upgrade, and the remediation. Null if nothing does. */

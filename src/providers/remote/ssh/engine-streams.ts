@@ -34,7 +34,7 @@ export function createEngineStreams(options: EngineStreamsOptions): () => Promis
   async function forward(): Promise<void> {
     const args = ['-O', 'forward', '-L', `${socket}:${DOCKER_SOCKET}`, ...multiplexArgs(control)];
     const { code, stderr } = await runSsh(args, CONNECT_TIMEOUT_MS, { clock, signal, run });
-    if (code !== 0) throw new Error(stderr.trim() || 'its ssh connection ended a moment ago');
+    if (code !== 0) throw new Error(stderr.trim() || 'the ssh connection was just closed');
   }
 
   async function dial(): Promise<Duplex> {
@@ -43,7 +43,7 @@ export function createEngineStreams(options: EngineStreamsOptions): () => Promis
       signal.throwIfAborted();
       if (!isOpen) throw error;
       throw new Error(
-        `its ssh server carries no sockets (DisableForwarding, AllowStreamLocalForwarding or restrict forbids it), and without that skep needs the docker client there: ${error.message}`,
+        `the ssh server does not allow socket forwarding (see DisableForwarding, AllowStreamLocalForwarding or restrict), so skep needs the docker client on the host: ${error.message}`,
       );
     });
   }
@@ -54,7 +54,7 @@ export function createEngineStreams(options: EngineStreamsOptions): () => Promis
     await forward();
     if (await engineResponds(socket, clock, signal)) return () => connectToSocket(socket);
     // ssh reports the same error for an engine that is not listening and for forbidden forwarding.
-    if (!(await listens())) throw new Error('its engine ended a moment ago');
+    if (!(await listens())) throw new Error('the Docker engine just stopped');
     let first: Duplex | null = await dial();
     return async () => {
       const stream = first;
@@ -79,7 +79,7 @@ const connectToSocket = (socket: string): Promise<Duplex> =>
     const connection = connect(socket);
     connection.once('connect', () => resolve(connection));
     // An error about the local socket would not help the operator.
-    connection.once('error', () => reject(new Error('its ssh connection ended a moment ago')));
+    connection.once('error', () => reject(new Error('the ssh connection was just closed')));
   });
 
 /** Whether an engine responds on the socket. A timeout counts as a slow engine. */

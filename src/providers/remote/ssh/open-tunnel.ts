@@ -33,8 +33,9 @@ export interface Tunnel extends Login {
 const NO_ENGINE_MESSAGES = {
   bare: () => 'there is no Docker',
   none: () =>
-    `its Docker does not run: ${ON_SERVER.startEngine()} there, and ${ON_SERVER.showEngineLog()} says why it stopped`,
-  no: (user: string) => `${user} may not use Docker's socket there: ${ON_SERVER.allowDocker(user)}`,
+    `its Docker does not run: ${ON_SERVER.startEngine()} on the host starts it, and ${ON_SERVER.showEngineLog()} shows why it stopped`,
+  no: (user: string) =>
+    `${user} has no permission to use the Docker socket on the host: ${ON_SERVER.allowDocker(user)}`,
 } as const;
 
 /** The login succeeded, but there is no Docker that the user can access. */
@@ -86,7 +87,9 @@ export async function openTunnel(
       reject(
         isOurs
           ? parseSshError(err(), way)
-          : new NotReached('the login worked, but no command ran: skep needs a shell there', { kind: 'login-refused' }),
+          : new NotReached('the login succeeded, but no command ran: skep needs a shell on the host', {
+              kind: 'login-refused',
+            }),
       );
     });
   });

@@ -37,7 +37,9 @@ export function portBySsh(
     if (code === 0) stream.push(null);
     // Over a master connection, ssh reports the same error for both causes.
     else
-      stream.destroy(new Error(`nothing answers at ${to}, or its ssh server forwards no ports (AllowTcpForwarding)`));
+      stream.destroy(
+        new Error(`nothing answers at ${to}, or the ssh server does not allow port forwarding (AllowTcpForwarding)`),
+      );
   });
   return stream;
 }

@@ -138,12 +138,12 @@ function scriptErrorOf(err: string, place: ReturnType<MarkedData['place']>, code
   if (code === 0 && place === 'after') return null;
   const last = lastLine(err);
   // ssh exits with 255 for its own errors.
-  if (code === 255 || code === null) return new Error(last || 'ssh ended without a message');
+  if (code === 255 || code === null) return new Error(last || 'ssh exited without an error message');
   if (place === 'before' && last === '')
-    return new Error('the login worked, but no command ran: skep needs a shell there');
-  if (code === 0) return new Error('its answer was cut off');
-  if (!/\bsudo: /.test(last)) return new ScriptFailed(last || `a script ended there with ${code}`);
+    return new Error('the login succeeded, but no command ran: skep needs a shell on the host');
+  if (code === 0) return new Error("the script's output was cut off");
+  if (!/\bsudo: /.test(last)) return new ScriptFailed(last || `a script on the host exited with code ${code}`);
   return new NeedsRoot(
-    `this needs root there (${last}): log in as root, or let this user run sudo without a password (NOPASSWD)`,
+    `root access is required on the host (${last}): log in as root, or let this user run sudo without a password (NOPASSWD)`,
   );
 }

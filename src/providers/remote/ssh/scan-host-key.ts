@@ -51,6 +51,6 @@ export async function scanHostKey(
   const args = [...first.flatMap((option) => ['-o', option]), ...connectionArgs(way, { known: null, via }), 'true'];
   const { stderr } = await runSsh(args, HANDSHAKE_TIMEOUT_MS, options);
   const key = await readRecordedKey(file);
-  if (key === null) throw new Error(lastLine(stderr) || 'it shows no host key');
+  if (key === null) throw new Error(lastLine(stderr) || 'the server presented no host key');
   return key;
 }

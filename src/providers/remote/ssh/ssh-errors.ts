@@ -62,14 +62,14 @@ function describeSshError(said: string, way: SshTarget): string {
     return `${bastion}: ${describeChangedKey(said, { ssh: bastion, hostKey: null, options: way.options })}`;
   }
   if (/host key is known for/.test(said))
-    return way.hostKey === null ? 'its host key has never been seen before' : describeChangedKey(said, way);
+    return way.hostKey === null ? 'the host key is unknown' : describeChangedKey(said, way);
   // Behind a bastion, the last lines are generic, and the line before them has the cause.
   const isBehind = VIA_PROXY.test(said);
   const lines = said.split('\n').map((line) => line.trim());
   const last = lines.filter((line) => line !== '' && !(isBehind && GENERIC_PROXY_ERROR.test(line))).at(-1);
   if (last?.includes('Permission denied ('))
-    return `${last} skep never types a password, so this has to work without a question: ${sshCommandLine(way)}`;
-  return last || 'ssh ended without a message';
+    return `${last} skep never enters a password, so this command must work without a prompt: ${sshCommandLine(way)}`;
+  return last || 'ssh exited without an error message';
 }
 
 /** The message uses NAME as a placeholder for the cluster's name, which callers substitute. */
@@ -79,10 +79,10 @@ function describeChangedKey(said: string, { ssh, hostKey, name, isFormer }: SshT
   const now = digest === undefined ? '' : `, but ${type} ${digest}`;
   const [, file, line] = /Offending .* key in (\S+):(\d+)/.exec(said) ?? [];
   const noted = file === undefined ? 'known_hosts' : `${file}:${line}`;
-  const where = hostKey === null ? noted : 'its line';
+  const where = hostKey === null ? noted : 'its spec entry';
   const changed = `its host key is not the one in ${where}${now}: was`;
   if (name === undefined)
-    return `${changed} ${ssh} reinstalled, or is this another server? If you know why, remove that line`;
+    return `${changed} ${ssh} reinstalled, or is this another server? If the change is expected, remove that line`;
   const cure = isFormer ? redeclareWithKeyHint(name) : SKEP.trust('NAME', name);
-  return `${changed} it reinstalled, or is this another server? If you know why: ${cure}`;
+  return `${changed} the host reinstalled, or is this another server? If the change is expected: ${cure}`;
 }

@@ -27,7 +27,7 @@ export function withVerifiedEnd(raw: Duplex, probe: () => Promise<unknown>): Dup
     isOver = true;
     probe().then(
       () => (error ? stream.destroy(error) : stream.push(null)),
-      (cause: unknown) => stream.destroy(new ConnectionLost('the ssh session broke', { cause })),
+      (cause: unknown) => stream.destroy(new ConnectionLost('the ssh session was interrupted', { cause })),
     );
   }
   raw.on('data', (chunk) => stream.push(chunk) || raw.pause());
