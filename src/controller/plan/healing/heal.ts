@@ -247,12 +247,12 @@ function waitFor(
     case 'sick':
       return until(
         since + pool.health.unhealthyAfterMs,
-        isReplaced ? 'and will be replaced unless it recovers by' : 'and skep waits for recovery until',
+        isReplaced ? 'and the node will be replaced unless it recovers by' : 'and skep waits for recovery until',
       );
     case 'startup':
       return until(
         since + OVERDUE_GRACE_MS,
-        isReplaced ? 'and will be replaced unless it joins by' : 'and skep waits for the join until',
+        isReplaced ? 'and the node will be replaced unless it joins by' : 'and skep waits for the join until',
       );
   }
 }
