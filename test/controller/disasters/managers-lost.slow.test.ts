@@ -53,7 +53,7 @@ describe('docker-archive/for-aws #39', () => {
     keeper.declare({ managers: 3, workers: { web: 4 } });
     await keepFor(keeper, 20 * MINUTE);
     expect(holdsOf(keeper)).toEqual(['QuorumLost']);
-    expect(keeper.status().status.because).toMatch(/0 of 3 managers answer .* skep recover demo .* --start-over/);
+    expect(keeper.status().status.because).toMatch(/0 of 3 managers respond .* skep recover demo .* --start-over/);
     expect(await namesOf(keeper)).toEqual(workers);
     const at = keeper.clock.now();
     const recovery = { how: 'start-over', swarmId, removes: [] } as const;

@@ -48,7 +48,7 @@ describe('a cluster', () => {
     const absence = { firstMissedAt: START, settled: false, settlesAt: null, suspicion: null };
     const { waits, batch } = planCluster({ kind: 'absent', absence }, seen(at), FACTS);
     expect(waits.slice(1)).toEqual([
-      { what: 'the machines are not those that are declared, or not all in the swarm', recheckMs: 1_000 },
+      { what: 'the machines do not match the spec, or not all have joined the swarm', recheckMs: 1_000 },
     ]);
     expect(batch.filter((s) => s.kind === 'write-record' && s.next.firstReadyAt !== at.record.firstReadyAt)).toEqual(
       [],

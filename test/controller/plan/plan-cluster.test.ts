@@ -42,7 +42,7 @@ describe('a cluster with a record', () => {
     [
       'waits while that cannot be asked for',
       () => planned(more, undefined, { record: problem('unreachable') }),
-      ['', '', /^its record cannot be read/],
+      ['', '', /^cannot read the cluster record/],
     ],
     [
       'is held when nobody can read it',
@@ -52,9 +52,13 @@ describe('a cluster with a record', () => {
     [
       'waits while its machines cannot be seen',
       () => planned(more, undefined, unseen),
-      ['', '', /^the look at its machines failed/],
+      ['', '', /^cannot observe the machines/],
     ],
-    ['waits then though it is to be deleted', () => planned(marked(steady), undefined, unseen), ['', '', /^the look/]],
+    [
+      'waits then though it is to be deleted',
+      () => planned(marked(steady), undefined, unseen),
+      ['', '', /^cannot observe/],
+    ],
     [
       'goes once that is marked, whatever is declared',
       () => planned(marked(steady)),
@@ -89,7 +93,7 @@ describe('a cluster with a record', () => {
 
   it('is marked with why and since when', () => {
     const { batch } = planCluster(absent(), seen(policy('Delete')), FACTS);
-    const deletion = { markedAt: START, because: 'document gone; deletionPolicy is Delete' };
+    const deletion = { markedAt: START, because: 'spec removed; deletionPolicy is Delete' };
     expect(batch).toMatchObject([{ next: { deletion }, why: deletion.because }]);
   });
 
@@ -101,7 +105,7 @@ describe('a cluster with a record', () => {
     const { batch } = planCluster(said.declared, seen(withRecord(said, { firstReadyAt: null })), FACTS);
     expect(batch).toMatchObject([{ next: { intents: [], firstReadyAt: null } }]);
     const changed = planCluster(said.declared, seen(withRecord(said, { specHash: 'of before' })), FACTS);
-    expect(changed.batch).toMatchObject([{ why: 'its document was accepted', next: { intents: [] } }]);
+    expect(changed.batch).toMatchObject([{ why: 'the cluster spec was accepted', next: { intents: [] } }]);
   });
 
   it('warns whoever would only resume it that its document is missing', () => {
@@ -116,11 +120,13 @@ describe('a cluster with a record', () => {
     );
     expect(heldIn(policy('Retain'), absent())).toMatchObject({ release: 'skep resume demo' });
     expect(heldIn(policy('Delete'), absent())).toMatchObject({
-      why: expect.stringMatching(/its document is missing, so 30s after the end of the pause skep deletes the cluster/),
+      why: expect.stringMatching(/the cluster spec is missing, so skep deletes the cluster 30s after the pause ends/),
       release: 'put the document back, then skep resume demo',
       beginsDeletion: true,
     });
-    expect(heldIn(policy('Confirm'), absent())).toMatchObject({ why: 'paused by ann; and its document is missing' });
+    expect(heldIn(policy('Confirm'), absent())).toMatchObject({
+      why: 'paused by ann; and the cluster spec is missing',
+    });
     expect(heldIn(policy('Confirm'), absent())).not.toHaveProperty('beginsDeletion');
   });
 
@@ -157,7 +163,7 @@ describe('a cluster without a record', () => {
   ])('%s', (_, found, expected) => expect(found()).toEqual(expected));
 
   it('waits while nobody can see whether there are machines', () => {
-    expect(born(document(), unseen)).toEqual(['', '', expect.stringMatching(/^the look at its machines failed/)]);
+    expect(born(document(), unseen)).toEqual(['', '', expect.stringMatching(/^cannot observe the machines/)]);
   });
 
   it('is told where the documents are that claim its name', () => {

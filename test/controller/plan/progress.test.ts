@@ -26,7 +26,7 @@ describe('what is on its way', () => {
   const gone = (over: Partial<Member> = {}) =>
     aMember('x', { hostname: 'demo-web-gone', labels: ADMITTED('web'), ...over });
   const left = (state: string) => [
-    `the swarm forgets demo-web-gone: its machine is gone, and the swarm still calls it ${state} (1000)`,
+    `demo-web-gone is removed from the node list: its machine is gone, but the swarm still reports it as ${state} (1000)`,
   ];
   const CANDIDATE = { ...JOINING, role: 'worker', manager: null } as const;
 
@@ -45,7 +45,7 @@ describe('what is on its way', () => {
     [
       'one that somebody paused, with what ends it',
       () => waits(withMachine(base, W1, { engine: null, isPaused: true })),
-      [`${W1} is paused, and docker unpause ${W1} ends that (1000)`],
+      [`${W1} is paused; to resume it: docker unpause ${W1} (1000)`],
     ],
     [
       'only that, whatever the swarm says of it',
@@ -61,17 +61,17 @@ describe('what is on its way', () => {
     [
       'a member that is unknown',
       () => waits(withMember(base, W1, { state: 'unknown' })),
-      [`the swarm has not heard of ${W1} yet (1000)`],
+      [`the swarm has no heartbeat from ${W1} yet (1000)`],
     ],
     [
       'one that just joined, looked at soon',
       () => waits(withMember(base, W1, { ...JOINING, state: 'unknown' })),
-      [`the swarm has not heard of ${W1} yet (150)`],
+      [`the swarm has no heartbeat from ${W1} yet (150)`],
     ],
     [
       'any, in a cluster that is made',
       () => waits(withRecord(withMember(base, W1, { state: 'unknown' }), { firstReadyAt: null }), START + 5_000),
-      [`the swarm has not heard of ${W1} yet (500)`],
+      [`the swarm has no heartbeat from ${W1} yet (500)`],
     ],
     ['nothing of one that is down', () => waits(withMember(base, M2, { state: 'down', manager: null })), []],
     ['a promotion', () => waits(withMember(base, M2, { manager: null })), [`${M2} becomes a reachable manager (1000)`]],

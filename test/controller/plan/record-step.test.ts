@@ -63,7 +63,7 @@ describe('the record', () => {
     } as const;
     const source = { ...SOURCE, commit: 'c0ffee' };
     expect(written({ record, spec, source, learnt: { samples: [{ kind: 'startup', ms: 5 }] } })).toEqual({
-      why: 'its document was accepted',
+      why: 'the cluster spec was accepted',
       revision: 2,
       spec: desired.spec,
       specHash: desired.specHash,

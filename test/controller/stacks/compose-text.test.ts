@@ -9,7 +9,7 @@ it('a mistake of YAML is told with its file and line', () => {
 
 it('an option that a swarm refuses is told with its service and what to write instead', () => {
   expect(read('services:\n  web:\n    image: web\n    mem_limit: 1g\n').mistakes).toEqual([
-    'shop.yaml:4: service web has mem_limit, which a swarm refuses: use deploy.resources.limits.memory',
+    'shop.yaml:4: service web uses mem_limit, which Swarm does not support: use deploy.resources.limits.memory',
   ]);
   expect(read('services: {web: {image: web, deploy: {mem_limit: 1}}}').mistakes).toEqual([]);
 });
@@ -24,8 +24,8 @@ it('variables without a value are told, unless a comment, a default or a second 
   const values = { EMPTY: '', MAY_BE_EMPTY: '' };
   expect(unsetVariables(read(text), 'shop.yaml', values)).toEqual(['APP (shop.yaml:3)', 'PLAIN (shop.yaml:4)']);
   expect(missingVariableErrors(read(text), 'shop.yaml', values, 'shop.env')).toEqual([
-    'shop.yaml:3: TAG needs a value (which one): write it into shop.env',
-    'shop.yaml:4: EMPTY needs a value: write it into shop.env',
+    'shop.yaml:3: TAG requires a value (which one): set it in shop.env',
+    'shop.yaml:4: EMPTY requires a value: set it in shop.env',
   ]);
   expect(missingVariableErrors(read(text), 'shop.yaml', { ...values, TAG: '1', EMPTY: '1' }, null)).toEqual([]);
 });

@@ -17,7 +17,7 @@ it('a password is left out also where docker writes it with escapes, and where a
 it('a value that docker takes for a template is not repeated', () => {
   const refusal = `failed to create service u_x: Error response from daemon: rpc error: code = InvalidArgument desc = expanding env failed: expanding env "PW=hunter\\"4711{{": template: expansion:1: function "hunter" not defined`;
   expect(describeDockerError({ said: refusal })).toBe(
-    'failed to create service u_x: Docker takes the {{ in a value of PW for a template: for a plain {{ write {{"{{"}}',
+    'failed to create service u_x: Docker treats {{ in the value of PW as a template: for a literal {{ write {{"{{"}}',
   );
 });
 
@@ -25,7 +25,7 @@ it('a secret that docker cannot change is told with what helps', () => {
   const refusal =
     'failed to update secret key_v1: Error response from daemon: rpc error: code = InvalidArgument desc = only updates to Labels are allowed';
   expect(withRemediation(refusal)).toBe(
-    'secret key_v1 has another content now, and Docker cannot change it: give it another name, or leave `name:` out',
+    'the content of secret key_v1 changed, and Docker cannot update it: rename it, or omit `name:`',
   );
   expect(withRemediation('no such network')).toBe('no such network');
 });
@@ -33,6 +33,6 @@ it('a secret that docker cannot change is told with what helps', () => {
 it('a client that is too new for the engines is told with those that fit', () => {
   const refusal = 'API version 1.41 is not supported by this client: the minimum supported API version is 1.44';
   expect(withRemediation(refusal)).toBe(
-    `${refusal} Install another docker client where skep runs: 28, or 29.3 and later`,
+    `${refusal} Install docker client 28, or 29.3 or later, on the host that runs skep`,
   );
 });

@@ -15,17 +15,20 @@ describe('a file of variables', () => {
   });
 
   it.each([
-    ['V=1\nnonsense', 'shop.env:2: a line has the form NAME=value'],
-    ['a b=1', 'shop.env:1: a line has the form NAME=value'],
+    ['V=1\nnonsense', 'shop.env:2: expected NAME=value'],
+    ['a b=1', 'shop.env:1: expected NAME=value'],
     [
       "W='it's'",
-      'shop.env:1: the value of W ends at its second quote, and there is more: write \\ before a quote within it',
+      'shop.env:1: unexpected text after the closing quote in the value of W: escape quotes inside the value with \\',
     ],
-    ['V=1\n\nW="s3cret\nX=1', 'shop.env:3: the value of W begins with a quote and has no end'],
+    ['V=1\n\nW="s3cret\nX=1', 'shop.env:3: unterminated quote in the value of W'],
     [`V=s3\${c-`, 'shop.env:1: the value of V has'],
-    [`V=s3\${ cret}`, `shop.env:1: the value of V has a \${ that begins no variable`],
-    [`V=\${W:?s3cret}`, 'shop.env:1: the value of V needs W'],
-    ['V=s3cret\0', 'shop.env:1: there is a zero byte'],
+    [
+      `V=s3\${ cret}`,
+      `shop.env:1: the value of V has a \${ that is not a valid variable reference; for a literal $ write $$`,
+    ],
+    [`V=\${W:?s3cret}`, 'shop.env:1: the value of V requires W, which has no value earlier in this file'],
+    ['V=s3cret\0', 'shop.env:1: unexpected NUL byte'],
   ])('is refused with line and name, and without the value: %j', (text, message) => {
     expect(() => read(text)).toThrow(message);
     expect(() => read(text)).not.toThrow(/s3|cret/);
@@ -39,12 +42,12 @@ describe('a file of variables', () => {
     );
     expect(values).toEqual({ A: '1', V: hash, W: 'x' });
     expect(remarks).toEqual([
-      'shop.env:2: the value of V keeps a $ before a word that is no variable; docker compose would drop both: write $$',
-      'shop.env:3: the value of W names a variable that is not further up in this file, and gets nothing in its place',
+      'shop.env:2: the value of V has a $ before an undefined variable name; skep keeps both, but docker compose would drop them: write $$',
+      'shop.env:3: the value of W references a variable that is not defined earlier in this file; substituting an empty string',
     ]);
   });
 
   it('is refused when it is no text', () => {
-    expect(() => readEnvFile(Buffer.from([0x56, 0x3d, 0xff]), 'shop.env')).toThrow('shop.env is no UTF-8 text');
+    expect(() => readEnvFile(Buffer.from([0x56, 0x3d, 0xff]), 'shop.env')).toThrow('shop.env is not UTF-8 text');
   });
 });

@@ -34,15 +34,15 @@ describe('a network that is there', () => {
   });
 
   it.each([
-    [{ driver_opts: { encrypted: '' } }, {}, 'has other driver_opts than its file: encrypted'],
-    [{}, { Options: { encrypted: '' } }, 'has other driver_opts than its file: encrypted'],
+    [{ driver_opts: { encrypted: '' } }, {}, 'has driver_opts that differ from the compose file: encrypted'],
+    [{}, { Options: { encrypted: '' } }, 'has driver_opts that differ from the compose file: encrypted'],
     [{ internal: true }, {}, 'is not internal'],
     [{}, { Internal: true }, 'is internal'],
     [{ attachable: true }, {}, 'is not attachable'],
-    [{ driver: 'macvlan' }, {}, 'has the driver overlay, and its file says macvlan'],
+    [{ driver: 'macvlan' }, {}, 'uses driver overlay, but the compose file specifies macvlan'],
   ])('is told with what helps when its file says otherwise: %j', (declared, living, what) => {
     expect(judged(declared, living)).toContain(`network shop_back ${what}`);
-    expect(judged(declared, living)).toContain('give it another name');
+    expect(judged(declared, living)).toContain('rename the resource in the compose file');
   });
 });
 
@@ -62,7 +62,7 @@ describe('a secret that is there', () => {
     expect(judged({ labels: labels('1') }, { Labels: labels('1') })).toBeNull();
     expect(judged({ labels: labels('1') }, {})).toBeNull();
     expect(judged({ labels: labels('2') }, { Labels: labels('1') })).toContain('secret key has another content');
-    expect(judged({ template_driver: 'golang' }, {})).toContain('secret key has another template_driver');
+    expect(judged({ template_driver: 'golang' }, {})).toContain('secret key has a different template_driver');
     expect(judged({ template_driver: 'golang' }, { Templating: { Name: 'golang' } })).toBeNull();
   });
 });

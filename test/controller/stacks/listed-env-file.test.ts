@@ -3,11 +3,11 @@ import { describeEnvFileError } from '../../../src/controller/stacks/listed-env-
 
 /** Each is refused by docker 28.2, which repeats what stands there. */
 it.each<[string, Buffer | string, string]>([
-  ['saved as Latin-1', Buffer.from('A=1\nPW=Käse4711', 'latin1'), 'app.env:2 is no UTF-8 text'],
-  ['saved by PowerShell', Buffer.from('\uFEFFPW=4711', 'utf16le'), 'app.env:1 is no UTF-8 text'],
-  ['a value on two lines', '# mine\n\nPW="correct\nhorse battery 4711"', 'app.env:4: a line has the form NAME=value'],
-  ['no name', ' =4711', 'app.env:1: a line has the form NAME=value'],
-  ['export', 'export PW=4711', 'app.env:1: a line has the form NAME=value'],
+  ['saved as Latin-1', Buffer.from('A=1\nPW=Käse4711', 'latin1'), 'app.env:2 is not UTF-8 text'],
+  ['saved by PowerShell', Buffer.from('\uFEFFPW=4711', 'utf16le'), 'app.env:1 is not UTF-8 text'],
+  ['a value on two lines', '# mine\n\nPW="correct\nhorse battery 4711"', 'app.env:4: expected NAME=value'],
+  ['no name', ' =4711', 'app.env:1: expected NAME=value'],
+  ['export', 'export PW=4711', 'app.env:1: expected NAME=value'],
   ['a long line', `A=1\r\nPW=${'4711'.repeat(20_000)}`, 'app.env:2 is longer than 64 kB'],
   ['something that a later docker minds', 'PW=4711\nNAME_ONLY\n', 'docker cannot read app.env'],
 ])('a mistake in an env_file is told with its line, and without what stands there: %s', (_, text, told) => {

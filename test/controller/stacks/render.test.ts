@@ -123,7 +123,9 @@ describe('the files of a stack', () => {
     const stderr = `invalid env file (${path}): variable 'horse battery 4711"' contains whitespaces`;
     const refuse: RunProgram = async () => ({ code: 1, stdout: Buffer.of(), said: stderr.slice(-20), stderr });
     const renderer = createRenderer(specs, refuse, async () => Buffer.of());
-    await expect(rendered(renderer)).rejects.toThrow(/^app.env:2: a line has the form NAME=value, without export, and/);
+    await expect(rendered(renderer)).rejects.toThrow(
+      /^app.env:2: expected NAME=value on a single line, without export$/,
+    );
     expect(await renderer.changed()).toEqual([]);
     await writeFile(path, 'A=1\n');
     expect(await renderer.changed()).toEqual(['demo shop']);
@@ -136,7 +138,7 @@ describe('the files of a stack', () => {
       ['# cheese', 'utf16le'],
     ] as const) {
       await save(text, encoding);
-      await expect(rendered(open())).rejects.toThrow('shop.yaml is no UTF-8 text: save it as UTF-8');
+      await expect(rendered(open())).rejects.toThrow('shop.yaml is not UTF-8 text: save it as UTF-8');
     }
     await save('\uFEFF# Käse', 'utf16le');
     expect((await rendered(open())).desired.services).toHaveLength(1);
@@ -159,7 +161,7 @@ describe('the files of a stack', () => {
       return { code: 0, stdout: Buffer.from(stdout), said: '' };
     };
     await expect(rendered(createRenderer(specs, change, async () => Buffer.of()))).rejects.toThrow(
-      'shop.yaml:1: docker does not get services.web.environment.COMMIT as it stands there',
+      'shop.yaml:1: services.web.environment.COMMIT cannot be passed to docker unchanged: put the value in a config or a secret',
     );
   });
 

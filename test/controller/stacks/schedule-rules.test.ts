@@ -19,10 +19,10 @@ describe('a schedule that cannot be kept', () => {
   it('is refused on containers, and with a task that never stays ended', () => {
     const text = 'services:\n  job:\n    labels: {skep.schedule: "0 3 * * *"}\n';
     expect(refusals(text, { labels: { 'skep.schedule': '0 3 * * *' } })).toBe(
-      'shop.yaml:3: service job has skep.schedule on its containers: write it under deploy.labels',
+      'shop.yaml:3: service job sets skep.schedule as a container label: move it under deploy.labels',
     );
     const deploy = { labels: { 'skep.schedule': '0 3 * * *' }, restart_policy: { condition: 'any' } };
-    expect(refusals(text, { deploy })).toMatch(/which starts it again whenever it ends/);
+    expect(refusals(text, { deploy })).toMatch(/which restarts it whenever it exits/);
   });
 });
 

@@ -16,7 +16,7 @@ describe('a port of the routing mesh', () => {
     ]);
     expect([shop?.desired?.ok, blog?.desired?.ok]).toEqual([true, true]);
     expect(wiki?.desired).toMatchObject({
-      problem: 'wiki_web publishes port 53/tcp, as blog_web of the stack blog does',
+      problem: 'wiki_web publishes port 53/tcp, which blog_web in stack blog also publishes',
     });
   });
 
@@ -24,7 +24,7 @@ describe('a port of the routing mesh', () => {
     const EndpointSpec = { Ports: [{ PublishedPort: 80 }] };
     const byHand = { Spec: { Name: 'proxy', TaskTemplate: {}, EndpointSpec } };
     const own = { Spec: { ...byHand.Spec, Labels: { 'com.docker.stack.namespace': 'shop' } } };
-    expect(takenPort('shop', ['80/tcp'], [own, byHand])).toContain('port 80/tcp is in use by the service proxy');
+    expect(takenPort('shop', ['80/tcp'], [own, byHand])).toContain('port 80/tcp is in use by service proxy');
     expect(takenPort('shop', ['80/tcp'], [own])).toBeNull();
     expect(takenPort('shop', ['80/udp'], [byHand])).toBeNull();
   });

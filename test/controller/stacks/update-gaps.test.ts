@@ -10,14 +10,14 @@ const gapsOf = (services: Readonly<Record<string, object>>): readonly string[] =
 describe('what makes requests fail at each update', () => {
   it('is said once for all services, with lines that end it', () => {
     const [said, ...cures] = gapsOf({ api: { ports }, web: { ports, deploy: { replicas: 2 } }, db: {} });
-    expect(said).toBe('requests to api, web may fail at each update. What ends it:');
+    expect(said).toBe('requests to api, web may fail during updates. To fix this, set:');
     expect(cures).toHaveLength(2);
     const [order = '', check = ''] = cures;
     expect(order).toContain('under deploy.update_config (api)');
     const healed = {
       ports,
       deploy: { update_config: parse(order.replace(/ under .*/, '')) as object },
-      ...(parse(check.replace(/, if its image .*/, '')) as object),
+      ...(parse(check.replace(/, if the image .*/, '')) as object),
     };
     expect(gapsOf({ api: healed })).toEqual([]);
   });

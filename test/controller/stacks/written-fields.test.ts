@@ -79,7 +79,7 @@ describe('a plan for a service', () => {
     const version = { written: 'image: web' };
     for (const more of [{}, { 'skep.fields': '{' }])
       expect(planOf(version, { ...version, secret: 'b2' }, { 'skep.deployed': 'x', ...more })).toBe(
-        'its files changed',
+        'compose files changed',
       );
   });
 });

@@ -42,7 +42,7 @@ describe('data that a service would lose sight of', () => {
       reason: 'LocalDataHeld',
       what: 'drain a',
       why: 'service db would start elsewhere without rows of a',
-      release: `bind db to its data: ${BIND}; or let it start without its data: ${DISCARD}`,
+      release: `pin db to its data: ${BIND}; or let it start without its data: ${DISCARD}`,
     });
   });
 

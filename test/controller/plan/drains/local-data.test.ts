@@ -108,37 +108,37 @@ describe('a node may go', () => {
 describe('the way on', () => {
   const node = 'skep docker NAME -- node update --label-add skep.data=discard a';
   const service = 'skep docker NAME -- service update --label-add skep.data=discard db';
-  const pool = 'declare pool web with localData: Discard';
+  const pool = 'set localData: Discard on pool web';
   it.each<[string, At, string]>([
     [
       'names the service, and the count when there are too many',
       { on: 'a' },
-      `move the data, or give it up: ${node}; or ${service}; or ${pool}; or declare as many nodes as before`,
+      `move the data, or discard it: ${node}; or ${service}; or ${pool}; or restore the previous node count`,
     ],
     [
       'names no service where none has it',
       { things: [volume('old')], intent: 'replace' },
-      `move the data, or give it up: ${node}; or ${pool}`,
+      `move the data, or discard it: ${node}; or ${pool}`,
     ],
     [
       'is that it answers, when nobody knows',
       { things: null, intent: 'replace' },
-      `the node answers again, or give its data up: ${node}; or ${pool}`,
+      `the node responds again, or discard its data: ${node}; or ${pool}`,
     ],
     [
       'names no member where none is',
       { things: [volume('old')], member: null, intent: 'replace' },
-      `move the data, or give it up: ${pool}`,
+      `move the data, or discard it: ${pool}`,
     ],
     [
       'is the machine itself where nothing else can be labelled',
       { things: [volume('old')], member: null, intent: 'replace', pool: 'managers' },
-      'move the data, or give it up: remove its machine by hand',
+      'move the data, or discard it: remove its machine by hand',
     ],
     [
       'names no pool for a manager',
       { on: 'a', pool: 'managers', intent: 'replace' },
-      `move the data, or give it up: ${node}; or ${service}`,
+      `move the data, or discard it: ${node}; or ${service}`,
     ],
   ])('%s', (_, at, release) => expect(hold(at)?.release).toBe(release));
 });

@@ -31,19 +31,19 @@ describe('unplaceable', () => {
 
   it.each<[string, Partial<ServiceView>, readonly Member[], SwarmView['tasks'], readonly RegExp[]]>([
     ['another node is free', {}, [B], [], []],
-    ['it is the only node', {}, [], [], [/no other node takes tasks/]],
-    ['the other is paused', {}, [aMember('b', { availability: 'pause' })], [], [/no other node takes tasks/]],
-    ['the other is drained', {}, [aMember('b', { availability: 'drain' })], [], [/no other node takes tasks/]],
-    ['the other is down', {}, [aMember('b', { state: 'down' })], [], [/no other node takes tasks/]],
+    ['it is the only node', {}, [], [], [/no other node is schedulable/]],
+    ['the other is paused', {}, [aMember('b', { availability: 'pause' })], [], [/no other node is schedulable/]],
+    ['the other is drained', {}, [aMember('b', { availability: 'drain' })], [], [/no other node is schedulable/]],
+    ['the other is down', {}, [aMember('b', { state: 'down' })], [], [/no other node is schedulable/]],
     ['the other is not known right after a leader change', {}, [aMember('b', { state: 'unknown' })], [], []],
-    ['its constraint', { constraints: ['node.labels.tier==db'] }, [B], [], [/meets node\.labels\.tier==db/]],
-    ['its memory', { reservations: { nanoCpus: 0, memoryBytes: 5 * GIB } }, [B], [], [/has 5120 MiB left/]],
+    ['its constraint', { constraints: ['node.labels.tier==db'] }, [B], [], [/satisfies node\.labels\.tier==db/]],
+    ['its memory', { reservations: { nanoCpus: 0, memoryBytes: 5 * GIB } }, [B], [], [/has 5120 MiB available/]],
     [
       'its CPUs, which others took',
       { reservations: { nanoCpus: 1.5e9, memoryBytes: 0 } },
       [B],
       [aTask('other', 'b')],
-      [/has 1\.5 CPUs left/],
+      [/has 1\.5 CPUs available/],
     ],
     [
       'what others took and gave back',
@@ -52,7 +52,7 @@ describe('unplaceable', () => {
       [aTask('other', 'b', { state: 'shutdown', desired: 'shutdown' })],
       [],
     ],
-    ['its host port', { hostPorts: ['80/tcp'] }, [B], [aTask('web', 'b')], [/host port 80\/tcp is taken/]],
+    ['its host port', { hostPorts: ['80/tcp'] }, [B], [aTask('web', 'b')], [/host port 80\/tcp is in use/]],
     ['one node for each replica', { maxReplicasPerNode: 1 }, [B], [aTask('web', 'b')], [/max_replicas_per_node/]],
     ['it does not restart', { restart: 'none' }, [B], [], [/restart condition is none/]],
     ['it restarts on failure', { restart: 'on-failure' }, [B], [], []],
@@ -87,7 +87,7 @@ describe('unplaceable', () => {
     expect(unplaceable(swarm.members[0] as Member, swarm)).toMatchObject([
       {
         why: 'its update is paused, and a task that moves would get the spec that failed',
-        release: 'skep docker NAME -- service rollback web, or update it to what works',
+        release: 'skep docker NAME -- service rollback web, or update the service to a working spec',
       },
     ]);
   });
@@ -111,7 +111,7 @@ describe('unplaceable', () => {
     expect(unplaceable(a, swarm, [a])).toEqual([]);
     expect(unplaceable(b, swarm, [b])).toEqual([]);
     const both = [a, b].flatMap((m) => unplaceable(m, swarm, [a, b]));
-    expect(both.map(({ why }) => why)).toEqual(['the other nodes have no room for all tasks that move together']);
+    expect(both.map(({ why }) => why)).toEqual(['the other nodes lack capacity for all tasks that move together']);
   });
 
   it('places first what has the fewest places', () => {

@@ -29,12 +29,14 @@ describe('the next service that leaves a node before its drain', () => {
     ];
     expect(next(services)).toEqual({
       ...{ kind: 'constrain-service', service: 'service-b', name: 'b', version: 7, node: A, hostname: 'old', on: true },
-      why: 'it leaves old first',
+      why: 'the service moves off old first',
     });
   });
 
   it('is told to blink where its own update order makes it', () => {
-    expect(next([aService('b', surge())])?.why).toBe('it leaves old first (its update order is stop-first: it blinks)');
+    expect(next([aService('b', surge())])?.why).toBe(
+      'the service moves off old first (its update order is stop-first: expect a brief outage)',
+    );
   });
 
   it('waits until the one before is as strong as it was, and for no other', () => {

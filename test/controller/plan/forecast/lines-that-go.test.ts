@@ -53,7 +53,7 @@ function forecastTo(
 it('a worker whose line was exchanged for another goes when that one serves', () => {
   expect(forecastTo(aHostsSpec({ lines: ['w1', 'w3'] }), ['w2'])).toEqual([
     ['take w3 into web'],
-    ['bring w3 into the swarm as a worker'],
+    ['join w3 to the swarm as a worker'],
     ['make w3 active, with its labels'],
     ['drain w2'],
     ['take w2 out of service'],
@@ -95,7 +95,7 @@ it('two that change places: the worker joins anew, since no demoted manager is e
     ['take w2 out of service'],
     ['remove member w2'],
     ['take w2 into managers'],
-    ['bring w2 into the swarm as a worker'],
+    ['join w2 to the swarm as a worker'],
     ['promote w2'],
     ['demote m3', 'make w2 active, with its labels'],
   ]);

@@ -62,7 +62,7 @@ const WORKERS: readonly Row[] = [
     guard: 'another comes for a worker that is terminated, and it serves until that one does',
     at: told(two, W1, TERMINATING),
     steps: ['grow-pool'],
-    waits: /demo-web-0001: its provider terminates it; it is drained once others of web serve in its place/,
+    waits: /demo-web-0001: its provider is terminating it; it is drained once other nodes of web can take over/,
   },
   { guard: 'it is drained when others serve', at: told(replaced, W1, TERMINATING), steps: ['set-node'] },
   { guard: 'so is one that may be taken back', at: told(replaced, W1, REBALANCE), steps: ['set-node'] },
@@ -95,7 +95,7 @@ const WORKERS: readonly Row[] = [
     guard: 'S13: it is not ours to end',
     at: withMember(told(replaced, W1, SPOT), W1, draining('web')),
     steps: [],
-    waits: /is drained, and its provider takes it back at/,
+    waits: /is drained, and its provider will reclaim it at/,
   },
   {
     guard: 'S13: local data is named before a terminated one is drained, which is held meanwhile',

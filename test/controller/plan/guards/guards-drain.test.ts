@@ -100,7 +100,7 @@ const ROWS: readonly Row[] = [
     guard: 'safety 5: a job is never cut short before the timeout',
     at: withHello(withMember(one, W1, preparing()), { mode: 'replicated-job' }),
     never: 'set-node',
-    waits: /tasks of hello still run there/,
+    waits: /tasks of hello are still running on the node/,
   },
   {
     guard: 'safety 5: a job that does not end is held when drains are not forced',
@@ -124,7 +124,7 @@ const ROWS: readonly Row[] = [
     guard: 'safety 5: a service that is moved first is waited for',
     at: withHello(withMember(one, W1, preparing()), keptOffW1),
     never: 'set-node',
-    waits: /tasks of hello still run there/,
+    waits: /tasks of hello are still running on the node/,
   },
   {
     guard: 'safety 5: a service that was moved has to be as strong as before',
@@ -158,9 +158,9 @@ it('a wait that lasts says until when, and what ends it', () => {
       .waits.map(({ what }) => what)
       .join();
   };
-  expect(waitsAfter(29_000)).toBe(`${W1} drains: tasks of hello still run there`);
+  expect(waitsAfter(29_000)).toBe(`${W1} drains: tasks of hello are still running on the node`);
   expect(waitsAfter(30_000)).toBe(
-    `${W1} drains: tasks of hello still run there, until ${formatUtcTime(START + 870_000)} at most; what ends it: skep docker demo -- service update --label-add skep.drain=skip hello`,
+    `${W1} drains: tasks of hello are still running on the node, until ${formatUtcTime(START + 870_000)} at most; to stop waiting: skep docker demo -- service update --label-add skep.drain=skip hello`,
   );
 });
 
@@ -265,7 +265,9 @@ describe('a drain', () => {
     const heldAt = (now: number) => planCluster(late.declared, seen(late, { now }), FACTS).holds[0]?.why;
     const { now } = seen(late);
     const since = formatUtcTime(now - 16 * 60_000);
-    expect(heldAt(now)).toBe(`its drain lasts longer than 15m, since ${since}: tasks of hello still run there`);
+    expect(heldAt(now)).toBe(
+      `the drain has taken longer than 15m, since ${since}: tasks of hello are still running on the node`,
+    );
     // Else each look would write the status file anew.
     expect(heldAt(now + 5_000)).toBe(heldAt(now));
     const why = (at: Situation) => planCluster(at.declared, seen(at), FACTS).batch.map((step) => step.why);

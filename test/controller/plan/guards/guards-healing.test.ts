@@ -148,7 +148,7 @@ const HEALING: readonly Row[] = [
     guard: 'S2: and until another manager has taken its place',
     at: sickFor(withMember(three, M3, { role: 'worker', manager: null, state: 'down' }), M3, MINUTES_6),
     never: 'remove-machine',
-    waits: /taken its place/,
+    waits: /has replaced it/,
   },
   {
     guard: 'S1: a manager that is gone leaves raft, whatever the list still says',
@@ -165,7 +165,7 @@ const HEALING: readonly Row[] = [
     guard: 'S2: nor while another change of the managers is not over',
     at: withMember(withCandidate(without(three, M3)), 'demo-managers-0009', { role: 'manager', state: 'ready' }),
     never: 'demote',
-    waits: /not over/,
+    waits: /change of the managers is in progress/,
   },
   {
     guard: 'S2: the dead leave before the new are promoted',
@@ -243,7 +243,7 @@ const HEALING: readonly Row[] = [
     at: startedThrice(withMachine(steady, M1, STOPPED), M1),
     look: silent,
     steps: [],
-    waits: /started 3 times, and again at/,
+    waits: /started 3 times, next attempt at/,
   },
   {
     guard: 'nothing is replaced while its document is missing',

@@ -364,7 +364,7 @@ const BACKUP: readonly Row[] = [
     guard: 'not while another is promoted',
     at: copy(withMember(three, W1, { role: 'manager' })),
     steps: [],
-    waits: /not over/,
+    waits: /change of the managers is in progress/,
   },
   {
     guard: 'stays stopped while it is read',

@@ -100,7 +100,7 @@ const ROWS: readonly Row[] = [
       state: 'down',
     }),
     never: 'grow-pool',
-    waits: /once all is well/,
+    waits: /once the cluster is healthy/,
   },
   {
     guard: 'S5: no old one goes before the new one serves',
@@ -319,7 +319,7 @@ const ROWS: readonly Row[] = [
     guard: 'an old pool goes once the new one is whole',
     at: withMember(aSituation({ managers: 1, old: 1, web: 1 }, { managers: 1, workers: { web: 1 } }), W1, JOINING),
     steps: ['set-node'],
-    waits: /not declared go once web is whole/,
+    waits: /undeclared pools are removed once web has all its nodes/,
   },
   {
     guard: 'L1: who comes in the place of a demoted manager is no spare, whoever else leaves raft',

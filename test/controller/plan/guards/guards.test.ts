@@ -204,7 +204,7 @@ const ROWS: readonly Row[] = [
     }),
     never: 'promote',
     steps: ['grow-pool'],
-    waits: /another manager has taken its place/,
+    waits: /another manager has replaced it/,
   },
   {
     guard: 'S3: no swarm is begun when the record names one',
@@ -334,7 +334,7 @@ const ROWS: readonly Row[] = [
     guard: 'L1: an engine in error is not passed over: its time runs',
     at: engineOf(withRecord(steady, {}), W1, { swarm: 'error', nodeId: null }),
     steps: ['write-record'],
-    waits: /its engine says/,
+    waits: /its engine reports/,
   },
   {
     guard: 'S10: a record of a later term is only observed',

@@ -97,7 +97,7 @@ describe('a node that is down', () => {
     });
     const plan = planned(late(four, ['pg']));
     expect([removed(plan), plan.holds.map((h) => h.reason)]).toEqual([[], ['LocalDataHeld']]);
-    expect(plan.holds[0]?.release).toMatch(/^the node comes back; or /);
+    expect(plan.holds[0]?.release).toMatch(/^the node recovers; or /);
     expect(removed(planned(late(four, [])))).toEqual([W1]);
     expect(removed(planned(late(withPool({ localData: 'Discard' }), ['pg'])))).toEqual([W1]);
   });
@@ -120,7 +120,7 @@ describe('machines that are stopped', () => {
   it('wait ten minutes from the first of three starts on, while nobody can tell how much they are needed', () => {
     const starts = [9, 8, 7].map((n) => note('start', W1, n * MINUTE));
     const wait = waitOf(planned(noted(withMachine(four, W1, STOPPED), ...starts), silent), W1);
-    expect(wait?.what).toContain(`again at ${formatUtcTime(START + MINUTE)}`);
+    expect(wait?.what).toContain(`next attempt at ${formatUtcTime(START + MINUTE)}`);
   });
 });
 

@@ -155,24 +155,24 @@ describe('what is wrong with a machine', () => {
     [
       'the swarm lost it',
       () => symptom(withMember(base, W1, { state: 'disconnected' })),
-      'the swarm calls it disconnected',
+      'the swarm reports the node as disconnected',
     ],
-    ['it never joined', () => symptom(idle(base)), 'it never joined (inactive)'],
-    ['it could not join', () => symptom(idle(base, 'timeout')), 'it never joined (timeout)'],
+    ['it never joined', () => symptom(idle(base)), 'the node never joined (inactive)'],
+    ['it could not join', () => symptom(idle(base, 'timeout')), 'the node never joined (timeout)'],
     [
       'its engine may refuse older managers',
       () => symptom(engineOf(managedBy('20.10.24'), W1, { version: '28.0.0' })),
-      'it never joined (inactive; Docker 28 and later needs a setting to join older managers: docs/guides/rollouts.md says it under "Between engine versions")',
+      'the node never joined (inactive; Docker 28 and later needs a setting to join older managers: see "Between engine versions" in docs/guides/rollouts.md)',
     ],
     [
       'its engine is as old as the managers',
       () => symptom(engineOf(managedBy('27.5.1'), W1, { version: '27.5.1' })),
-      'it never joined (inactive)',
+      'the node never joined (inactive)',
     ],
     [
       'its engine and the managers are newer',
       () => symptom(engineOf(managedBy('28.0.0'), W1, { version: '29.1.0' })),
-      'it never joined (inactive)',
+      'the node never joined (inactive)',
     ],
     [
       'its engine never answered',
@@ -184,19 +184,19 @@ describe('what is wrong with a machine', () => {
     [
       'it all the same when another was',
       () => symptom(idle(base), W1, [note('start', W2, MINUTE)]),
-      'it never joined (inactive)',
+      'the node never joined (inactive)',
     ],
     [
       'it joined and is down',
       () => symptom(late(withMember(base, W1, { ...JOINING, state: 'down' }))),
-      'it joined and the swarm calls it down',
+      'the node joined but the swarm reports it as down',
     ],
     ['nothing when it joined and waits', () => symptom(late(withMember(base, W1, JOINING))), null],
-    ['its engine failed', () => symptom(engineOf(base, W1, { swarm: 'error' })), 'its engine says: error'],
+    ['its engine failed', () => symptom(engineOf(base, W1, { swarm: 'error' })), 'its engine reports: error'],
     [
       'its engine says how',
       () => symptom(engineOf(base, W1, { swarm: 'error', error: 'expired' })),
-      'its engine says: expired',
+      'its engine reports: expired',
     ],
   ])('%s', (_, found, expected) => expect(found()).toBe(expected));
 });

@@ -63,7 +63,7 @@ function plan(spec: ClusterSpec, down: readonly string[], benched: readonly stri
 }
 
 const noOther = (name: string): string =>
-  `ReplacementHeld: the swarm calls it down and the engine of ${name} does not answer, and no other host stands by for web`;
+  `ReplacementHeld: the swarm reports the node as down and the engine of ${name} does not answer, and no standby host is available for web`;
 
 it('a spare takes the place of a host that is lost', () => {
   expect(plan(aHostsSpec({ spares: ['s1'], more: HEALTH }), ['w1'])).toEqual({

@@ -51,7 +51,7 @@ describe('a job', () => {
     await until('2026-12-01T12:01:30Z');
     await clock.step(72 * HOUR_MS);
     await until('2026-12-04T12:01:31Z');
-    expect(job()?.because).toMatch(/^100 or more runs were left out/);
+    expect(job()?.because).toMatch(/^100 or more runs were skipped/);
   });
 
   it('begins late when skep was away for less than an hour; else it is left out, told, and run on request', async () => {
@@ -69,7 +69,7 @@ describe('a job', () => {
     expect(job()).toMatchObject({
       state: 'Missed',
       because:
-        '3 runs were left out, the last at 2026-12-04 02:00:00 UTC: skep was away, or the swarm did not answer; skep retry demo runs it now',
+        '3 runs were skipped, most recently at 2026-12-04 02:00:00 UTC: skep was down, or the swarm was unreachable; skep retry demo runs it now',
     });
     expect(keeper.status().status.notices).toMatchObject([{ kind: 'JobMissed' }]);
     keeper.intents.push({ id: 'r', kind: 'retry', by: 'me', at: clock.now(), reason: null, until: null });
@@ -109,9 +109,9 @@ describe('a job', () => {
     });
     await until('2026-12-01T12:03:03Z');
     expect(starts).toHaveLength(1);
-    expect(job()).toMatchObject({ state: 'Running', because: expect.stringContaining('2 runs were left out') });
+    expect(job()).toMatchObject({ state: 'Running', because: expect.stringContaining('2 runs were skipped') });
     await until('2026-12-01T12:03:30Z');
-    expect(job()).toMatchObject({ state: 'Done', because: expect.stringContaining('2 runs were left out') });
+    expect(job()).toMatchObject({ state: 'Done', because: expect.stringContaining('2 runs were skipped') });
     await until('2026-12-01T12:04:30Z');
     expect(starts).toEqual(['12-01T12:01', '12-01T12:04']);
     expect(job()).toMatchObject({ state: 'Done', because: '' });
@@ -128,7 +128,7 @@ describe('a job', () => {
     });
     expect(stack()).toMatchObject({
       state: 'Degraded',
-      because: 'shop_job has not done its work (task: non-zero exit (1)); skep retry demo runs it now',
+      because: 'job shop_job failed (task: non-zero exit (1)); skep retry demo runs it now',
     });
     keeper.intents.push({ id: 'r', kind: 'retry', by: 'me', at: clock.now(), reason: null, until: null });
     await until('2026-12-02T13:00:00Z');
@@ -247,7 +247,7 @@ describe('a job of swarm-cronjob', () => {
     });
     await until('2026-12-02T12:00:00Z');
     expect(starts).toEqual([]);
-    expect(job()).toMatchObject({ state: 'Done', because: 'something that skep does not see starts it' });
+    expect(job()).toMatchObject({ state: 'Done', because: 'an external scheduler starts it' });
     await until('2026-12-03T12:00:00Z');
     expect(starts, 'it is gone').toEqual(['12-03T02:00']);
     expect(job()).toMatchObject({ state: 'Done', because: expect.stringMatching(/^skep starts it/) });

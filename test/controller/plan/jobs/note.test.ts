@@ -35,7 +35,7 @@ describe('a run that is noted', () => {
 
   it('has failed when the swarm has no trace of it', () => {
     expect(nextJobNote(BEGUN, seen(null))).toEqual(BEGUN);
-    expect(nextJobNote(BEGUN, seen(null, 90)).last?.why).toBe('the swarm has no trace of its tasks');
+    expect(nextJobNote(BEGUN, seen(null, 90)).last?.why).toBe('the swarm lists no tasks for this run');
   });
 
   it('goes on when Docker starts it again, since its node can pull the image now', () => {

@@ -50,7 +50,7 @@ it('a node that somebody paused stays paused: without its labels skep would take
   );
   const { batch, drift } = planCluster({ kind: 'document', desired }, adopted(seen), FACTS);
   expect(batch).toEqual([]);
-  expect(drift).toMatchObject([{ difference: 'availability is pause by hand' }]);
+  expect(drift).toMatchObject([{ difference: 'availability is pause, set by hand' }]);
 });
 
 it('what was labelled for skep is taken off again, and people keep theirs', () => {

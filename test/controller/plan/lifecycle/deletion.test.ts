@@ -33,7 +33,7 @@ describe('a cluster whose document is gone', () => {
       () => judged(recordOf({ deletionPolicy: 'Retain' }, ann)),
       { kind: 'retained' },
     ],
-    ['is held under the policy Confirm', () => judged(recordOf(CONFIRM)), held(/no operator confirmed/)],
+    ['is held under the policy Confirm', () => judged(recordOf(CONFIRM)), held(/no operator has confirmed/)],
     [
       'is held under it whatever else was said',
       () => judged(recordOf(CONFIRM, said('retry', 'ann'))),
@@ -42,7 +42,7 @@ describe('a cluster whose document is gone', () => {
     [
       'goes by the last intent',
       () => judged(recordOf(CONFIRM, ann, bob)),
-      { because: 'document gone; confirmed by bob' },
+      { because: 'spec removed; confirmed by bob' },
     ],
     [
       'is held when too many went',
@@ -89,7 +89,7 @@ describe('a cluster whose document is gone', () => {
     [
       'is deleted',
       recordOf(DELETE),
-      /^this cluster will be deleted at 2023-11-14 22:13:50 UTC unless its file comes back; to keep it without one: skep pause demo$/,
+      /^this cluster will be deleted at 2023-11-14 22:13:50 UTC unless its file comes back; to retain it without a spec: skep pause demo$/,
       true,
     ],
     [
@@ -104,7 +104,7 @@ describe('a cluster whose document is gone', () => {
       /^its file is missing; from 2023-11-14 22:13:50 UTC on its deletion is held.*no operator/,
       false,
     ],
-    ['is kept', recordOf({ deletionPolicy: 'Retain' }), /22:13:50 UTC on skep keeps/, false],
+    ['is kept', recordOf({ deletionPolicy: 'Retain' }), /22:13:50 UTC on skep retains/, false],
   ])('says meanwhile when it %s', (_, record, what, isDeletion) => {
     const verdict = judged(record, { settled: false, settlesAt: START + 30_000 });
     expect(verdict).toMatchObject({ kind: 'wait', wait: { what: expect.stringMatching(what) } });

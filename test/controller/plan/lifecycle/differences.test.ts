@@ -52,7 +52,7 @@ describe('what differs between declared and there', () => {
   });
 
   it('is how many machines were made from another spec', () => {
-    expect(found(outdatedIn(base, W2))).toEqual(['~ pool web: 1 of 2 nodes made from another machine spec']);
+    expect(found(outdatedIn(base, W2))).toEqual(['~ pool web: 1 of 2 nodes created from another machine spec']);
   });
 
   it('is what carries the machines, what the swarm and its nodes are set to, and what is refused, in this order', () => {
@@ -63,7 +63,7 @@ describe('what differs between declared and there', () => {
       '~ infrastructure: the forwarder is missing',
       '~ spec.swarm.taskHistoryLimit: 5 → 3',
       `~ node ${W2}: tier is missing, declared web`,
-      '! spec.swarm.subnetSize: 24 → 25 cannot be changed on a living cluster',
+      '! spec.swarm.subnetSize: 24 → 25 cannot be changed on a running cluster',
     ]);
   });
 

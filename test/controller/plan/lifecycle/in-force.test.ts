@@ -37,17 +37,17 @@ describe('the spec in force', () => {
     [
       'is the last one when the document wants what cannot be',
       document(elsewhere),
-      [1, 'SpecInvalid: spec.provider: "simulated" → "local" cannot be changed on a living cluster'],
+      [1, 'SpecInvalid: spec.provider: "simulated" → "local" cannot be changed on a running cluster'],
     ],
     [
       'is the last one while two claim the name, which are both named',
       { kind: 'conflict', places: [SOURCE, { ...SOURCE, line: 9 }] },
-      [1, 'NameConflict: 2 documents have this name: demo.yaml:1, demo.yaml:9'],
+      [1, 'NameConflict: 2 cluster specs have this name: demo.yaml:1, demo.yaml:9'],
     ],
     [
       'is the last one while its file has errors',
       { kind: 'broken', complaints: [complaint] },
-      [1, 'SpecInvalid: its file has errors (1), first at demo.yaml:3:5: no such field'],
+      [1, 'SpecInvalid: the spec file has errors (1), first at demo.yaml:3:5: no such field'],
     ],
   ])('%s', (_, declared, expected) => expect(inForce(declared)).toEqual(expected));
 });

@@ -9,5 +9,7 @@ it.each([
   ['1.0', '1.0', false],
 ])('a record that skep %s wrote is only observed by skep %s: %s', (writer, ours, isObserved) => {
   const hold = otherWriter(aRecord({ writer }), { writer: ours, term: 1 });
-  expect(hold?.why ?? null).toBe(isObserved ? `skep ${writer} wrote its record last and this is ${ours}` : null);
+  expect(hold?.why ?? null).toBe(
+    isObserved ? `the cluster record was last written by skep ${writer}, and this is ${ours}` : null,
+  );
 });

@@ -72,7 +72,7 @@ describe('a join that failed', () => {
     const ended = 'certificate (1 - abc) not valid after Mon, 21 Dec 2026 04:18:23 UTC: x509: certificate has expired';
     const early = 'certificate (1 - abc) not valid before Mon, 21 Dec 2026 04:18:23 UTC: x509: certificate has expired';
     const at = (error: string, id = W1 as string) => ({ ...failed(error, id), swarm: base.swarm });
-    expect(left(at(ended))).toEqual([`${W1}: its certificate ended while it was off`]);
+    expect(left(at(ended))).toEqual([`${W1}: its certificate expired while the node was offline`]);
     expect(left(at('Swarm certificates have expired. To replace them, leave the swarm and join again.'))).toHaveLength(
       1,
     );

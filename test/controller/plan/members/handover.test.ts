@@ -23,7 +23,7 @@ describe('the demotion of the leader', () => {
     const at = replacing(OLD, agoMs);
     expect(demoted(at)).toEqual([]);
     expect(planCluster(at.declared, seen(at), FACTS).waits.map(({ what }) => what)).toContain(
-      `${NEW} catches up with raft before the leader hands over`,
+      `${NEW} catches up with the Raft log before leadership is transferred`,
     );
   });
 

@@ -52,7 +52,7 @@ describe('a dead manager', () => {
     const plan = planned(elected);
     expect(kinds(plan)).not.toContain('demote');
     expect(plan.waits.map(({ what }) => what)).toContain(
-      `${M2} is dead and stays in raft: the swarm does not know all its members yet`,
+      `${M2} has failed but remains in Raft: the swarm does not know all its members yet`,
     );
   });
 
@@ -181,7 +181,9 @@ describe('a node that is to be a manager', () => {
   it('stays a worker while a manager has a Docker that would spoil the large state that it gets', () => {
     const plan = planned(on('29.4.3', large));
     expect(kinds(plan)).not.toContain('promote');
-    expect(plan.holds).toMatchObject([{ reason: 'MembershipUnsettled', why: expect.stringContaining(`on ${M1} can`) }]);
+    expect(plan.holds).toMatchObject([
+      { reason: 'MembershipUnsettled', why: expect.stringContaining(`on ${M1}, adding a manager can`) },
+    ]);
   });
 
   it('becomes one when the state is small, or all managers have another Docker', () => {

@@ -66,7 +66,7 @@ describe('a node', () => {
 });
 
 describe('a node that somebody drained', () => {
-  const difference = 'availability is drain by hand';
+  const difference = 'availability is drain, set by hand';
   const shown = [{ what: `node ${W1}`, difference, answer: expect.stringContaining(W1), count: 0 }];
 
   it('stays so, and it is shown', () => {

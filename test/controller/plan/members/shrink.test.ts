@@ -160,7 +160,7 @@ describe('a node that is replaced', () => {
   const demoted = withMember(base, M3, { ...DEMOTED, ...DOWN });
   const full = withMember(aSituation({ managers: 4, web: 2 }, {}), M3, { ...DEMOTED, ...DOWN });
   const weak = withMember(full, 'demo-managers-0002', UNREACHABLE);
-  const wait = `${M3} is removed once another manager has taken its place`;
+  const wait = `${M3} is removed once another manager has replaced it`;
   it.each<[string, () => string, string]>([
     [
       'stays for its local data',
@@ -221,7 +221,7 @@ it('of two replaced managers both go when only one place is free: the last serve
     return [...steps.map(({ kind }) => kind), ...waits.map(({ what }) => what)].join();
   };
   expect(out(6)).toBe('set-node,set-node');
-  expect(out(5)).toMatch(/^(demo-managers-000. is removed once another manager has taken its place,?){2}$/);
+  expect(out(5)).toMatch(/^(demo-managers-000. is removed once another manager has replaced it,?){2}$/);
 });
 
 describe('a drain that nobody wants any more', () => {

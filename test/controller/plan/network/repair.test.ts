@@ -81,22 +81,24 @@ describe('a service whose name is lost', () => {
   });
 
   it('is left to a person, with the command, when its restart did not help', () => {
-    expect(answerTo(restarted(aShop(), 5, 'api'), api)).toMatch(/^restart its tasks.* service update --force api$/);
+    expect(answerTo(restarted(aShop(), 5, 'api'), api)).toMatch(
+      /^restart the service's tasks.* service update --force api$/,
+    );
   });
 
   it('is left to a person too when its restart was noted, and skep was away before it began', () => {
     const noted = withRecord(aShop(), { renewals: [{ service: 'service-api', forceUpdate: 0, at: START - MINUTE }] });
     expect(done(noted, api).flat()).toEqual([]);
-    expect(answerTo(noted, api)).toMatch(/^restart its tasks/);
+    expect(answerTo(noted, api)).toMatch(/^restart the service's tasks/);
   });
 
   it('is bound to its data before a person restarts it', () => {
     const data = { localData: ['data'] };
     expect(answerTo(aShop(MEND, { api: data }), api)).toMatch(
-      /--constraint-add node.hostname==demo-web-0002 api; then restart its tasks.* --force api$/,
+      /--constraint-add node.hostname==demo-web-0002 api; then restart the service's tasks.* --force api$/,
     );
     const bound = aShop(MEND, { api: { ...data, constraints: [`node.hostname==${W2}`] } });
-    expect(answerTo(bound, api)).toMatch(/^restart its tasks/);
+    expect(answerTo(bound, api)).toMatch(/^restart the service's tasks/);
   });
 });
 

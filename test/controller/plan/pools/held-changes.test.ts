@@ -69,7 +69,7 @@ it('a change that takes something away is held, and nothing is asked of what car
         reason: 'ReplacementHeld',
         what: 'change the stack skep-demo-Base',
         why: 'it would replace Vpc (AWS::EC2::VPC), by its CidrBlock: this loses the machines in it',
-        release: 'skep confirm demo --change a1, or take the change back',
+        release: 'skep confirm demo --change a1, or revert the change',
         change: 'a1',
       },
     ],

@@ -76,7 +76,7 @@ describe('a cluster whose machines their provider names', () => {
     expect(kinds(stuck)).toEqual(['grow-pool', 'grow-pool']);
     expect(plan(stuck).holds).toContainEqual({
       reason: 'StackNeedsHuman',
-      what: 'change what carries its machines',
+      what: 'change the shared infrastructure',
       why: 'it says so',
       release: 'do this',
     });

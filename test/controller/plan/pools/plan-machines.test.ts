@@ -32,9 +32,9 @@ const without = (at: Situation, ...ids: readonly string[]): Situation => ({
 describe('what carries the machines', () => {
   it.each<[string, Partial<SharedInfrastructure>, readonly string[]]>([
     ['is left alone when it is ready', {}, []],
-    ['is made', { state: 'absent' }, ['nothing carries its machines yet']],
+    ['is made', { state: 'absent' }, ['the shared infrastructure does not exist yet']],
     ['is mended', { state: 'partial', differences: ['no network', 'no volume'] }, ['no network; no volume']],
-    ['is mended when nobody says what is missing', { state: 'partial' }, ['some of its infrastructure is missing']],
+    ['is mended when nobody says what is missing', { state: 'partial' }, ['part of the infrastructure is missing']],
   ])('%s', (_, shared, whys) => expect(planned(base, shared).steps.map((s) => s.why)).toEqual(whys));
 
   it('names changes that somebody confirmed only where there are such', () => {

@@ -109,7 +109,7 @@ describe('a pool with a range grows', () => {
     const tasks = [1, 2, 3, 4].map((n) => aTask('old', web(n)));
     const at = world({ there, services: [OLD, large('new')], tasks: [...tasks, ...waiting('new', 2)] });
     expect(plan(at).sizes?.web).toBe(
-      '4 of 1–4 nodes; at its maximum, without room for 2 tasks of new: skep scale demo web=1..5 allows more',
+      '4 of 1–4 nodes; at maximum size, with no capacity for 2 tasks of new: skep scale demo web=1..5 raises the limit',
     );
   });
 
@@ -177,7 +177,7 @@ describe('a pool with a range grows', () => {
     };
     const at = world({ record: { intents: [intent] } });
     expect(counts(at)).toEqual({ web: 3 });
-    expect(plan(at).sizes?.web, 'a colleague can see why').toContain('ana asked for at least 3 until ');
+    expect(plan(at).sizes?.web, 'a colleague can see why').toContain('ana requested at least 3 until ');
     expect(counts(world({ record: { intents: [{ ...intent, until: START }] } }))).toEqual({ web: 2 });
   });
 });
@@ -242,16 +242,16 @@ describe('a pool with a range shrinks', () => {
     [
       'a service reserves nothing',
       { services: [small({ reservations: { nanoCpus: 0, memoryBytes: 0 } })], tasks: both.tasks },
-      /reserves nothing/,
+      /has no reservations/,
     ],
-    ['a job runs', { services: [small({ mode: 'replicated-job' })], tasks: both.tasks }, /db, a job, runs on/],
+    ['a job runs', { services: [small({ mode: 'replicated-job' })], tasks: both.tasks }, /job db is running on/],
     [
       'data is there',
       { services: [small({ localData: ['vol'] })], tasks: both.tasks },
       /demo-web-0001 stays, since its disk has data that no other node has: volume vol of service db \(skep docker demo -- node update --label-add skep.data=discard demo-web-0001 gives it up\)/,
     ],
-    ['the tasks find no room', { services: [OLD], tasks: FULL }, /no room for the tasks of one more/],
-    ['tasks would not run again', { services: [small({ restart: 'none' })], tasks: both.tasks }, /would not run again/],
+    ['the tasks find no room', { services: [OLD], tasks: FULL }, /lack capacity for another node's tasks/],
+    ['tasks would not run again', { services: [small({ restart: 'none' })], tasks: both.tasks }, /would not restart/],
   ])('not when %s, and says so', (_, wish, why) => {
     const at = world({ ...wish, sizes: IDLE });
     expect(counts(at)).toEqual({ web: 2 });

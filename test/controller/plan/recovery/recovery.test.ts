@@ -63,7 +63,7 @@ describe('what was agreed about a swarm', () => {
   it('counts until it is done where no end was named, and for nothing when it does not say what', () => {
     expect(agreed(only(three, M1, W1), SURVIVOR, { until: null }).batch).toMatchObject([{ kind: 'force-new-cluster' }]);
     const { batch } = planned(only(three, M1, W1), [intent('recover')], silent);
-    expect(batch).toMatchObject([{ why: 'the agreed recovery was about another swarm', next: { intents: [] } }]);
+    expect(batch).toMatchObject([{ why: 'the approved recovery was for another swarm', next: { intents: [] } }]);
   });
 
   it('is not begun so late that old managers would be started before the swarm answers', () => {
@@ -74,7 +74,7 @@ describe('what was agreed about a swarm', () => {
   it('goes off the record when it is over, and what else was said stays there', () => {
     const retry = intent('retry', { until: null });
     expect(planned(three, [retry, intent('recover', { recovery: SURVIVOR })]).batch).toMatchObject([
-      { why: 'its swarm answers', next: { intents: [retry], recoveredAt: START } },
+      { why: 'the swarm is reachable', next: { intents: [retry], recoveredAt: START } },
     ]);
   });
 });
@@ -97,17 +97,17 @@ it('of each old manager it is said why it may come back', () => {
   const at = (change: Partial<Machine>) => splitBrainRisks(nodesIn(only(withMachine(three, M1, change), M1)), []);
   expect(at({})).toEqual([]);
   expect(at({ engine: null })).toEqual([`${M1} runs and its engine does not answer`]);
-  expect(at({ engine: null, state: 'stopped' })).toEqual([`${M1} is stopped, and its disk holds the swarm`]);
+  expect(at({ engine: null, state: 'stopped' })).toEqual([`${M1} is stopped, and its disk holds the swarm state`]);
   expect(at({ engine: null, state: 'unknown' })).toEqual([`${M1} could not be looked at`]);
 });
 
 describe('the survivor', () => {
   it.each<[string, Situation, string]>([
-    ['is gone', only(three, W1), `QuorumLost: ${M1} was to be the only manager, and it is gone`],
+    ['is gone', only(three, W1), `QuorumLost: ${M1} was to be the only manager, and it no longer exists`],
     [
       'is no manager',
       engineOf(only(three, M1, W1), M1, { isManager: false }),
-      `QuorumLost: ${M1} was to be the only manager, and it is no manager`,
+      `QuorumLost: ${M1} was to be the only manager, and it is not a manager`,
     ],
     ['does not answer', withMachine(only(three, M1, W1), M1, { engine: null }), `the engine of ${M1} does not answer`],
   ])('that %s is told of', (_, at, expected) => {
@@ -169,8 +169,8 @@ describe('the stop for a backup', () => {
   const second = aNode('managers', 2, { member: { ...JOINING, role: 'worker', manager: null } });
 
   it.each<[string, () => unknown, string]>([
-    ['one without an end', () => stop(three, M2, { until: null }), 'the backup is done, or its time is over'],
-    ['a worker', () => stop(three, W1), `${W1} leads the swarm, or is no manager`],
+    ['one without an end', () => stop(three, M2, { until: null }), 'the backup finished or timed out'],
+    ['a worker', () => stop(three, W1), `${W1} is the swarm leader, or is not a manager`],
     [
       'a manager that never joined',
       () => {
@@ -179,12 +179,12 @@ describe('the stop for a backup', () => {
         const swarm = { ...three.swarm, members: [...members, four.member] };
         return stop({ ...three, machines: [...three.machines, four.machine], swarm }, M2);
       },
-      `${M2} leads the swarm, or is no manager`,
+      `${M2} is the swarm leader, or is not a manager`,
     ],
     [
       'the only manager while a worker is in raft with it',
       () => stop(withMember(one, W1, { role: 'manager', manager: { leader: false, reachability: 'reachable' } }), M1),
-      'no manager can be spared',
+      'stopping a manager would lose the quorum',
     ],
     [
       'the only one in raft while a second one joins',
@@ -192,7 +192,7 @@ describe('the stop for a backup', () => {
         const swarm = { ...one.swarm, members: [...one.swarm.members, second.member] };
         return stop({ ...one, machines: [...one.machines, second.machine], swarm }, M1);
       },
-      'no manager can be spared',
+      'stopping a manager would lose the quorum',
     ],
   ])('is not begun for %s', (_, found, why) => expect(found()).toMatchObject({ why, next: { intents: [] } }));
 });

@@ -86,7 +86,7 @@ describe('a manager that was given up for lost and comes back', () => {
     const steps = batches.flat().map(describeStep);
     expect(steps.filter((step) => step.includes('m2'))).toEqual([
       'take m2 out of the swarm',
-      'bring m2 into the swarm as a worker',
+      'join m2 to the swarm as a worker',
       'promote m2',
       'make m2 active, with its labels',
     ]);
@@ -181,12 +181,8 @@ describe('a swarm that goes on without servers that are silent', () => {
   });
 
   it.each<[UnreachableCause, RegExp, string]>([
-    [
-      { kind: 'login-refused' },
-      /^skep cannot log in to m3 \(no\); the engine of m2/,
-      'make the login to m3 work again',
-    ],
-    [{ kind: 'host-key-changed' }, /^skep does not log in to m3/, 'skep trust demo m3'],
+    [{ kind: 'login-refused' }, /^skep cannot log in to m3 \(no\); the engine of m2/, 'restore SSH access to m3'],
+    [{ kind: 'host-key-changed' }, /^skep refuses to log in to m3/, 'skep trust demo m3'],
     [{ kind: 'no-way', through: 'ops@b' }, /^there is no way to m3 but through ops@b/, 'start ops@b'],
     [{ kind: 'docker-silent' }, /^Docker does not answer on m3/, 'start Docker on m3'],
   ])('says first what ssh found, and speaks of no loss: %j', (silence, why, release) => {
@@ -234,7 +230,7 @@ describe('a swarm that goes on without servers that are silent', () => {
     const at = { ...seen, ...silent, infrastructure: { ok: true, value: { ...value, machines } } } as const;
     const releases = planCluster(declared, at, FACTS).holds.map(({ release }) => release);
     expect(releases).toContainEqual(
-      expect.stringMatching(/only if they are off for good: skep recover demo --lost m1$/),
+      expect.stringMatching(/only if they are permanently off: skep recover demo --lost m1$/),
     );
   });
 

@@ -139,29 +139,29 @@ describe('managers of which none answers for the swarm', () => {
     [
       'one that answers may go on alone',
       [[{}, worker, worker]],
-      '1 of 3 managers answer and the swarm has no majority',
-      'enough managers come back (stopped ones are started); if they are lost for good: skep recover demo --survivor demo-managers-0001',
+      '1 of 3 managers respond and the swarm has no quorum',
+      'enough managers return (skep starts stopped ones); if they are permanently lost: skep recover demo --survivor demo-managers-0001',
     ],
     [
       'none can where all answer as workers',
       [[worker, worker, worker]],
-      '0 of 3 managers answer and the swarm has no majority',
-      'enough managers come back (stopped ones are started); if they are lost for good: skep recover demo',
+      '0 of 3 managers respond and the swarm has no quorum',
+      'enough managers return (skep starts stopped ones); if they are permanently lost: skep recover demo',
     ],
     [
       'there is none to go on with',
       [[]],
-      '0 of 3 managers answer and the swarm has no majority',
-      'the managers come back with their disks; if they are lost for good: skep recover demo --from BACKUP --key-file FILE, or without a backup: skep recover demo --start-over',
+      '0 of 3 managers respond and the swarm has no quorum',
+      'the managers return with their disks; if they are permanently lost: skep recover demo --from BACKUP --key-file FILE, or without a backup: skep recover demo --start-over',
     ],
     [
       'they elect nobody',
       [[{}, {}, {}], START - 300_000],
-      '3 of 3 managers answer and no manager leads since 2023-11-14 22:08:20 UTC',
-      'enough managers come back (stopped ones are started); if they are lost for good: skep recover demo --survivor demo-managers-0001',
+      '3 of 3 managers respond and no manager leads since 2023-11-14 22:08:20 UTC',
+      'enough managers return (skep starts stopped ones); if they are permanently lost: skep recover demo --survivor demo-managers-0001',
     ],
   ])('are held with the way out: %s', (_, given, why, release) => {
-    expect(held(...given)).toEqual({ reason: 'QuorumLost', what: 'every change of the swarm', why, release });
+    expect(held(...given)).toEqual({ reason: 'QuorumLost', what: 'every change to the swarm', why, release });
   });
 });
 

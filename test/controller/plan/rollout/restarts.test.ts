@@ -188,7 +188,7 @@ describe('the record says first what is done', () => {
     const down = (m: Member): Partial<Member> => ({ ...drained(m), ...only<Member>('w1', { state: 'down' })(m) });
     const off = planOf({ restarts, machine: only('w1', { engine: null }), member: down });
     expect(off).toMatchObject({ steps: [], holds: [] });
-    expect(off.waits).toContainEqual(expect.stringContaining('w1 restarts, since'));
+    expect(off.waits).toContainEqual(expect.stringContaining('w1 has been rebooting since'));
     const is = (how: 'asked' | 'back' | 'over') => only<Machine>('w1', { restart: { at: START - 60_000, is: how } });
     expect(planOf({ restarts, member: drained, machine: is('asked') }).steps).toEqual([]);
     expect(planOf({ restarts, member: drained, machine: is('back') }).steps).toEqual(['restart w1']);
@@ -206,7 +206,7 @@ it('a swarm that is silent while skep restarts its managers is waited for, and n
     const { holds, waits } = planCluster(declared, { ...observed, ...look }, FACTS);
     return [holds.map(({ reason }) => reason), waits.map(({ what }) => what)];
   };
-  const waits = expect.arrayContaining([expect.stringMatching(/^m1 restarts, since /)]);
+  const waits = expect.arrayContaining([expect.stringMatching(/^m1 has been rebooting since /)]);
   for (const look of [silent, { swarm: { ok: true, value: null } } as const]) {
     expect(planAt(START - 60_000, look)).toEqual([[], waits]);
     expect(planAt(START - HOUR, look)[0]).toEqual(['SwarmUnreachable']);

@@ -80,8 +80,8 @@ describe('how a rollout fares', () => {
 
   it.each<[string, () => Situation, string | null]>([
     ['one is stopped', () => withMachine(well, W2, { state: 'stopped', engine: null }), `${W2} is stopped`],
-    ['one is down', () => withMember(well, W2, DOWN), `the swarm calls ${W2} down`],
-    ['a manager is unreachable', () => withMember(well, M2, UNREACHABLE), `the other managers do not reach ${M2}`],
+    ['one is down', () => withMember(well, W2, DOWN), `the swarm reports ${W2} as down`],
+    ['a manager is unreachable', () => withMember(well, M2, UNREACHABLE), `the other managers cannot reach ${M2}`],
     [
       'a service became weak',
       () => withRecord(withWeak(well), { rollout: rollout() }),

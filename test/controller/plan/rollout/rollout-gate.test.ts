@@ -42,7 +42,7 @@ const NEVER = { timeZone: 'UTC', windows: [{ start: '0 0 30 2 *', durationMs: 1 
 
 describe('the next node of a rollout', () => {
   it.each<[string, () => unknown, object]>([
-    ['waits until the rollout is on the record', () => gate({ rollout: null }), waits(/begins/)],
+    ['waits until the rollout is on the record', () => gate({ rollout: null }), waits(/is starting/)],
     ['waits until all members are known', () => gate({ seen: { ...CALM, unsure: true } }), waits(/does not know/)],
     [
       'waits for the one in hand, which says so itself',
@@ -52,9 +52,9 @@ describe('the next node of a rollout', () => {
     [
       'waits when all is well again: that has to settle',
       () => gate({ rollout: since('dipped', 9) }),
-      waits(/to settle/),
+      waits(/must settle/),
     ],
-    ['waits when one just came: that has to settle', () => gate({ rollout: since('moving', 9) }), waits(/to settle/)],
+    ['waits when one just came: that has to settle', () => gate({ rollout: since('moving', 9) }), waits(/must settle/)],
     [
       'waits until all was well for long enough',
       () => gate({ rollout: since('well', 29_300) }),
@@ -62,11 +62,11 @@ describe('the next node of a rollout', () => {
     ],
     ['is begun then', () => gate({ rollout: since('well', 30_000) }), { open: true }],
     ['is begun at once when it is the first', () => gate({}), { open: true }],
-    ['waits while all is not well', () => gate({ seen: dipped }), waits(/once all is well: web is weak/)],
+    ['waits while all is not well', () => gate({ seen: dipped }), waits(/once the cluster is healthy: web is weak/)],
     [
       'waits for that as long as for a sick node',
       () => gate({ seen: dipped, rollout: since('dipped', MINUTES_5 - 1) }),
-      waits(/once all is well/),
+      waits(/once the cluster is healthy/),
     ],
     [
       'is held then',
@@ -81,7 +81,7 @@ describe('the next node of a rollout', () => {
     [
       'has time from now on for what was well for long',
       () => gate({ seen: dipped, rollout: since('well', MINUTES_5) }),
-      waits(/once all is well/),
+      waits(/once the cluster is healthy/),
     ],
     [
       'is held after an abort, which is told with its reason',
@@ -97,7 +97,7 @@ describe('the next node of a rollout', () => {
     [
       'or that none does',
       () => gate({ desired: { ...aDesired(), maintenance: NEVER } }),
-      { hold: { why: expect.stringMatching(/opens any more/) } },
+      { hold: { why: expect.stringMatching(/has no future window/) } },
     ],
     [
       'is begun outside one when somebody asked for that',

@@ -152,7 +152,7 @@ describe('a worker that somebody drained by hand', () => {
   const aside = (at: Situation) => withMember(at, W2, { availability: 'drain' });
   const held = (at: Situation, may: Partial<WorkerRolloutLimits> = {}) => turn(aside(at), may).holds;
   const four = outdatedIn(aSituation({ managers: 1, web: 4 }, declared()), W1);
-  const why = `availability of ${W2} is drain by hand, and no other node can be spared until it is active`;
+  const why = `availability of ${W2} was set to drain by hand, and no other node can be taken out of service until it is active`;
 
   it('is named where without it no outdated one may go: one more is there already, or none is made', () => {
     expect(held(four, { shrink: true })).toEqual([why]);

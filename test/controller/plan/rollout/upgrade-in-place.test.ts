@@ -121,7 +121,7 @@ describe('engines of hosts are brought up to date where they stand', () => {
     expect(forecastOf({ ...hurry, member: aside })).toMatchObject({ steps: [], holds: [{ reason: 'Paused' }] });
     const { batch, holds } = forecastOf({ ...hurry, member: down, machine: silent }).now;
     expect(batch.filter(({ kind }) => kind !== 'write-record')).toEqual([]);
-    expect(holds).toMatchObject([{ why: '1 of 2 nodes of web do not serve, and rollout.maxUnavailable allows 1' }]);
+    expect(holds).toMatchObject([{ why: '1 of 2 nodes of web are unavailable, and rollout.maxUnavailable allows 1' }]);
   });
 
   const inHand = (m: Member): Partial<Member> => {
@@ -143,7 +143,7 @@ describe('engines of hosts are brought up to date where they stand', () => {
   it('one whose new engine does not start stays drained, and no other one is begun', () => {
     const { steps, holds } = forecastOf({ hindered: 'm2', changed: 'm2', member: inHand });
     expect(steps).toEqual([]);
-    expect(holds).toMatchObject([{ reason: 'CanaryFailed', what: 'bring m2 up to date', why: 'its disk is full' }]);
+    expect(holds).toMatchObject([{ reason: 'CanaryFailed', what: 'upgrade m2', why: 'its disk is full' }]);
   });
 
   it('one whose old engine still runs serves while skep waits', () => {
@@ -178,7 +178,7 @@ describe('engines of hosts are brought up to date where they stand', () => {
     const { holds } = forecastOf({ member: inHand, machine: (m) => (m.id === 'm2' ? { stale } : {}) });
     expect(holds).toMatchObject([
       {
-        release: `correct that on m2: skep tries again at ${formatUtcTime(START + 240_000)}, or at once after: skep retry demo`,
+        release: `fix the problem on m2: skep retries at ${formatUtcTime(START + 240_000)}, or immediately after: skep retry demo`,
       },
     ]);
   });
@@ -219,7 +219,7 @@ describe('engines of hosts are brought up to date where they stand', () => {
     });
     const { steps, holds } = forecastOf(db({}));
     expect(steps).toEqual([]);
-    expect(holds).toMatchObject([{ reason: 'LocalDataHeld', what: 'bring w1 up to date' }]);
+    expect(holds).toMatchObject([{ reason: 'LocalDataHeld', what: 'upgrade w1' }]);
     const bound = { constraints: ['node.hostname==w1'], labels: { 'skep.drain': 'force' } };
     expect(forecastOf(db(bound)).steps).toContainEqual(['bring w1 up to date']);
     expect(forecastOf(db({ labels: { 'skep.data': 'discard' } })).steps).toContainEqual(['bring w1 up to date']);
@@ -229,7 +229,7 @@ describe('engines of hosts are brought up to date where they stand', () => {
     const services = [aService('db', { constraints: ['node.hostname==w1'] })];
     const { steps, holds } = forecastOf({ stale: ['w1'], services, tasks: [aTask('db', 'node-w1')] });
     expect(steps).toEqual([]);
-    expect(holds).toMatchObject([{ reason: 'Unplaceable', what: 'bring w1 up to date' }]);
+    expect(holds).toMatchObject([{ reason: 'Unplaceable', what: 'upgrade w1' }]);
   });
 
   it('one that somebody keeps with a label is not touched, also when its drain has begun', () => {

@@ -58,7 +58,7 @@ describe('planRebalance', () => {
     expect(first.next).toEqual({ ...of('api', 'even', 'web'), begunAt: LATER });
     const made = change(uneven, 'api', { forceUpdate: 1, updating: true });
     const waits = planRebalance({ ...of('api', 'even', 'web'), begunAt: LATER }, made, by(2 * LATER));
-    expect(waits).toMatchObject({ steps: [], waits: [{ what: 'service api is spread anew' }] });
+    expect(waits).toMatchObject({ steps: [], waits: [{ what: 'service api is being rebalanced' }] });
     // It is as uneven as before: nothing else could be done, and it is not made anew again.
     const done = change(uneven, 'api', { forceUpdate: 1 });
     const second = planRebalance({ ...of('api', 'even', 'web'), begunAt: LATER }, done, by(3 * LATER));
@@ -109,7 +109,7 @@ describe('planRebalance', () => {
     const then = planRebalance(of('api'), { ...uneven, tasks }, by(LATER));
     expect(then).toMatchObject({ steps: [], waits: [], next: of('api') });
     expect(then.holds).toMatchObject([
-      { what: 'spread service api anew', release: expect.stringMatching(/ -- service rollback api/) },
+      { what: 'rebalance service api', release: expect.stringMatching(/ -- service rollback api/) },
     ]);
   });
 

@@ -18,7 +18,7 @@ const UNEVEN = aSwarm({
 const EVEN = { ...UNEVEN, tasks: ['a', 'a', 'b'].map((node, n) => aTask('web', node, { id: `t${n}` })) };
 const ASKED = { id: 'r', kind: 'rebalance', by: 'ann', at: START, reason: null, until: null } as const;
 const OVER = { next: null, isOver: true };
-const ANEW = { waits: ['services are spread anew'], next: NOTED };
+const ANEW = { waits: ['services are being rebalanced'], next: NOTED };
 /** Open for a minute on the first of January. */
 const CLOSED = { timeZone: 'UTC', windows: [{ start: '0 0 1 1 *', duration: '1m' }] };
 

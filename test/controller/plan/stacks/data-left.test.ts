@@ -75,7 +75,7 @@ describe('the deployment of a service with data', () => {
     const held = plan();
     expect(held).toMatchObject(HELD);
     expect(held.because).toBe(
-      `its files would start shop_db without shop_db of ${W1}; to keep the data let shop_db run on ${W1}; skep confirm NAME --change ${held.change} deploys it without the data, which stays where it is`,
+      `its files would start shop_db without shop_db of ${W1}; to keep the data, let shop_db run on ${W1}; skep confirm NAME --change ${held.change} deploys the stack without the data, which stays in place`,
     );
     expect(held.differences, 'the plan of a change says it before').toContainEqual({
       sign: '!',
@@ -161,9 +161,9 @@ describe('a service of a stack whose data has a home', () => {
     [
       'two nodes have its data',
       { service: null, runsOn: null, disks: [W1, W2] },
-      `${W1} and ${W2} have data of shop_db`,
+      `${W1} and ${W2} have data for shop_db`,
     ],
-    ['it runs beside its home', { service: SETTLED, runsOn: W2 }, `${W2} and ${W1} have data of shop_db`],
+    ['it runs beside its home', { service: SETTLED, runsOn: W2 }, `${W2} and ${W1} have data for shop_db`],
   ])('is decided by a person when %s', (_, change, because) => {
     const held = plan({ data: HOME, ...change });
     expect(held).toMatchObject({ ...HELD, change: '' });

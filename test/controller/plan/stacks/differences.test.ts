@@ -8,10 +8,10 @@ import { aService } from '../../../support/planner/builders.ts';
 const [old, next] = ['a', 'b'].map((digit) => `sha256:${digit.repeat(64)}`);
 
 it.each([
-  ['web:1', 'web:2', undefined, 'its image: web:1 → web:2'],
-  ['web:1', 'web:1', undefined, 'its files changed'],
-  [`web:main@${old}`, 'web:main', next, 'its image: web:main@sha256:aaaaaaaaaaaa → web:main@sha256:bbbbbbbbbbbb'],
-  [`web:main@${old}`, 'web:main', old, 'its files changed'],
+  ['web:1', 'web:2', undefined, 'image: web:1 → web:2'],
+  ['web:1', 'web:1', undefined, 'compose files changed'],
+  [`web:main@${old}`, 'web:main', next, 'image: web:main@sha256:aaaaaaaaaaaa → web:main@sha256:bbbbbbbbbbbb'],
+  [`web:main@${old}`, 'web:main', old, 'compose files changed'],
 ])('a plan says which image a service gets: %s, then %s', (before, image, digest, change) => {
   const labels = { 'com.docker.stack.namespace': 'shop', 'com.docker.stack.image': before, 'skep.deployed': 'w1' };
   const swarm = { services: [aService('shop_web', { labels })] } as unknown as SwarmView;
@@ -27,8 +27,8 @@ it.each([
 });
 
 it.each([
-  [{}, 'taken over and restarted: Docker runs a job again at each deployment'],
-  [{ 'skep.schedule': '0 3 * * *' }, 'taken over; restarted only if its files say otherwise than what runs'],
+  [{}, 'taken over and restarted: Docker reruns jobs on every deployment'],
+  [{ 'skep.schedule': '0 3 * * *' }, 'taken over; restarted only if its files differ from the running service'],
 ])('a plan says whether a takeover runs a job with the labels %j once more', (more, change) => {
   const labels = { 'com.docker.stack.namespace': 'shop', ...more };
   const swarm = { services: [aService('shop_migrate', { mode: 'replicated-job', labels })] } as unknown as SwarmView;

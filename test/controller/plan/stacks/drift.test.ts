@@ -118,7 +118,7 @@ describe('a service that was changed by hand', () => {
   it('is only reported with drift: Report', () => {
     expect(plan({ ...OTHER_ENV, note: VERIFIED, stack: { drift: 'Report' } })).toMatchObject({
       ...{ state: 'Drifted', steps: [], because: 'changed by hand: shop_web (environment)' },
-      shown: [expect.stringMatching(/^! differs from its files: environment; skep only reports it/)],
+      shown: [expect.stringMatching(/^! differs from its files: environment; not corrected because drift is Report/)],
     });
   });
 

@@ -81,7 +81,7 @@ describe('a compose stack', () => {
     const changed = { look: { desired: ok(wish) as never } };
     const place = { kind: 'place-service', service: 's', name: 'shop_web', version: 1, to: { replicas: 0 }, why: '' };
     expect(plan({ ...changed, beside: [place as Step] })).toMatchObject({
-      ...{ steps: [], state: 'Waiting', because: 'shop_web gets its place first' },
+      ...{ steps: [], state: 'Waiting', because: 'shop_web is waiting for its placement to be updated' },
     });
     expect(kinds(plan({ ...changed, beside: [{ ...place, name: 'other' } as Step] }))).toEqual(['deploy']);
   });
@@ -149,7 +149,7 @@ describe('a compose stack', () => {
   it('names the label for services whose replicas others set', () => {
     const services = [aStackService('shop_web', {}, { specHash: 'scaled' })];
     expect(plan({ services }).drift[0]?.answer).toBe(
-      'skep deploys the stack again; if an autoscaler sets the replicas, add the label skep.replicas: live to the file',
+      'skep redeploys the stack; if an autoscaler sets the replicas, add the label skep.replicas: live to the file',
     );
   });
 
@@ -162,7 +162,7 @@ describe('a compose stack', () => {
       const busy = plan({ look, services, tasks: [aTask('shop_web', 'n-1')] });
       expect(busy).toMatchObject({
         state: 'Deploying',
-        because: 'its run goes on; after that the new version comes: shop_web',
+        because: 'waiting for the current job run to finish before updating: shop_web',
         steps: [],
       });
       // Docker has updated the others meanwhile.
@@ -182,7 +182,7 @@ describe('a compose stack', () => {
     const early = { 'stack shop h2': { count: 3, at: START - 1_000 } };
     const again = plan({ look: { last }, services: [], note: { ...NOTE, hash: '' }, record: { corrections: early } });
     expect(again).toMatchObject({ state: 'Deploying', steps: [] });
-    expect(refused.because).toMatch(/^network front not found; tried again at /);
+    expect(refused.because).toMatch(/^network front not found; retrying at /);
     const other = plan({
       look: { last: { ...last, hash: 'h1' } },
       services: [],
@@ -291,7 +291,7 @@ describe('a compose stack', () => {
       const services = [aStackService('shop_web', {}, { error: { ...error, why } })];
       const { steps, because } = plan({ ...short, services, stack: {} });
       expect(steps).toEqual([]);
-      expect(because).toContain(`${why}: the node does not reach the registry`);
+      expect(because).toContain(`${why}: the node cannot reach the registry`);
       expect(because).not.toContain('registryAuth');
       expect(kinds(plan({ ...short, services }))).toEqual([]);
     });
@@ -299,7 +299,7 @@ describe('a compose stack', () => {
     it('gets none where that is not declared, and says so', () => {
       const none = plan({ ...short, stack: {} });
       expect(none).toMatchObject({ state: 'Degraded', steps: [] });
-      expect(none.because).toContain('for a private image declare registryAuth: true');
+      expect(none.because).toContain('for a private image, set registryAuth: true');
     });
   });
 
@@ -313,9 +313,9 @@ describe('a compose stack', () => {
     const services = [aStackService('shop_web', { replicas: 1 }, { stopped: 'paused' })];
     const stopped = 'the update of shop_web stopped: its tasks failed';
     const again = 'a new commit or skep retry NAME tries again';
-    expect(plan({ services }).because).toBe(`${stopped}; it still has all its tasks; ${again}`);
+    expect(plan({ services }).because).toBe(`${stopped}; all its tasks are still running; ${again}`);
     expect(plan({ services, tasks: [], stack: { images: 'Follow' } }).because).toBe(
-      `${stopped}; another image behind its tag, ${again}`,
+      `${stopped}; a new image for the tag, ${again}`,
     );
   });
 
@@ -434,7 +434,7 @@ describe('a compose stack', () => {
   it('whose files are wrong says that its services run on', () => {
     const wrong = plan({ look: { desired: { ok: false, problem: 'no such file' } } });
     expect(wrong).toMatchObject({ state: 'Failed', steps: [] });
-    expect(wrong.because).toMatch(/until then its services run on as they are$/);
+    expect(wrong.because).toMatch(/until then its services run unchanged$/);
   });
 
   it('is held while its values are missing, and never deployed without them', () => {
@@ -442,7 +442,7 @@ describe('a compose stack', () => {
     const held = plan({ look: { desired: { ok: false, problem } } });
     expect(held).toMatchObject({ state: 'Held', steps: [] });
     expect(held.because).toBe(
-      `${problem}; git may leave it out: copy it there; until then its services run on as they are`,
+      `${problem}; the file may be ignored by git: copy it there; until then its services run unchanged`,
     );
   });
 
@@ -460,7 +460,7 @@ describe('a compose stack', () => {
     expect(held.because).toContain(`skep confirm NAME --change ${change}`);
     const old = aStackService('shop_old', { labels: { 'com.docker.stack.namespace': 'shop' } });
     const more = plan({ services: [...services, old], note: null });
-    expect(more.because).toMatch(/ and removes shop_old, which its files do not have$/);
+    expect(more.because).toMatch(/ and removes shop_old, which the compose files do not declare$/);
     expect(more.states[0]?.change, 'who agreed to less has not agreed to this').not.toBe(change);
     const intents = [{ ...retry, kind: 'confirm-change', change } as const];
     expect(kinds(plan({ services, note: null, record: { intents } }))).toEqual(['deploy']);

@@ -39,6 +39,6 @@ it('the name of a registry may have capitals, and that of an image none', () => 
   expect(imageOf('myREG/nginx').host).toBe('myREG');
   expect([imageProblem('myREG/nginx'), imageProblem('MyApp:1')]).toEqual([
     null,
-    'the name of an image has no capitals',
+    'the repository name must be lowercase',
   ]);
 });

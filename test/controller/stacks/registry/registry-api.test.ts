@@ -72,7 +72,7 @@ describe('a registry', () => {
   it.each([
     [401, {}, /refuses the login: log in where skep runs/, 0],
     [404, {}, /has no shop\/web:main/, 0],
-    [429, { 'retry-after': '90' }, /asks skep to wait/, 90_000],
+    [429, { 'retry-after': '90' }, /is rate limiting skep/, 90_000],
     [503, { 'retry-after': '5' }, /answers 503/, 5_000],
     [200, {}, /answers 200/, 0],
   ])('that answers %i is told with what helps', async (status, headers, why, waitMs) => {
@@ -132,7 +132,7 @@ describe('a registry', () => {
       if (request.url?.startsWith('/token')) return response.writeHead(status, headers);
       return response.writeHead(401, { 'www-authenticate': `Bearer realm="${url}/token"` });
     });
-    const why = expect.stringMatching(`has a server of tokens that answers ${status}$`);
+    const why = expect.stringMatching(`has a token server that returned HTTP ${status}$`);
     expect(answer).toEqual({ ok: false, why, waitMs });
   });
 

@@ -64,6 +64,8 @@ it('a helper may give a token, have no login, be missing or fail', async () => {
     [HUB]: { identitytoken: 't' },
   });
   expect(await found(config, ['web'], {}, says(1, 'credentials not found in native keychain'))).toEqual({});
-  await expect(found(config, ['web'])).rejects.toThrow('docker-credential-pass, which is not on the PATH');
+  await expect(found(config, ['web'])).rejects.toThrow(
+    "the Docker credentials for https://index.docker.io/v1/ are stored by docker-credential-pass, which is not in skep's PATH",
+  );
   await expect(found(config, ['web'], {}, says(1, 'locked'))).rejects.toThrow(`no login for ${HUB}: locked`);
 });
