@@ -123,9 +123,7 @@ function remediationLines({ metadata: { name }, status }: StatusFile, { alive }:
   const broken =
     status.complaints.length === 0
       ? []
-      : [
-          `correct the spec file${status.observedSpecHash ? '; until then the last valid version stays in effect' : ''}`,
-        ];
+      : [`correct the file${status.observedSpecHash ? '; until then the last valid version stays in effect' : ''}`];
   const list = [
     ...new Set([
       ...broken,
