@@ -423,7 +423,7 @@ describe('an agent', () => {
       await asked('join', 'r2');
       await clock.step(3_000);
       expect(await report()).toMatchObject({
-        request: { id: 'r2', problem: { detail: expect.stringMatching(/does not say/) } },
+        request: { id: 'r2', problem: { detail: expect.stringMatching(/has no join information/) } },
       });
       must(
         await writeJoinInfo(table, CLUSTER, SWARM, null, { addresses: ['10.0.0.9:2377'], workerToken: 'x' }, signal),
@@ -497,7 +497,7 @@ describe('an agent', () => {
       await asked('force-new', 'r2');
       await clock.step(30_000);
       expect(did).toEqual(['leave']);
-      expect(await report()).toMatchObject({ request: { id: 'r2', problem: { detail: 'its time is over' } } });
+      expect(await report()).toMatchObject({ request: { id: 'r2', problem: { detail: 'the request has expired' } } });
     });
 
     it('refuses what an older term asks', async () => {

@@ -146,7 +146,7 @@ describe('termination', () => {
       expect(calls).toEqual(['15 heartbeat']);
       expect(events.map(([code, { what }]) => `${code} ${what}`)).toEqual([
         'SKP605 finding the termination hook: no group',
-        'SKP607 its Auto Scaling group terminates it',
+        'SKP607 the Auto Scaling group is terminating the instance',
       ]);
     });
   });
@@ -160,7 +160,7 @@ describe('termination', () => {
       await steps(4);
       expect(calls).toEqual(['0 heartbeat', '15 heartbeat', '30 heartbeat', '40 complete', '55 complete']);
       expect(events.map(([code, { what }]) => `${code} ${what}`)).toEqual([
-        'SKP607 its Auto Scaling group terminates it',
+        'SKP607 the Auto Scaling group is terminating the instance',
         'SKP605 heartbeat of the termination hook: no such action',
         'SKP605 complete of the termination hook: no such action',
       ]);

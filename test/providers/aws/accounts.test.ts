@@ -56,7 +56,7 @@ describe('a cluster on AWS', () => {
       problem: {
         kind: 'refused',
         field: 'spec.aws.tableName',
-        detail: expect.stringContaining('set to skep (SKEP_TABLE)'),
+        detail: expect.stringContaining('skep uses skep (SKEP_TABLE)'),
       },
     });
     expect(said).toHaveLength(3);

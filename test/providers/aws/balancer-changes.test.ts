@@ -104,7 +104,7 @@ describe('the balancer of a cluster', () => {
   it('leads to a pool that came later, and no longer to one that is not meant', async () => {
     const groups = byName(aGroup('web'), aGroup('managers', 'arn:Targets80TCP', 'arn:theirs'));
     const astray = { ...sweep, groups };
-    expect(viewPorts(ref, astray, 'me')?.difference).toMatch(/does not lead to the pools/);
+    expect(viewPorts(ref, astray, 'me')?.difference).toMatch(/does not forward to the declared pools/);
     expect((await follow(astray, ['80/tcp'])).asked).toEqual([
       'AttachLoadBalancerTargetGroups arn:Targets80TCP',
       'DetachLoadBalancerTargetGroups arn:Targets80TCP',
@@ -160,7 +160,7 @@ describe('the balancer of a cluster', () => {
   it('refuses more ports than a balancer has, and a stack of others', async () => {
     const many = Array.from({ length: 51 }, (_, i) => `${8_000 + i}/tcp`);
     expect((await follow(sweep, many)).done).toMatchObject({
-      problem: { detail: expect.stringMatching(/50 ports at most, and 51/) },
+      problem: { detail: expect.stringMatching(/at most 50 ports, but 51/) },
     });
     const theirs = { ...sweep, stacks: byName(base, aStack(desired.name)) };
     for (const ports of [['80/tcp'], []]) expect((await follow(theirs, ports)).asked).toEqual([]);

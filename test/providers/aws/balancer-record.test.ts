@@ -47,6 +47,8 @@ it('a balancer gets another DNS name, or zone, and stays; it waits for a person 
   const moved = await follow(withName('b.example.org', 'Z9'));
   expect(moved).toEqual({ balancer: first.balancer, records: [[another, 'b.example.org']] });
   expect(moved.records).not.toEqual(renamed.records);
-  await expect(follow(withName('b.example.org', 'Z9', { scheme: 'internal' }))).rejects.toThrow('another address');
+  await expect(follow(withName('b.example.org', 'Z9', { scheme: 'internal' }))).rejects.toThrow(
+    "would change the load balancer's address",
+  );
   expect(await made(cluster)).toEqual(moved);
 });

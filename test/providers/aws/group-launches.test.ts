@@ -97,7 +97,7 @@ describe('launches that are suspended', () => {
       ]);
       expect(await view(group)).toMatchObject({
         stuck: {
-          why: `${NAME}: the launches of its group were suspended by hand`,
+          why: `${NAME}: the Launch process of its Auto Scaling group was suspended by hand`,
           release: `aws autoscaling resume-processes --auto-scaling-group-name ${NAME} --scaling-processes Launch`,
         },
         growable: [],

@@ -38,7 +38,7 @@ describe('what a change takes away', () => {
   it('says which resource, for which property, and what is lost', () => {
     const Details = [target('CidrBlock', 'Always'), target('EnableDnsSupport', 'Never'), target('CidrBlock', 'Always')];
     expect(destructiveEffectsOf(set(change('AWS::EC2::VPC', { Details })), wish)).toEqual([
-      'replace It (AWS::EC2::VPC), by its CidrBlock: this loses the machines in it',
+      'replace It (AWS::EC2::VPC), due to a change in CidrBlock: this loses the machines in it',
     ]);
   });
 
@@ -47,7 +47,7 @@ describe('what a change takes away', () => {
     ['AWS::EFS::FileSystem', 'the data in it'],
     ['AWS::SQS::Queue', 'the messages in it'],
     ['AWS::ElasticLoadBalancing::LoadBalancer', 'its address'],
-    ['Custom::Something', 'what it holds'],
+    ['Custom::Something', 'its contents'],
   ])('of %s is %s', (type, lost) => {
     expect(destructiveEffectsOf(set(change(type)), wish)).toEqual([`replace It (${type}): this loses ${lost}`]);
   });
@@ -55,7 +55,7 @@ describe('what a change takes away', () => {
   it('is nothing where the template keeps the old one', () => {
     const PolicyAction: PolicyAction = 'ReplaceAndRetain';
     expect(destructiveEffectsOf(set(change('AWS::SQS::Queue', { PolicyAction })), wish)).toEqual([
-      'replace It (AWS::SQS::Queue): this loses nothing, the old one is kept and no longer used',
+      'replace It (AWS::SQS::Queue): this loses nothing (the old resource is retained but no longer used)',
     ]);
   });
 
@@ -74,7 +74,7 @@ describe('what a change takes away', () => {
       set(change('AWS::RDS::DBInstance', { Replacement: 'Conditional', Details }));
     const direct = [target('Engine', 'Conditionally'), target('Port', 'Always', 'DirectModification')];
     expect(destructiveEffectsOf(maybe(...direct, target('Tags', 'Never')), own)).toEqual([
-      'perhaps replace It (AWS::RDS::DBInstance), by its Engine, Port: this loses the data in it',
+      'possibly replace It (AWS::RDS::DBInstance), due to a change in Engine, Port: this loses the data in it',
     ]);
     const referring = [
       target('DBSubnetGroupName', 'Always', 'ResourceReference'),

@@ -40,7 +40,7 @@ it.each([
   const { infrastructure, ref, asked } = poolOf(owner, status);
   expect(await infrastructure.resize(ref, { pool: 'web', count: 3, machines: [] }, signal)).toMatchObject({
     ok: false,
-    problem: { kind: 'refused', detail: 'pool web has no group yet' },
+    problem: { kind: 'refused', detail: 'pool web has no Auto Scaling group yet' },
   });
   expect(await infrastructure.removeMachine(ref, MACHINE, signal)).toEqual({ ok: true });
   expect(asked).toEqual([]);

@@ -75,9 +75,9 @@ describe('a stack that could not be made', () => {
     const { view, plan, mended, asked } = await pool('Keep', 'CREATE_FAILED');
     expect(view).toMatchObject({
       state: 'partial',
-      differences: [`${POOL}: it could not be made (CREATE_FAILED)`],
+      differences: [`${POOL}: the stack could not be created (CREATE_FAILED)`],
       stuck: {
-        why: `${POOL}: it is CREATE_FAILED: ${CAUSE}`,
+        why: `${POOL}: the stack is CREATE_FAILED: ${CAUSE}`,
         release: expect.stringContaining(`delete-stack --stack-name ${POOL}`),
       },
       growable: [],
@@ -103,7 +103,7 @@ describe('a stack that could not be changed', () => {
     expect(view).toMatchObject({
       state: 'partial',
       stuck: {
-        why: `${POOL}: it is UPDATE_FAILED: ${CAUSE}`,
+        why: `${POOL}: the stack is UPDATE_FAILED: ${CAUSE}`,
         release: `aws cloudformation rollback-stack --stack-name ${POOL}`,
       },
       growable: ['managers'],
@@ -117,8 +117,8 @@ it('a stack of a template of one’s own that could not be made is told of alike
   const ref = { cluster: 'one' as ClusterName, spec: anAwsSpec(), path: 'one.yaml' };
   const there = { stack: asMade(desired, 'CREATE_FAILED'), groups: [] };
   const plan = planStack({ ...desired, keepsFailure: true }, there, ref, false);
-  expect(plan.differences).toEqual(['skep-one-Base: it could not be made (CREATE_FAILED)']);
+  expect(plan.differences).toEqual(['skep-one-Base: the stack could not be created (CREATE_FAILED)']);
   const options = { client: cloud().client, now: 0, images: {}, refusals: new Map() };
   const view = await viewStacks([plan], options, signal);
-  expect(view).toMatchObject({ stuck: { why: `skep-one-Base: it is CREATE_FAILED: ${CAUSE}` }, growable: [] });
+  expect(view).toMatchObject({ stuck: { why: `skep-one-Base: the stack is CREATE_FAILED: ${CAUSE}` }, growable: [] });
 });

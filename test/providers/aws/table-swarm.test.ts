@@ -111,7 +111,7 @@ describe('the swarm in a table', () => {
       expect((await Promise.all(all)).map(kindOf)).toEqual(['ok', 'ok', 'ok']);
       await agent;
       expect(kindOf(await swarm.promote(ref(3), ONE, NODE, signal))).toBe('conflict');
-      await expect(async () => swarm.promote(ref(), ONE, NODE, signal)).rejects.toThrow('without a term');
+      await expect(async () => swarm.promote(ref(), ONE, NODE, signal)).rejects.toThrow('without a lease term');
     });
   });
 

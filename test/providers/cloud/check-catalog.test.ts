@@ -28,7 +28,7 @@ function judge(cloud: object, about: Partial<About> = {}) {
 
 it('a document that asks for what there is, is told its price', () => {
   expect(judge({})).toEqual([
-    'zones | ok | machines reach each other by a private network',
+    'zones | ok | machines communicate over a private network',
     'price | ok | 36.50 to 51.10 EUR a month',
   ]);
 });
@@ -45,7 +45,7 @@ it.each<[string, object, string]>([
   [
     'a size in the zone where machines go that have none',
     { zones: [], machine: { type: 'large', image: 4711 } },
-    'sizes | trouble | large is not to be had in b | it is in a',
+    'sizes | trouble | large is not available in b | available in a',
   ],
   [
     'an image',
@@ -55,7 +55,7 @@ it.each<[string, object, string]>([
   [
     'a size in one zone',
     { pools: { web: { type: 'large' } } },
-    'sizes | warning | large is not to be had in b | new machines go to a',
+    'sizes | warning | large is not available in b | new machines are created in a',
   ],
   [
     'a size of several',
@@ -71,7 +71,7 @@ it('of several sizes one is enough in each zone, if it is not sold out', () => {
   expect(judge(cloud)).toEqual([expect.stringContaining('zones | ok'), expect.stringContaining('price | ok')]);
   const soldOut = ABOUT.sizes.map((size) => ({ ...size, available: size.zone === 'a' && size.name === 'large' }));
   expect(judge(cloud, { sizes: soldOut })).toContain(
-    'sizes | warning | large, small are not to be had in b | new machines go to a',
+    'sizes | warning | large, small are not available in b | new machines are created in a',
   );
 });
 

@@ -79,7 +79,7 @@ describe('the list of a cloud', () => {
     await clock.step(20_000);
     const answer = await cloud.list(blockOf('a'), signal, true);
     expect(answer.ok ? '' : describeProblem(answer.problem)).toBe(
-      'plover is busy: too many requests; skep asks again in 40 s',
+      'plover is busy: too many requests; skep retries in 40 s',
     );
     expect(asked).toHaveLength(1);
     await clock.step(40_000);

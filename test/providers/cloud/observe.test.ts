@@ -88,7 +88,7 @@ describe('a new machine', () => {
     [
       'without Docker waits for a document that declares a version',
       { says: BARE },
-      { state: 'unknown', detail: expect.stringContaining('declare spec.engine.version') },
+      { state: 'unknown', detail: expect.stringContaining('set spec.engine.version') },
     ],
     ['with the declared Docker can join', { says: { engine }, version: '20.10' }, { state: 'running', engine }],
   ])('%s', async (_, its, expected) => {
@@ -98,7 +98,7 @@ describe('a new machine', () => {
 
 it('a machine that answers with another host key than skep gave it is another machine, and no person can trust it', async () => {
   const silence = { kind: 'host-key-changed' } as const;
-  const silent = await look({ says: { silence, detail: 'If you know why: skep trust prod a1b2' } });
+  const silent = await look({ says: { silence, detail: 'If the change is expected: skep trust prod a1b2' } });
   expect(silent).toMatchObject({ state: 'running', silence: { kind: 'another-machine' }, detail: null });
 });
 

@@ -485,7 +485,7 @@ it('damaged orders can be removed, as skep advises, and its machines are found b
   writeFileSync(at('me', 'orders', 'prod.json'), '{');
   await clock.step(6_000);
   const said = await provider.infrastructure.observe(ref, signal);
-  const [, file = ''] = /or remove (\S+), and/.exec(said.ok ? '' : detailOf(said.problem)) ?? [];
+  const [, file = ''] = /or remove (\S+) so that/.exec(said.ok ? '' : detailOf(said.problem)) ?? [];
   rmSync(file);
   expect(await stateOf(one)).toBeDefined();
   must(await ensure());

@@ -38,17 +38,17 @@ describe('a program', () => {
   it.each([
     ['echo "{}"; echo it is late >&2; exit 3', 'it ended with 3: it is late'],
     ['kill -9 $$', 'it ended with SIGKILL'],
-    ['', 'it answered nothing'],
-    ['echo "{"', 'its answer is no JSON, and begins with: {'],
-    ['echo "[]"', 'its answer is no JSON object'],
-    [`echo '{"error": {"kind": "odd", "message": "?"}}'`, 'it answered an error that skep does not know'],
+    ['', 'the response is empty'],
+    ['echo "{"', 'the response is not valid JSON, and begins with: {'],
+    ['echo "[]"', 'the response is not a JSON object'],
+    [`echo '{"error": {"kind": "odd", "message": "?"}}'`, 'the response contains an unrecognized error'],
   ])('leaves it open what happened when it ends like this: %s', async (script, message) => {
     expect(await ask(script)).toEqual(unclear(message));
   });
 
   it('that prints more than its answer is shown by its first words, without a secret or a part of one', async () => {
     const said = await ask('echo "logs in with $CLOUD_TOKEN"; echo "{}"', DELETE, { CLOUD_TOKEN: 'x'.repeat(80) });
-    expect(said).toEqual(unclear('its answer is no JSON, and begins with: logs in with (secret) {}'));
+    expect(said).toEqual(unclear('the response is not valid JSON, and begins with: logs in with (secret) {}'));
   });
 
   it('that is not there leaves it open too', async () => {
@@ -60,12 +60,12 @@ describe('a program', () => {
       options,
       never,
     );
-    expect(answer).toEqual(unclear(expect.stringContaining('it could not be started')));
+    expect(answer).toEqual(unclear(expect.stringContaining('the plugin could not be started')));
   });
 
   it('that node refuses to start leaves it open too', async () => {
     expect(await ask('echo "{}"', DELETE, { LONG: 'x'.repeat(200_000) })).toEqual(
-      unclear(expect.stringContaining('it could not be started')),
+      unclear(expect.stringContaining('the plugin could not be started')),
     );
   });
 
@@ -93,7 +93,7 @@ describe('a program', () => {
     ],
   ])('gives no list with %s', async (text, where) => {
     const answer = await ask(`echo '${text}'`, { do: 'list' });
-    expect(answer).toEqual(unclear(expect.stringContaining(`its list has a fault at ${where}: `)));
+    expect(answer).toEqual(unclear(expect.stringContaining(`the machine list is invalid at ${where}: `)));
   });
 
   it('may leave out what it does not know, and add what skep does not know', async () => {
@@ -146,7 +146,7 @@ describe('a program', () => {
     const run = runProgram({ command, args: [] }, { owner: '', settings: {} }, DELETE, options, stop.signal);
     while (!existsSync(join(folder, 'begun'))) await systemClock.sleep(5);
     stop.abort(new Error('closed'));
-    expect(await run).toEqual(unclear('it answered nothing'));
+    expect(await run).toEqual(unclear('the response is empty'));
     expect(readFileSync(join(folder, 'end'), 'utf8')).toBe('well\n');
   });
 });

@@ -144,8 +144,8 @@ describe('the trial of a program', () => {
     const request = { program: 'docker', settings: { size: 'small' }, zone: 'a', logsIn: false };
     const trial = createTrial(request, { cwd: '/', env: { TOKEN }, clock, run: aCloud('none', clock).run });
     const steps = await trial?.steps(new AbortController().signal);
-    expect(steps?.join()).toContain('12 more, one after the other');
-    expect(steps?.join()).toContain('all of them cost 0.13 EUR');
+    expect(steps?.join()).toContain('12 more, one at a time');
+    expect(steps?.join()).toContain('total cost: 0.13 EUR');
   });
 
   it.each<Fault>(['none', 'fails now and then'])(
@@ -160,7 +160,7 @@ describe('the trial of a program', () => {
 
   it.each([
     ['lets skep in under its name after a while', '$(cat name)', []],
-    ['has another name', 'localhost', [expect.stringContaining('it calls itself localhost')]],
+    ['has another name', 'localhost', [expect.stringContaining('hostname is localhost')]],
   ])('logs in with the keys that it gave to a machine, which %s', async (_, says, wrong) => {
     const folder = mkdtempSync(join(tmpdir(), 'skep-ssh-'));
     onTestFinished(() => removeFolder(folder));
@@ -180,21 +180,21 @@ echo ${says}
   });
 
   it.each<[Fault, RegExp]>([
-    ['made twice', /^makes no machine twice/],
-    ['made twice at once', /^makes no machine twice.*-b was made 2 times/],
-    ['second comes late', /^makes no machine twice.*-b was made 2 times/],
-    ['lost when killed', /^leaves one machine when it is killed.*moment 1 of 10: the list has 2/],
-    ['no tags', /^makes a machine.*its tag skep-cluster is missing/],
+    ['made twice', /^creates no duplicates/],
+    ['made twice at once', /^creates no duplicates.*-b was created 2 times/],
+    ['second comes late', /^creates no duplicates.*-b was created 2 times/],
+    ['lost when killed', /^leaves exactly one machine when killed.*kill point 1 of 10: .* is listed 2 times/],
+    ['no tags', /^creates a machine.*the machine's tag skep-cluster is missing/],
     ['public', /^gives machines a private address.*203\.0\.113\.1/],
-    ['empty list', /^refuses wrong credentials/],
+    ['empty list', /^rejects bad credentials/],
     ['deletes all', /^refuses to delete/],
-    ['silent refusal', /^refuses settings.*wrong size it says only: no/],
-    ['knows all', /^answers unsupported/],
-    ['tells the token', /^writes no secret.*TOKEN/],
-    ['tells the key', /^writes no secret.*the key of a machine/],
+    ['silent refusal', /^rejects invalid settings.*invalid size does not name it: no/],
+    ['knows all', /^returns unsupported/],
+    ['tells the token', /^prints no secrets.*TOKEN/],
+    ['tells the key', /^prints no secrets.*a machine's private key/],
     ['stays', /still listed a minute after/],
-    ['stubborn', /^ends by itself/],
-    ['no machine', /^makes a machine.*the account is closed/],
+    ['stubborn', /^exits on SIGTERM/],
+    ['no machine', /^creates a machine.*the account is closed/],
   ])('finds out: %s', async (fault, finding) => {
     const { wrong, left, machines } = await tryWith(fault);
     expect(wrong).toContainEqual(expect.stringMatching(finding));
@@ -211,7 +211,7 @@ echo ${says}
 
   it('never deletes a machine that it did not ask for, whatever the list says', async () => {
     const { left, machines, deleted } = await tryWith('one tag for all');
-    expect(left).toEqual([expect.stringMatching(/^machine database \(x\): .*never asked for it/)]);
+    expect(left).toEqual([expect.stringMatching(/^machine database \(x\): .*never requested by it/)]);
     expect(deleted).not.toContain('x');
     expect(machines).toEqual([]);
   });

@@ -36,5 +36,5 @@ it('gives no tick to a server without Docker while the installation check is sti
     blockers: { of: async () => ({ said: null, isReached: true, awaits: 'fetches packages' }) },
   } as unknown as ExamineOptions);
   const [exam] = await examine(declaring('28.5.1'), new AbortController().signal);
-  expect(exam).toMatchObject({ level: 'warning', saw: expect.stringContaining('has not finished') });
+  expect(exam).toMatchObject({ level: 'warning', saw: expect.stringContaining('still checking') });
 });

@@ -64,6 +64,6 @@ it('a manager of some swarm that is locked since it started again is not taken, 
   });
   const machines = [{ id: 'w1' as MachineId, pool: 'web', zone: 'default', hash: 'v1:0' }];
   const taken = await resize(ref, { pool: 'web', count: 1, machines }, new AbortController().signal);
-  expect(taken).toMatchObject({ ok: false, problem: { detail: expect.stringContaining('w1 is in a swarm already') } });
+  expect(taken).toMatchObject({ ok: false, problem: { detail: expect.stringContaining('w1 is already in a swarm') } });
   expect(calls).toEqual(['GET /info']);
 });

@@ -18,10 +18,10 @@ it.each([
   const ssh = sshSchema.parse({ identityFile: '/keys/mine' });
   const options = { at: 'root@203.0.113.11', ssh };
   const seen = await surveySwarm(options, tunnels, createFakeClock(0), new AbortController().signal);
-  const hint = /This has to work from here: ssh -i \/keys\/mine root@203.0.113.11$/;
+  const hint = /This command must work from this machine: ssh -i \/keys\/mine root@203.0.113.11$/;
   if (kind === 'connection-refused')
     expect(!seen.ok && seen.problem).toMatchObject({ detail: expect.stringMatching(hint) });
-  else expect(!seen.ok && seen.problem).toMatchObject({ detail: 'skep cannot look at root@203.0.113.11: no' });
+  else expect(!seen.ok && seen.problem).toMatchObject({ detail: 'skep cannot inspect root@203.0.113.11: no' });
 });
 
 it('a first look waits for a server whose sshd takes 12 s to let people in', async () => {

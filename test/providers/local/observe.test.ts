@@ -66,7 +66,7 @@ describe('a look at a local cluster', () => {
   it('says of a paused node what ends that, and does not wait for its engine', async () => {
     const { view, asked } = await look([aContainer(NODE, { Labels: LABELS, State: 'paused' })]);
     expect(view.machines).toMatchObject([
-      { isPaused: true, detail: `it is paused, and docker unpause ${NODE} ends that` },
+      { isPaused: true, detail: `it is paused: run docker unpause ${NODE} to resume it` },
     ]);
     expect(asked).toEqual([]);
   });

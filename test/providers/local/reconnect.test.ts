@@ -90,9 +90,6 @@ describe('sharedInfrastructure', () => {
   it('names machines that are not on the network that was made anew', () => {
     const containers = [machine('demo-web-aaaa', '172.30.9.11'), machine('demo-web-bbbb', '172.30.9.12', on('new'))];
     const { state, differences } = view({ containers, networks: [network(MADE_AT + 60)] });
-    expect([state, differences]).toEqual([
-      'partial',
-      ['demo-web-aaaa is not connected to the network, which was made again'],
-    ]);
+    expect([state, differences]).toEqual(['partial', ['demo-web-aaaa is not connected to the recreated network']]);
   });
 });

@@ -38,15 +38,15 @@ describe('what would break', () => {
   });
 
   it.each([
-    [{ driver: 'aufs', offered: '24.0.9' }, 'which Docker 24 took out'],
+    [{ driver: 'aufs', offered: '24.0.9' }, 'which Docker 24 removed'],
     [{ driver: 'devicemapper', offered: '25.0.0' }, '"storage-driver": "overlay2"'],
     [{ liveRestore: true }, 'systemctl reload docker'],
     [{ offered: '28.0.0' }, 'declare 28.0.1 or newer'],
     [{ offered: '28.2.2' }, 'declare 28.3.0 or newer'],
     [{ offered: '29.4.3' }, 'declare 29.7.0 or newer'],
-    [{ offered: '29.0.4', encrypted: ['secret'] }, 'on the encrypted network secret nothing would pass'],
-    [{ runs: '28.5.2', offered: '28.5.1' }, 'declare 28.5.2 or newer'],
-    [{ aheadMs: -720_000 }, 'its clock is 12 min behind that of skep'],
+    [{ offered: '29.0.4', encrypted: ['secret'] }, 'cannot exchange traffic on the encrypted network secret'],
+    [{ runs: '28.5.2', offered: '28.5.1' }, 'specify 28.5.2 or newer'],
+    [{ aheadMs: -720_000 }, "the host's clock is 12 min behind that of skep"],
   ] satisfies [Partial<EngineFacts>, string][])('%o', (over, why) => expect(said(over)).toContain(why));
 
   it.each([

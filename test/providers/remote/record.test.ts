@@ -286,7 +286,9 @@ it('that is not there yet does not make a swarm leaderless of which one manager 
     return read.ok ? 'ok' : describeProblem(read.problem);
   };
   hosts.m2.swarm = { ...hosts.m2.swarm, hasLeader: false };
-  expect(await told()).toMatch(/^a manager answers: it reaches no leader, and m[13] does: look at the network/);
+  expect(await told()).toMatch(
+    /^a manager answers: one manager reports no leader, but m[13] reaches the leader: check the network/,
+  );
   hosts.m1.swarm.hasLeader = false;
   expect(await told()).toMatch(/^the swarm has no leader/);
 });

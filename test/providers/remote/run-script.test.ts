@@ -45,7 +45,7 @@ it('tells the last word of whatever else fails', async () =>
   ));
 
 it('tells that the user has no shell', async () =>
-  expect(run({ out: 'This account is not available.\n', code: 1 })).rejects.toThrow('skep needs a shell there'));
+  expect(run({ out: 'This account is not available.\n', code: 1 })).rejects.toThrow('skep needs a shell on the host'));
 
 const has = (shell: string): boolean => ['/bin', '/usr/bin'].some((at) => existsSync(`${at}/${shell}`));
 

@@ -123,7 +123,9 @@ it('a server whose disk asks for a passphrase at boot says so, and none whose di
   write('etc/crypttab', '# all\nswap /dev/sdb2 /dev/urandom swap\ndata /dev/sdb1 none luks,tpm2-device=auto\n');
   expect(look()).toEqual([]);
   write('etc/crypttab', 'data /dev/sdb1 none luks,discard\nold /dev/sdc1\n');
-  expect(look()).toEqual([{ sign: 'RebootBarred', what: expect.stringContaining('of data old'), atConsole: true }]);
+  expect(look()).toEqual([
+    { sign: 'RebootBarred', what: expect.stringContaining('passphrase for data old '), atConsole: true },
+  ]);
 });
 
 it('a server whose disk is opened by Clevis, with the line of a disk that asks, restarts without anybody', () => {
@@ -133,7 +135,9 @@ it('a server whose disk is opened by Clevis, with the line of a disk that asks, 
   write('etc/crypttab', 'data UUID=3f2a none luks,_netdev\n');
   expect(look()).toEqual([]);
   write('etc/crypttab', 'data UUID=3f2a none luks,_netdev\nold /dev/sdc1 none\n');
-  expect(look()).toEqual([{ sign: 'RebootBarred', what: expect.stringMatching(/ of old$/), atConsole: true }]);
+  expect(look()).toEqual([
+    { sign: 'RebootBarred', what: expect.stringMatching(/passphrase for old must/), atConsole: true },
+  ]);
 });
 
 describe('packages of Debian and Ubuntu', () => {

@@ -117,24 +117,27 @@ describe('a way in', () => {
     expect(killed).toEqual(['killed']);
   });
   it.each([
-    [{ out: 'skep no 10.0.0.21 ops\n' }, "ops may not use Docker's socket there: sudo usermod -aG docker ops"],
+    [
+      { out: 'skep no 10.0.0.21 ops\n' },
+      'ops has no permission to use the Docker socket on the host: sudo usermod -aG docker ops',
+    ],
     [{ out: 'skep bare 10.0.0.21 ops\n' }, 'there is no Docker'],
-    [{ out: 'skep none 10.0.0.21 ops\n' }, 'its Docker does not run: systemctl start docker there'],
+    [{ out: 'skep none 10.0.0.21 ops\n' }, 'its Docker does not run: systemctl start docker on the host'],
     [
       { err: 'ops@w1: Permission denied (publickey).\n', code: 255 },
-      'ops@w1: Permission denied (publickey). skep never types a password, so this has to work without a question: ssh ops@w1',
+      'ops@w1: Permission denied (publickey). skep never enters a password, so this command must work without a prompt: ssh ops@w1',
     ],
     [
       { out: 'This account is not available.\n', code: 1 },
-      'the login worked, but no command ran: skep needs a shell there',
+      'the login succeeded, but no command ran: skep needs a shell on the host',
     ],
     [
       { err: CHANGED, code: 255 },
-      'its host key is not the one in /home/me/.ssh/known_hosts:7, but ED25519 SHA256:n3w/+: was it reinstalled, or is this another server? If you know why: skep trust NAME w1',
+      'its host key is not the one in /home/me/.ssh/known_hosts:7, but ED25519 SHA256:n3w/+: was the host reinstalled, or is this another server? If the change is expected: skep trust NAME w1',
     ],
     [
       { err: 'No ED25519 host key is known for w1 and you have requested strict checking.\n', code: 255 },
-      'its host key has never been seen before',
+      'the host key is unknown',
     ],
   ])('%o', async (said, why) => {
     const { open, killed } = saying(said);

@@ -68,5 +68,5 @@ it('a look does not wait for packages that take long, and takes no silence for a
   const { ask, clock } = hostSaying('nothing');
   const answer = ask();
   await clock.step(21_000);
-  expect(await answer).toMatchObject({ said: null, awaits: expect.stringContaining('fetches packages') });
+  expect(await answer).toMatchObject({ said: null, awaits: expect.stringContaining('is downloading packages') });
 });

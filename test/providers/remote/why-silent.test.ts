@@ -42,8 +42,8 @@ describe('a changed host key', () => {
   const said = (over: Partial<SshTarget>) => parseSshError(CHANGED, { ...way, ...over }).message;
 
   it('can be trusted by a command, as long as the document has a line into which it goes', () => {
-    expect(said({})).toMatch(/If you know why: skep trust NAME w1$/);
-    expect(said({ isFormer: true })).toMatch(/If you know why: write the line of w1 into the document again/);
+    expect(said({})).toMatch(/If the change is expected: skep trust NAME w1$/);
+    expect(said({ isFormer: true })).toMatch(/If the change is expected: add the entry for w1 back to the spec/);
   });
 });
 
@@ -91,6 +91,6 @@ describe('behind a bastion', () => {
 
   it('the changed key of a bastion is not taken for the key of the server', () =>
     expect(parseSshError(`${CHANGED}${NO_WAY}`, behind).message).toBe(
-      'ops@b: its host key is not the one in /home/me/.ssh/known_hosts:7: was ops@b reinstalled, or is this another server? If you know why, remove that line',
+      'ops@b: its host key is not the one in /home/me/.ssh/known_hosts:7: was ops@b reinstalled, or is this another server? If the change is expected, remove that line',
     ));
 });

@@ -35,7 +35,7 @@ function factsOf(service: ApiService, health: ExitHealthByTask | null) {
 }
 
 describe('tasks that ended on a real engine', () => {
-  const itself = 'its program ends by itself, without an error';
+  const itself = 'the process exits on its own, without an error';
   const sick = `its health check fails: ${SAID}`;
   it.each([
     ['later', 'a web service whose health check failed after some time', { givenUp: 1, why: sick }],
@@ -58,7 +58,7 @@ describe('tasks that ended on a real engine', () => {
   it('of a service with a health check are no work that is done either when no node can be asked', () => {
     expect(factsOf(serviceOf('sick'), null)).toMatchObject({
       givenUp: 1,
-      why: expect.stringContaining('by itself, or'),
+      why: expect.stringContaining('on its own or because its health check failed'),
     });
     expect(factsOf(serviceOf('migrate'), null)).toMatchObject({ done: 1 });
   });

@@ -24,7 +24,7 @@ const errorsOf = (tasks: readonly ApiTask[]) =>
   withFullNetworks(tasks, services, [NETWORK]).map(({ Status }) => Status.Err);
 
 it('a task that waits for an address names the network that has none left', () => {
-  const told = 'the network small_tiny (10.98.0.0/29) has no address left';
+  const told = 'the network small_tiny (10.98.0.0/29) has no free IP addresses';
   expect(errorsOf([...running, task('late', 'new')])).toEqual([undefined, undefined, undefined, told]);
   expect(errorsOf([...running.slice(1), task('late', 'new')]), 'one is free').toEqual([
     undefined,

@@ -35,7 +35,7 @@ describe('toProblem', () => {
     expect(told(new EngineError(500, 'something else'))).toBe('s1 answers: something else');
     expect(told(new Error('connect ECONNREFUSED'))).toBe('s1 does not answer: connect ECONNREFUSED');
     const live = '--live-restore daemon configuration is incompatible with swarm mode';
-    expect(told(new EngineError(500, live))).toMatch(/^live-restore is on at s1, .*: systemctl reload docker$/);
+    expect(told(new EngineError(500, live))).toMatch(/^live-restore is enabled on s1, .*: systemctl reload docker$/);
   });
 
   it('never repeats a token or a key', () => {

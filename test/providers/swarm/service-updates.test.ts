@@ -95,7 +95,7 @@ describe('both', () => {
 
   it('are refused by an engine of an API that skep has not read: it could erase what skep does not know', async () => {
     const { constrain, rebalance, changes } = aService(SPEC, undefined, '1.57');
-    const detail = expect.stringMatching(/^service web is not updated: .*1\.57.*newer skep$/);
+    const detail = expect.stringMatching(/^cannot update service web: .*1\.57.*newer skep$/);
     for (const answer of [await constrain(true), await rebalance()])
       expect(answer).toEqual({ ok: false, problem: { kind: 'refused', field: null, detail } });
     expect(changes).toEqual([]);

@@ -57,7 +57,7 @@ describe('what Docker says of the ended tasks of a stack', () => {
       service(null),
       [task('complete', { Spec: { RestartPolicy: null, ForceUpdate: 3 } })],
       [{ ...again, DesiredState: 'ready', Status: { State: 'ready', Timestamp: AT } }],
-      { why: 'its program ends by itself, without an error' },
+      { why: 'the process exits on its own, without an error' },
     ],
     ['a task on each node', service(ONCE, GLOBAL), [task('complete', onNode('n1'))], [], { done: 1 }],
     ['one that gave up on its node', service(LIMITED, GLOBAL), [task('failed', onNode('n1'))], [], { givenUp: 1 }],

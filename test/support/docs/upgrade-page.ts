@@ -44,7 +44,7 @@ export async function upgradePlan(): Promise<string> {
   vi.unstubAllEnvs();
   const lines = planText([planned], 120, noPaint);
   const cut = lines.findIndex((line) => line.startsWith(`${SHOWN + 1}. `.padStart(5)));
-  const end = lines.findIndex((line) => line.startsWith('  in all '));
+  const end = lines.findIndex((line) => line.includes(' in total, '));
   return fenced([...lines.slice(0, cut), '     …', lines[end] ?? '']);
 }
 

@@ -13,7 +13,9 @@ export async function comeBackClosed(engine: RealEngine, { hosts, until, look }:
   await engine.docker('stop', '-t', '1', 'w1');
   await until('away', ({ network }) => network?.asked.some((id) => `${id}` === 'w1') === false);
   await engine.docker('start', 'w1');
-  await until('told', ({ lost }) => lost.some((what) => what.startsWith('packets between w1 and the other')));
+  await until('told', ({ lost }) =>
+    lost.some((what) => what.startsWith('overlay network packets between w1 and the other')),
+  );
   expect((await look()).steps).toEqual([]);
   expect(await availability()).toBe('drain');
   await hosts.on('w1', 'sh', '-c', rule('-D'));

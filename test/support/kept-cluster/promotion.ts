@@ -112,7 +112,7 @@ export async function expectPromotion(promotion: Promotion): Promise<void> {
   expect(await promotion.versions()).toEqual([2, 2, 2]);
   const { code, said } = await promotion.promote(3, true);
   expect(code).toBe(1);
-  expect(said).toMatch(/staging {2}will not be StacksReady by itself: stack shop: /);
+  expect(said).toMatch(/staging {2}will not be StacksReady without intervention: stack shop: /);
   expect(await promotion.versions()).toEqual([3, 2, 2]);
 }
 

@@ -65,7 +65,7 @@ describe('a volume', () => {
     [{ VolumeId: 'vol-9' }, "there is no volume 'vol-9' here"],
     // Docker has one with this name, and it is somebody else's.
     [{ VolumeId: 'postgres' }, "there is no volume 'postgres' here"],
-    [{ InstanceId: 'i-9' }, 'i-9 is gone'],
+    [{ InstanceId: 'i-9' }, 'i-9 no longer exists'],
   ])('is not attached by %j, and Docker makes nothing for it', async (wrong, problem) => {
     const { ask, asked } = makersOver([]);
     expect(await ask('create', ATTACHMENT, { ...properties, ...wrong })).toEqual({ ok: false, problem });

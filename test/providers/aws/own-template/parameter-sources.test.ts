@@ -105,7 +105,7 @@ describe('parameters that come from a source', () => {
       expect(aws.last(key)).toEqual({ ParameterKey: key, UsePreviousValue: true });
 
     variables.DB_PASSWORD = THIRD;
-    expect((await see()).differences).toEqual(['skep-edge-Base: parameter Secret is not what its source says']);
+    expect((await see()).differences).toEqual(['skep-edge-Base: parameter Secret does not match its source']);
     await settle();
     expect(aws.values.get('Secret')).toBe(THIRD);
     expect(aws.last('Second')).toEqual({ ParameterKey: 'Second', UsePreviousValue: true });
@@ -128,7 +128,7 @@ describe('parameters that come from a source', () => {
     await settle(ref(sources));
     aws.set('InstanceType', 'of somebody');
     expect((await see(ref(sources))).differences).toEqual([
-      'skep-edge-Base: parameter InstanceType is not what its source says',
+      'skep-edge-Base: parameter InstanceType does not match its source',
     ]);
     await settle(ref(sources));
     expect(aws.values.get('InstanceType')).toBe(FIRST);
@@ -143,7 +143,9 @@ describe('parameters that come from a source', () => {
     variables = {};
     writeFileSync(join(specs, 'second'), '\n');
     const { stuck } = await see(ref({ ...SOURCES, QueueSeconds: 60 }));
-    expect(stuck?.why).toContain('parameter Secret: the variable DB_PASSWORD is not there where the controller runs');
+    expect(stuck?.why).toContain(
+      "parameter Secret: the variable DB_PASSWORD does not exist in the controller's environment",
+    );
     expect(stuck?.why).toContain('parameter Second: the file second is empty');
     expect(await ensure(ref({ ...SOURCES, QueueSeconds: 60 }))).toMatchObject({ problem: { kind: 'refused' } });
     expect(aws.sent.slice(before).map(({ name }) => name)).not.toContain('CreateChangeSet');
@@ -175,10 +177,10 @@ describe('parameters that come from a source', () => {
       const done = await ensure();
       expect(done).toMatchObject({
         ok: false,
-        problem: { detail: expect.stringContaining('only the events of the stack show') },
+        problem: { detail: expect.stringContaining('The AWS message is redacted') },
       });
       const { stuck } = await see();
-      expect(stuck?.why).toContain('only the events of the stack show');
+      expect(stuck?.why).toContain('The AWS message is redacted');
       aws.refuse(null);
       await settle();
       expectHidden(FIRST, SECOND, repeated);
@@ -190,16 +192,18 @@ describe('parameters that come from a source', () => {
     aws.fail(`The password ${FIRST} is too weak`);
     const { term, ...looking } = ref();
     const say = async (at: ClusterRef) => (await see(at)).stuck?.why;
-    const withheld = /^skep-edge-Base: it is UPDATE_ROLLBACK_FAILED\. AWS's words may repeat/;
+    const withheld = /^skep-edge-Base: the stack is UPDATE_ROLLBACK_FAILED\. The AWS message is redacted/;
     for (const at of [ref(), looking]) expect(await say(at)).toMatch(withheld);
     aws.fail(`The password ${FIRST} is too weak`, 'DELETE_FAILED');
-    expect(await say(ref(SOURCES, { isGoing: true }))).toMatch(/^skep-edge-Base could not be deleted: AWS's words may/);
+    expect(await say(ref(SOURCES, { isGoing: true }))).toMatch(
+      /^skep-edge-Base could not be deleted: The AWS message is redacted/,
+    );
     aws.fail(`The password ${FIRST} is too weak`);
     variables.DB_PASSWORD = THIRD;
     expect(await say(ref())).toMatch(withheld);
     variables.DB_PASSWORD = FIRST;
     aws.fail('Out of addresses');
-    expect(await say(ref())).toBe('skep-edge-Base: it is UPDATE_ROLLBACK_FAILED: Db (A::B): Out of addresses');
+    expect(await say(ref())).toBe('skep-edge-Base: the stack is UPDATE_ROLLBACK_FAILED: Db (A::B): Out of addresses');
     expectHidden(FIRST, SECOND, THIRD);
     expect(term).toBe(1);
   });

@@ -52,11 +52,11 @@ describe('where the value of a parameter is', () => {
   it.each([
     ['empty', /is empty/],
     ['blank', /is empty/],
-    ['none', /is not there where the controller runs/],
+    ['none', /does not exist in the controller's environment/],
     ['outside/below', /cannot be read \(ENOTDIR\)/],
     ['long', /longer than 4096 characters/],
     ['huge', /longer than 4096 characters/],
-    ['binary', /not text in UTF-8/],
+    ['binary', /not valid UTF-8/],
     ['pipe', /not a regular file/],
     ['specs', /not a regular file/],
   ])('is no value in %s', async (file, why) => {
@@ -66,7 +66,7 @@ describe('where the value of a parameter is', () => {
   });
 
   it.each([
-    ['NONE', 'the variable NONE is not there where the controller runs'],
+    ['NONE', "the variable NONE does not exist in the controller's environment"],
     ['EMPTY', 'the variable EMPTY is empty'],
     ['LONG', 'the variable LONG is longer than 4096 characters'],
   ])('is none in %s', async (fromEnv, problem) => {
