@@ -119,7 +119,10 @@ describe.each(versions)('what skep %s left', (version) => {
     const status = files.get(desired.cluster)?.status;
     expect(status?.phase).toBe('Ready');
     expect(status?.conditions).toEqual([
-      ...kept.status.status.conditions,
+      // The message is for people and may be reworded. Its status, reason and transition time must survive.
+      ...kept.status.status.conditions.map((condition) =>
+        condition.type === 'SpecValid' ? { ...condition, message: 'the cluster spec is valid' } : condition,
+      ),
       expect.objectContaining({ type: 'Healthy', status: 'True' }),
     ]);
     expect(status?.history).toEqual(kept.status.status.history);

@@ -20,5 +20,5 @@ it('with too many files open no program starts, and whoever asked for it hears w
     encoding: 'utf8',
     cwd: import.meta.dirname,
   });
-  expect([ran.stdout, ran.stderr]).toEqual([expect.stringContaining('too many files are open'), '']);
+  expect([ran.stdout, ran.stderr]).toEqual([expect.stringContaining('too many open files'), '']);
 });

@@ -21,7 +21,8 @@ it('a deletion that fails says its first cause, is tried again with pauses, and 
   await keeper.keep();
   keeper.say({ kind: 'absent', absence: { firstMissedAt: 0, settled: true, settlesAt: null, suspicion: null } });
   for (let i = 0; i < 10; i++) await keeper.pass();
-  const tried = () => keeper.events.filter(({ data }) => String(data?.what).startsWith('remove what carried')).length;
+  const tried = () =>
+    keeper.events.filter(({ data }) => String(data?.what).startsWith('remove the cluster infrastructure')).length;
   const before = tried();
 
   expect(await keeper.pass()).toMatchObject({ failed: true, rest: { ok: false } });

@@ -107,7 +107,7 @@ const CASES: readonly (readonly [HoldReason, string, RegExp, Case])[] = [
   [
     'QuorumLost',
     'two of three managers are stopped',
-    /stopped ones are started.*skep recover demo --survivor demo-managers/,
+    /skep starts stopped ones.*skep recover demo --survivor demo-managers/,
     {
       observed: (at) => ({
         ...withMachines((m, i) => (m.pool === 'managers' && i > 0 ? { state: 'stopped', engine: null } : {}))(at),
@@ -144,7 +144,7 @@ const CASES: readonly (readonly [HoldReason, string, RegExp, Case])[] = [
   [
     'SpecInvalid',
     'it asks for what cannot change',
-    /old value/,
+    /previous value/,
     { declared: document({ spec: { swarm: { subnetSize: 25 } } }) },
   ],
   [
@@ -156,13 +156,13 @@ const CASES: readonly (readonly [HoldReason, string, RegExp, Case])[] = [
   [
     'IdentityConflict',
     'it is another swarm',
-    /another answers again; or, since nothing runs in .*swarm leave/,
+    /another responds again; or, since nothing runs in .*swarm leave/,
     { observed: withRecord({ swarmId: 'another' as never }) },
   ],
   [
     'IdentityConflict',
     'two machines claim one member',
-    /copy/,
+    /remove the duplicate/,
     {
       observed: withEngines((m, all) =>
         m.pool === 'web' ? { nodeId: all.find((o) => o.pool === 'web')?.engine?.nodeId ?? null } : {},
@@ -179,7 +179,7 @@ const CASES: readonly (readonly [HoldReason, string, RegExp, Case])[] = [
   [
     'NewerWriter',
     'a higher term wrote the record',
-    /end the other one, and then type here: skep resume demo/,
+    /stop the other one, then run here: skep resume demo/,
     { observed: withRecord({ term: 9 }) },
   ],
   [
@@ -191,7 +191,7 @@ const CASES: readonly (readonly [HoldReason, string, RegExp, Case])[] = [
   [
     'MembershipUnsettled',
     'the authority is rotated',
-    /rotation ends/,
+    /rotation completes/,
     { observed: withSwarm({ rootRotationInProgress: true }) },
   ],
   [
@@ -209,7 +209,7 @@ const CASES: readonly (readonly [HoldReason, string, RegExp, Case])[] = [
   [
     'HostNeeded',
     'the document has no other server that is free',
-    /another line with pool: web/,
+    /add an entry with pool: web/,
     { declared: taken.declared, facts: { writer: '0.4' }, observed: () => taken.observed },
   ],
   [
@@ -257,7 +257,7 @@ const CASES: readonly (readonly [HoldReason, string, RegExp, Case])[] = [
   [
     'CanaryFailed',
     'the first node of the new spec left something unwell',
-    /a changed document/,
+    /change the spec/,
     {
       observed: (at) => ({
         ...outdated({ rollout: { ...ROLLOUT, state: 'dipped' } })(at),

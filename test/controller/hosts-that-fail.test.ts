@@ -34,16 +34,17 @@ describe('a host that does not answer', () => {
 
   it('is threatened with its replacement only where one would come', () => {
     const story = { hosts: { w1: silent }, members: { w1: DOWN } };
-    expect(toldOf({ ...story, spec: WITH_SPARE }).says).toContain('it is replaced unless it recovers by');
+    expect(toldOf({ ...story, spec: WITH_SPARE }).says).toContain('will be replaced unless it recovers by');
     const kept = aHostsSpec({ spares: ['s1'], more: '  health: {replace: false}' });
-    for (const spec of [ALONE, kept]) expect(toldOf({ ...story, spec }).says).toContain('and skep waits for it until');
+    for (const spec of [ALONE, kept])
+      expect(toldOf({ ...story, spec }).says).toContain('and skep waits for recovery until');
   });
 
   it('serves on as a spare although the managers were too slow to say so: no other spare is taken', () => {
     const spec = aHostsSpec({ lines: ['w1'], spares: ['w2', 's1'], more: MORE });
     const { steps, holds, says } = toldOf({ spec, hosts: { w2: silent }, isSlow: true });
     expect([steps, holds]).toEqual([[], []]);
-    expect(says).toContain('waits: w2 answers, or the managers say that it serves');
+    expect(says).toContain('waits: w2 responds, or the managers report that it is in service');
   });
 
   it('was demoted, and leaves at once to come back as a manager when no other server can take its place', () => {
@@ -66,7 +67,7 @@ describe('a host that does not answer', () => {
     expect([steps, holds]).toEqual([
       [],
       [
-        `the swarm calls it down and the engine of ${name} does not answer (Connection timed out), and no other host stands by for ${pool} -> ${name} answers again: start it on site, or at its provider; or another line with pool: ${pool} in spec.hosts.machines`,
+        `the swarm reports the node as down and the engine of ${name} does not answer (Connection timed out), and no standby host is available for ${pool} -> ${name} responds again: start it on site or at its provider; or add an entry with pool: ${pool} to spec.hosts.machines`,
       ],
     ]);
   });
@@ -75,12 +76,12 @@ describe('a host that does not answer', () => {
 it('nobody is told to remove a server of their own: its line can go', () => {
   const spec = aHostsSpec({ more: '  health: {unhealthyAfter: 1m, replace: false}' });
   const { holds } = toldOf({ spec, hosts: { w1: silent }, members: { w1: DOWN }, bad: ['w1'] });
-  const way = 'start it on site, or at its provider, or take the line of w1 out of spec.hosts.machines';
+  const way = 'start it on site or at its provider, or remove w1 from spec.hosts.machines';
   expect(holds).toEqual([expect.stringContaining(`${way}, or set health.replace: true`)]);
   const cut = toldOf({ spec, members: { w1: DOWN }, bad: ['w1'] }).holds;
   expect(cut).toEqual([
     expect.stringContaining(
-      'give back an address that changed, or open the port, or else restart Docker there, or take',
+      'restore the previous IP address if it changed, or open the port, or else restart Docker on the node, or remove',
     ),
   ]);
 });
@@ -101,7 +102,7 @@ it.each([
     const { steps, holds } = toldOf({ spec: ALONE, members: { [name]: member }, bad: [name] });
     expect([steps, holds]).toEqual([
       [],
-      [expect.stringContaining(`-> ${way}: give back an address that changed, or open the port`)],
+      [expect.stringContaining(`-> ${way}: restore the previous IP address if it changed, or open the port`)],
     ]);
   },
 );
@@ -110,21 +111,23 @@ it('a manager that is cut off is described by what the others see, not by its ow
   const error = 'rpc error: code = Unknown desc = The swarm does not have a leader';
   const engine = { ...IN_NONE, swarm: 'active', nodeId: 'node-m2', isManager: true, error } as EngineView;
   const { of } = toldOf({ spec: ALONE, hosts: { m2: { engine } }, members: { m2: LOST } });
-  expect(of.m2).toContain('its engine runs, and the other managers do not reach it: look at the network between them');
+  expect(of.m2).toContain(
+    'its engine is running, and the other managers cannot reach it: check the network between them',
+  );
 });
 
 describe('a host that stays Down, since Docker missed its return', () => {
   it('is a manager that the others reach: nobody is sent to the network', () => {
     const m2 = { ...DOWN, manager: { leader: false, reachability: 'reachable' } } as const;
     const { of, holds } = toldOf({ spec: ALONE, members: { m2 }, bad: ['m2'] });
-    expect(of.m2).toContain('the other managers reach it: if it stays down, restart Docker there');
-    expect(holds).toEqual([expect.stringContaining('-> the swarm hears of m2 again: restart Docker there')]);
+    expect(of.m2).toContain('the other managers can reach it: if the node stays Down, restart Docker on the node');
+    expect(holds).toEqual([expect.stringContaining('-> m2 reconnects to the swarm: restart Docker on the node')]);
   });
 
   it('is a worker, which may as well be cut off: the restart comes second', () => {
     const { of, holds } = toldOf({ spec: ALONE, members: { w1: DOWN }, bad: ['w1'] });
-    expect(of.w1).toContain('; if that is open, restart Docker there');
-    expect(holds).toEqual([expect.stringContaining('or open the port, or else restart Docker there')]);
+    expect(of.w1).toContain('; if those ports are open, restart Docker on the node');
+    expect(holds).toEqual([expect.stringContaining('or open the port, or else restart Docker on the node')]);
   });
 });
 
@@ -150,19 +153,19 @@ describe('a host that comes back after its member was removed', () => {
   it('but managers that are a majority of those they know may have a swarm of their own: nothing is done', () => {
     const hosts = { m2: { engine: pending('m2', true) }, m3: { engine: pending('m3', true) } };
     const { steps, holds } = toldOf({ spec: ALONE, hosts, members: { m2: null, m3: null } });
-    expect([steps, holds]).toEqual([[], [expect.stringContaining('m2 says that it manages a swarm')]]);
+    expect([steps, holds]).toEqual([[], [expect.stringContaining('m2 reports that it is a swarm manager')]]);
   });
 
   it('stays out when it was taken out for looking bad, and the status says what takes it again', () => {
     const bench = { w1: { engine: IN_NONE, benchedAt: 1 } };
     expect(toldOf({ spec: ALONE, hosts: bench, members: { w1: null } }).holds).toEqual([
-      '2 declared, 1 there; w1: skep took it out before, because it looked bad -> skep retry demo takes it again; or another line with pool: web in spec.hosts.machines',
+      '2 declared, 1 there; w1: previously taken out of service as unhealthy -> skep retry demo makes the host eligible again; or add an entry with pool: web to spec.hosts.machines',
     ]);
     const spare = { s1: { engine: IN_NONE, benchedAt: 1 } };
     const { says, notices } = toldOf({ spec: WITH_SPARE, hosts: spare });
     expect(says).toBe('Ready: everything is as declared.');
     expect(notices).toEqual([
-      'skep took s1 out because it looked bad, and does not take it again by itself -> when it is well: skep retry demo',
+      'skep excluded s1 because it appeared unhealthy, and will not reuse it automatically -> once the host is healthy: skep retry demo',
     ]);
   });
 });
@@ -184,7 +187,7 @@ describe('a host that was reinstalled', () => {
       [],
       [
         expect.stringContaining(
-          'w1: its host name is debian: write that as its name in spec.hosts.machines, or run there: hostnamectl set-hostname w1',
+          'w1: its host name is debian: use that name in spec.hosts.machines, or run on the server: hostnamectl set-hostname w1',
         ),
       ],
     ]);
@@ -197,18 +200,18 @@ describe('a host of somebody else', () => {
     [
       'claimed for another cluster',
       { engine: IN_NONE, claim },
-      'the skep of owner you keeps it as theirs. If that is yours, in another folder or on another computer: end that skep, and then run this one as skep run --owner you',
+      'another skep (owner you) manages it as cluster theirs. If that skep is yours, in another directory or on another computer, stop it and run this one as skep run --owner you',
     ],
-    ['in another swarm', elsewhere, 'it is in another swarm, and skep takes only servers that are in none'],
+    ['in another swarm', elsewhere, 'it is in another swarm, and skep only adds servers that are not in a swarm'],
     [
       'a manager of another swarm whose keys are locked since it started again',
       { engine: { ...IN_NONE, swarm: 'locked' } as EngineView },
-      'it is in a swarm, and its keys are locked, so it cannot say in which: docker swarm unlock on w1',
+      'it is in a locked swarm, which cannot be identified until the server is unlocked: docker swarm unlock on w1',
     ],
     [
       'with containers that run',
       { engine: IN_NONE, containers: 2 },
-      '2 containers run there, and skep takes only unused hosts',
+      '2 containers run there, and skep only adds unused hosts',
     ],
   ])('%s: nothing is done to it, the status says why, and a spare serves in its place', (_, host, why) => {
     const { steps, holds } = toldOf({ spec: ALONE, hosts: { w1: host }, members: { w1: null } });
@@ -221,7 +224,7 @@ describe('a host of somebody else', () => {
   it('that stands by and is not needed holds up nothing', () =>
     expect(toldOf({ spec: WITH_SPARE, hosts: { s1: { claim } } })).toMatchObject({
       says: 'Ready: everything is as declared.',
-      others: [expect.stringContaining('host s1: the skep of owner you keeps it as theirs')],
+      others: [expect.stringContaining('host s1: another skep (owner you) manages it as cluster theirs')],
     }));
 });
 
@@ -231,7 +234,7 @@ it('a swarm that nobody gave to skep: the plan of a document says so before anyt
   const { holds, batches } = makeForecast(declared, observed, { ...facts, silentSince: null });
   expect(batches.flat().filter(({ kind }) => kind !== 'write-record')).toEqual([]);
   expect(holds[0]?.why).toContain(
-    'm1: it is in a swarm that skep does not keep yet: to keep that swarm as it is, run skep adopt m1.example.com --name demo with a manager of that swarm',
+    'm1: it is in a swarm that skep does not manage yet: to adopt that swarm unchanged, run skep adopt m1.example.com --name demo with a manager of that swarm',
   );
 });
 
@@ -240,7 +243,7 @@ it('two lines that lead to one host: the other one is not touched for what that 
   const { steps, holds, says } = toldOf({ spec: WITH_SPARE, hosts, bad: ['w2'] });
   expect([steps, holds]).toEqual([[], []]);
   expect(says).toContain(
-    'w2 does not answer (its line in spec.hosts.machines leads to w1, which has a line of its own: correct the ssh of this line)',
+    "w2 does not answer (its entry in spec.hosts.machines points to w1, which has its own entry: correct this entry's ssh field)",
   );
 });
 
@@ -249,7 +252,7 @@ it('a spare whose line leads to a host of the cluster is not that host', () => {
   const { observed } = worldOf({ spec: WITH_SPARE, hosts: { s1: { hostname: 'w1', claim: mine } } });
   const view = observed.infrastructure.ok ? observed.infrastructure.value : null;
   expect(view?.machines.map(({ id }) => id)).not.toContain('s1');
-  expect(view?.refused).toMatchObject([{ id: 's1', why: expect.stringContaining('leads to w1') }]);
+  expect(view?.refused).toMatchObject([{ id: 's1', why: expect.stringContaining('points to w1') }]);
 });
 
 it('a swarm that is lost is told before what else is missing', () => {

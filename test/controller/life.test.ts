@@ -60,8 +60,8 @@ describe('a cluster in a simulated world', () => {
       expect(accepted).toEqual(['generation 1', 'generation 2: workers.web.count: 1 → 2'].slice(0, i + 1));
     }
     expect(said.filter((why) => why !== 'something was learnt')).toEqual([
-      'its document was accepted',
-      'its document was accepted',
+      'the cluster spec was accepted',
+      'the cluster spec was accepted',
     ]);
   });
 

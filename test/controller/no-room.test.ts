@@ -34,7 +34,7 @@ it('a machine for which a cloud has no room is asked for until there is some, an
   await keepFor(900_000);
   expect([...told]).toEqual([
     expect.stringMatching(
-      /^could not make demo-web-\w+: no room: paper: the account may have 3 machines; tries again$/,
+      /^could not make demo-web-\w+: insufficient capacity: paper: the account may have 3 machines; tries again$/,
     ),
   ]);
   expect(keeper.status().status.nodes.map(({ state }) => state)).not.toContain('stopped');

@@ -122,7 +122,7 @@ describe('a status while a pass lasts', () => {
     }));
     const since = formatUtcTime(keeper.clock.now());
     const { because, passing } = await readAfter(keeper, 15_000);
-    expect(because).toBe(`everything is as declared; the look that began at ${since} has no answer yet.`);
+    expect(because).toBe(`everything is as declared; the observation that started at ${since} has no answer yet.`);
     await keeper.clock.step(60_000);
     await passing;
     expect(keeper.status().status.because).toBe('everything is as declared.');
@@ -134,9 +134,9 @@ it('a local cluster without an engine says what to do, also in skep explain', as
   keeper.declare({ workers: { web: 1 }, spec: { provider: 'local' } });
   blind(keeper, 'records', SILENCE);
   await keeper.pass();
-  expect(keeper.status().status.because).toContain('to see what Docker lacks here: skep doctor');
+  expect(keeper.status().status.because).toContain('to check Docker on this host: skep doctor');
   const explained = explainText(keeper.status(), { now: keeper.clock.now(), alive: true }, 200, noPaint).join('\n');
-  expect(explained).toContain('What you can do:\n  * start Docker; what it lacks here is told by: skep doctor');
+  expect(explained).toContain('What you can do:\n  * start Docker; to see what is missing on this host: skep doctor');
 });
 
 it('a status tells what the machines cost, also when a later look fails', async () => {
@@ -240,7 +240,7 @@ it('names what somebody changed by hand though all else is as declared, with a c
   await keeper.acts.drainByHand(keeper.cluster, worker);
   await keeper.pass();
   const { because, drift } = keeper.status().status;
-  expect(because).toContain(`node ${worker} has drifted: availability is drain by hand`);
+  expect(because).toContain(`node ${worker} has drifted: availability is drain, set by hand`);
   expect(drift[0]?.answer).toContain(`skep docker ${keeper.cluster} -- node update --availability active ${worker}`);
 });
 

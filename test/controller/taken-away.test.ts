@@ -21,7 +21,7 @@ describe('a node whose provider takes it away', () => {
     await expectWhole(keeper, 3, 2);
     // Whoever reads the status learns which node, why, and what it waits for.
     const told = way.flatMap(({ nodes }) => nodes.flatMap((n) => (n.name === id ? (n.message ?? []) : [])));
-    expect(told[0]).toMatch(/^its provider (terminates it|expects to take it back soon)$/);
+    expect(told[0]).toMatch(/^its provider (is terminating it|expects to reclaim it soon)$/);
     expect(way.some(({ because }) => because.includes(id))).toBe(true);
     const least = Math.min(...way.flatMap(({ pools }) => pools.find((p) => p.name === pool)?.ready ?? []));
     expect(least).toBeGreaterThanOrEqual(pool === 'web' ? 2 : 3);
@@ -37,7 +37,7 @@ describe('a node whose provider takes it away', () => {
       await keeper.clock.step(MINUTE);
       await expect(keeper.keep(30_000)).rejects.toThrow(id);
       expect(await namesOf(keeper)).toContain(id);
-      expect(keeper.status().status.because).toContain(`${id} is drained, and its provider takes it back at`);
+      expect(keeper.status().status.because).toContain(`${id} is drained, and its provider will reclaim it at`);
       const about = stepsOf(keeper).filter((step) => step.includes(id) && /^(demote|drain) /.test(step));
       expect(about).toEqual(pool === 'web' ? [`drain ${id}`] : [`demote ${id}`, `drain ${id}`]);
       await keeper.keep(3 * MINUTE);

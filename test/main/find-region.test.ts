@@ -90,6 +90,6 @@ describe('the region of a directory', () => {
   it('says when its port is taken', async () => {
     const [a, b] = [await createPlace(), await createPlace()];
     const port = Number(new URL((await a.open()).url).port);
-    await expect(b.open(port)).rejects.toThrow(`Port ${port} is taken. Give another one: --port`);
+    await expect(b.open(port)).rejects.toThrow(`Port ${port} is already in use. Specify another one with --port`);
   });
 });

@@ -65,7 +65,7 @@ describe('the engine of local clusters', () => {
   const use = (name: string) => writeFile(join(dir, 'config.json'), JSON.stringify({ currentContext: name }));
 
   it('is the one that docker ps asks: DOCKER_HOST before DOCKER_CONTEXT before the context in use', async () => {
-    expect(await found()).toEqual({ host: socket('own'), because: "Docker's own socket" });
+    expect(await found()).toEqual({ host: socket('own'), because: 'default Docker socket' });
     await context('colima', socket('colima'));
     await context('rootless', socket('rootless'));
     await use('colima');
@@ -79,25 +79,25 @@ describe('the engine of local clusters', () => {
   });
 
   it.each([
-    ['leads to another machine', 'ssh://ops@prod', '', 'the docker context it leads to ssh://ops@prod'],
+    ['leads to another machine', 'ssh://ops@prod', '', 'the docker context it points to ssh://ops@prod'],
     [
-      'leads into a cluster of ours',
+      'points to a cluster of ours',
       'unix:///tmp/door',
       CONTEXT_OF_A_CLUSTER,
-      'the docker context it leads into a cluster',
+      'the docker context it points to a cluster',
     ],
     ['is not there', null, '', 'there is no docker context it'],
   ])("is Docker's own where the context in use %s", async (_, host, description, why) => {
     if (host !== null) await context('it', host, description);
     await use('it');
-    expect(await found()).toEqual({ host: socket('own'), because: `Docker's own socket, since ${why}` });
+    expect(await found()).toEqual({ host: socket('own'), because: `default Docker socket, since ${why}` });
   });
 
   it('stays the one that clusters were made on before contexts counted', async () => {
     await context('colima', socket('colima'));
     await use('colima');
     await engine('own', [RECORD]);
-    expect(await found()).toEqual({ host: socket('own'), because: 'its clusters are there' });
+    expect(await found()).toEqual({ host: socket('own'), because: "skep's clusters are on this engine" });
   });
 
   it('stays where its clusters are when another context is used, until they are gone', async () => {
@@ -113,7 +113,10 @@ describe('the engine of local clusters', () => {
     expect(told).toEqual([['SKP418', `${socket('colima')} (docker context colima)`]]);
     await use('desktop-linux');
     const note = join(dir, 'docker-engine');
-    expect(await found()).toEqual({ host: socket('colima'), because: `its clusters are there, says ${note}` });
+    expect(await found()).toEqual({
+      host: socket('colima'),
+      because: `skep's clusters are on this engine, according to ${note}`,
+    });
     volumes.pop();
     await provider.records.list(signal);
     expect(await found()).toMatchObject({ host: socket('desktop') });

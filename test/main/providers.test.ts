@@ -5,5 +5,5 @@ import { buildProvider } from '../../src/main/providers.ts';
 it('a provider that only a newer skep has is refused in words', async () => {
   const built = buildProvider('balloons' as never, {} as never);
   await expect(built).rejects.toThrow(Refusal);
-  await expect(built).rejects.toThrow('a newer skep made the cluster, so use that one');
+  await expect(built).rejects.toThrow('a newer skep created the cluster, so use that version');
 });

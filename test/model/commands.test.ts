@@ -94,21 +94,22 @@ describe('a command that skep prints is one that skep has', () => {
 
 /** Sentences about a command. They advise nobody to type it. */
 const MENTIONS = [
-  'skep release undoes all of this',
-  'the next skep cloudformation command goes on',
+  'skep release undoes all of these steps',
+  'the next skep cloudformation command resumes',
   'only stacks, skep docker and connect need it',
   'waits for skep confirm: it would',
   'Made by skep connect',
+  'to opt out of skep backups',
   'skep release removes it.',
-  'one that skep trust wrote',
+  'a key written by skep trust',
   'as it ran when skep adopt wrote this',
   'to the second: skep simulate now.yaml next.yaml',
   'skep cloudformation serve prints it.',
-  'Asks skep for something, as `skep pause`',
+  'Submit a request, as `skep pause`',
   // What commands do, in their help.
-  'until skep resume, skep only looks',
-  'End a pause that skep pause began.',
-  'and after skep abort, and without waiting',
+  'changes nothing until skep resume.',
+  'Resume a cluster after skep pause.',
+  'or after skep abort, without waiting',
   '### skep plan: ',
   // Docker's own words, and what skep itself types.
   'not a swarm manager. Use "docker swarm init"',

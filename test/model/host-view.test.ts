@@ -44,7 +44,7 @@ function whose(
   return ownershipOf({ host, swarm: OURS, members, claim: null, owner: 'me', cluster: 'demo' as ClusterName, ...more });
 }
 
-const UNSURE = 'skep cannot tell in which swarm it is while no manager answers';
+const UNSURE = 'skep cannot determine which swarm the server is in while no manager answers';
 
 describe('whose a host is', () => {
   it('ours: the swarm of the record lists it', () => expect(whose({ engine: inSwarm('id-w1') })).toBe('ours'));
@@ -53,7 +53,9 @@ describe('whose a host is', () => {
     expect(whose({ engine: inSwarm('id-x', { isManager: true }), swarm: 'swarm-x' })).toContain(
       'it is in another swarm',
     );
-    expect(whose({ engine: inSwarm('id-w1') }, { swarm: null })).toContain('it is in a swarm that skep does not keep');
+    expect(whose({ engine: inSwarm('id-w1') }, { swarm: null })).toContain(
+      'it is in a swarm that skep does not manage',
+    );
   });
   it('in a swarm that lives: nobody is told to leave it, whoever keeps it', () => {
     const told = (keeper: ClusterOwnership | null | undefined, swarm: string | null) => {
@@ -65,7 +67,7 @@ describe('whose a host is', () => {
       expect(told({ owner: '4b0f', cluster: 'demo' }, swarm)).not.toContain('swarm leave');
     }
     for (const keeper of [null, undefined]) {
-      expect(told(keeper, null)).toContain('to keep that swarm as it is, run skep adopt ops@w1 --name demo');
+      expect(told(keeper, null)).toContain('to adopt that swarm unchanged, run skep adopt ops@w1 --name demo');
       for (const swarm of [null, OURS]) expect(told(keeper, swarm)).not.toContain('swarm leave');
     }
   });
@@ -96,7 +98,7 @@ describe('whose a host is', () => {
     expect(whose({ engine: IN_NONE })).toBe('nobody');
     expect(whose({ engine: IN_NONE }, { claim: CLAIM })).toBe('ours');
     expect(whose({ engine: IN_NONE }, { claim: { ...CLAIM, owner: 'you' } })).toContain(
-      'the skep of owner you keeps it as demo',
+      'another skep (owner you) manages it as cluster demo',
     );
   });
   it('silent: the swarm says whether it is a member', () => {
@@ -128,7 +130,7 @@ describe('a silent host with another host key', () => {
 
   it('is trusted by a command only while the document has its line', () => {
     expect(cureOf(true)).toContain('skep trust demo w1');
-    expect(cureOf(false)).toContain('write the line of w1 into the document again');
+    expect(cureOf(false)).toContain('add the entry for w1 back to the spec');
     expect(cureOf(false)).not.toContain('skep trust');
   });
 });

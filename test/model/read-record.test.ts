@@ -50,9 +50,13 @@ describe('a record', () => {
     ['text that is no JSON', '{', 'it is no record of skep'],
     ['something else', { hello: 1 }, 'it is no record of skep'],
     ['nothing', null, 'it is no record of skep'],
-    ['another format', { ...aRecord(), format: 2, writer: '0.9' }, 'skep 0.9 wrote it in format 2, this one reads 1'],
-    ['a field of another kind', { ...aRecord(), term: 'x' }, /^skep 0.1 wrote it; term: /],
-    ['a spec that this version does not know', { ...aRecord(), spec: { kind: 'Fleet' } }, /^skep 0.1 wrote it; spec/],
+    [
+      'another format',
+      { ...aRecord(), format: 2, writer: '0.9' },
+      'written by skep 0.9 in format 2, but this version reads format 1',
+    ],
+    ['a field of another kind', { ...aRecord(), term: 'x' }, /^written by skep 0.1; term: /],
+    ['a spec that this version does not know', { ...aRecord(), spec: { kind: 'Fleet' } }, /^written by skep 0.1; spec/],
   ])('that is %s is unreadable, never none', (_, stored, detail) => {
     expect(readRecord(cluster, stored)).toEqual({
       ok: false,
@@ -86,7 +90,7 @@ describe('a cluster whose record cannot be understood', () => {
         phase: 'Held',
         provider: 'simulated',
         source: good.status.source,
-        holds: [{ reason: 'NewerWriter', why: expect.stringContaining('skep 9.0 wrote it in format 2') }],
+        holds: [{ reason: 'NewerWriter', why: expect.stringContaining('written by skep 9.0 in format 2') }],
       });
       expect(metadata.generation).toBe(1);
       expect(keeper.worlds.read(cluster)).toEqual(before);

@@ -133,14 +133,14 @@ const titleOf = (body: Got['body']): string =>
 async function aKnownFleet(line = `slack ${origin()}/services/T0/SECRET`) {
   const fleet = createFleet();
   fleet.tell(line);
-  expect(await fleet.lead(2 * MINUTE)).toEqual(['skep writes here from now on']);
+  expect(await fleet.lead(2 * MINUTE)).toEqual(['skep will send alerts here']);
   return fleet;
 }
 
 describe('notifications', () => {
   it('greet a new receiver once, also over a restart', async () => {
     const fleet = await aKnownFleet();
-    expect(got[0]?.text).toContain('It keeps 1 cluster, and tells of trouble that lasts 2 minutes.');
+    expect(got[0]?.text).toContain('Managing 1 cluster. Alerts are sent for problems that last 2 minutes.');
     expect(await fleet.lead(10 * MINUTE)).toEqual([]);
   });
 
@@ -149,22 +149,22 @@ describe('notifications', () => {
     fleet.rows = [FINE, { ...FINE, name: 'old', phase: 'Deleted' }];
     fleet.tell(`slack ${origin()}/services/T0/SECRET`);
     await fleet.lead(2 * MINUTE);
-    expect(got[0]?.text).toContain('It keeps 1 cluster,');
+    expect(got[0]?.text).toContain('Managing 1 cluster.');
   });
 
   it('tell of trouble that lasts, once, and again after a day', async () => {
     const fleet = await aKnownFleet();
     fleet.rows = [{ ...FINE, ...DEGRADED }];
     expect(await fleet.lead(110_000), 'skep mends most things in this time').toEqual([]);
-    expect(await fleet.lead(10 * MINUTE)).toEqual(['shop is in trouble']);
-    expect(got.at(-1)?.body.text).toBe('shop is in trouble\nshop: Degraded. waits: shop-web-x1y2 joins');
+    expect(await fleet.lead(10 * MINUTE)).toEqual(['shop is unhealthy']);
+    expect(got.at(-1)?.body.text).toBe('shop is unhealthy\nshop: Degraded. waits: shop-web-x1y2 joins');
     fleet.rows = [{ ...FINE, ...degraded('waits: another sentence') }];
     expect(await fleet.lead(10 * MINUTE)).toEqual([]);
     for (const [id, known] of Object.entries(fleet.told?.receivers ?? {})) {
       const aDayAgo = known.map((trouble) => ({ ...trouble, toldAt: trouble.toldAt - 24 * 60 * MINUTE }));
       fleet.told = { kind: 'ToldTroubles', receivers: { [id]: aDayAgo } };
     }
-    expect(await fleet.lead(10 * MINUTE)).toEqual(['shop is in trouble']);
+    expect(await fleet.lead(10 * MINUTE)).toEqual(['shop is unhealthy']);
   });
 
   it('ask for a word where a deletion waits for one, instead of telling of trouble', async () => {
@@ -177,9 +177,9 @@ describe('notifications', () => {
     };
     const { status } = aStatus('shop', { phase: 'Held', holds: [{ ...hold, release: 'put the document back' }] });
     fleet.rows = [{ ...FINE, phase: 'Held', troubles: [...troublesOf(status)] }];
-    expect(await fleet.lead(10 * MINUTE)).toEqual(['shop waits for your word']);
+    expect(await fleet.lead(10 * MINUTE)).toEqual(['shop waits for confirmation']);
     expect(String(got.at(-1)?.body.text).split('\n')[1]).toBe(
-      'shop: its document is gone, and skep keeps it until somebody decides, because its deletionPolicy is Confirm. What you can do: put the document back',
+      'shop: its spec was removed, and skep retains the cluster until an operator decides, because its deletionPolicy is Confirm. What you can do: put the document back',
     );
   });
 
@@ -187,7 +187,7 @@ describe('notifications', () => {
     const fleet = await aKnownFleet();
     fleet.fleet = { name: 'production', url: 'https://ops.example.com/skep/' };
     fleet.rows = [{ ...FINE, ...HELD }];
-    expect(await fleet.lead(MINUTE)).toEqual(['production: shop is in trouble']);
+    expect(await fleet.lead(MINUTE)).toEqual(['production: shop is unhealthy']);
     expect(String(got.at(-1)?.body.text).split('\n').at(-1)).toBe('https://ops.example.com/skep/clusters/shop');
     fleet.tell(`teams ${origin()}/teams`, `json ${origin()}/hook`);
     await fleet.lead(2 * MINUTE);
@@ -203,10 +203,10 @@ describe('notifications', () => {
   it('tell of a lost quorum after 30 s, and once when all is well', async () => {
     const fleet = await aKnownFleet();
     fleet.rows = [{ ...FINE, ...HELD }];
-    expect(await fleet.lead(40_000)).toEqual(['shop is in trouble']);
+    expect(await fleet.lead(40_000)).toEqual(['shop is unhealthy']);
     fleet.rows = [FINE];
-    expect(await fleet.lead(10 * MINUTE)).toEqual(['shop is no longer in trouble']);
-    expect(got.at(-1)?.text).toContain('No cluster is in trouble.');
+    expect(await fleet.lead(10 * MINUTE)).toEqual(['shop is no longer unhealthy']);
+    expect(got.at(-1)?.text).toContain('No cluster has an active alert.');
     expect(await fleet.lead(10 * MINUTE)).toEqual([]);
   });
 
@@ -214,12 +214,12 @@ describe('notifications', () => {
     const fleet = await aKnownFleet();
     const names = Array.from({ length: 1000 }, (_, index) => `c${String(index).padStart(3, '0')}`);
     fleet.rows = names.map((name) => ({ ...FINE, name, ...(name === 'c500' ? HELD : DEGRADED) }));
-    expect(await fleet.lead(5 * MINUTE)).toEqual(['c500 is in trouble', '999 clusters are in trouble']);
+    expect(await fleet.lead(5 * MINUTE)).toEqual(['c500 is unhealthy', '999 clusters are unhealthy']);
     const lines = String(got.at(-1)?.body.text).split('\n');
     expect(lines).toHaveLength(13);
-    expect(lines.slice(-2)).toEqual(['And 989 more: skep status', 'Told before and not over: c500.']);
+    expect(lines.slice(-2)).toEqual(['And 989 more: skep status', 'Previously reported and unresolved: c500.']);
     fleet.rows = names.map((name) => ({ ...FINE, name }));
-    expect(await fleet.lead(5 * MINUTE)).toEqual(['1000 clusters are no longer in trouble']);
+    expect(await fleet.lead(5 * MINUTE)).toEqual(['1000 clusters are no longer unhealthy']);
     expect(got.at(-1)?.text).toContain('c008, c009 and 990 more.');
   });
 
@@ -227,17 +227,17 @@ describe('notifications', () => {
     const fleet = await aKnownFleet(`json ${origin()}/hook`);
     const names = Array.from({ length: 30 }, (_, index) => `c${index}`);
     fleet.rows = names.map((name) => ({ ...FINE, name, ...DEGRADED }));
-    expect(await fleet.lead(3 * MINUTE)).toEqual(['30 clusters are in trouble']);
+    expect(await fleet.lead(3 * MINUTE)).toEqual(['30 clusters are unhealthy']);
     expect(got.at(-1)?.body).toMatchObject({ data: { began: names, ended: [] } });
     const with3 = (...ill: string[]) => names.map((name) => ({ ...FINE, name, ...(ill.includes(name) && DEGRADED) }));
     fleet.rows = with3('c1', 'c2', 'c3');
-    expect(await fleet.lead(5 * MINUTE)).toEqual(['27 clusters are no longer in trouble']);
+    expect(await fleet.lead(5 * MINUTE)).toEqual(['27 clusters are no longer unhealthy']);
     const { lines, ended } = (got.at(-1)?.body.data ?? {}) as { lines: string[]; ended: string[] };
-    expect([lines.at(-1), ended.length]).toEqual(['Told before and not over: c1, c2, c3.', 27]);
+    expect([lines.at(-1), ended.length]).toEqual(['Previously reported and unresolved: c1, c2, c3.', 27]);
     fleet.rows = with3('c1');
     expect(await fleet.lead(5 * MINUTE)).toEqual([]);
     fleet.rows = with3();
-    expect(await fleet.lead(5 * MINUTE)).toEqual(['3 clusters are no longer in trouble']);
+    expect(await fleet.lead(5 * MINUTE)).toEqual(['3 clusters are no longer unhealthy']);
   });
 
   it('do not take a fleet that nobody can read for a healthy one', async () => {
@@ -262,7 +262,7 @@ describe('a deletion that comes', () => {
     const fleet = await aKnownFleet();
     const blog = { ...FINE, ...HELD, name: 'blog' };
     fleet.rows = [FINE, blog];
-    expect(await fleet.lead(40_000)).toEqual(['blog is in trouble']);
+    expect(await fleet.lead(40_000)).toEqual(['blog is unhealthy']);
     fleet.rows = [COMING, blog];
     expect(await fleet.lead(1_000)).toEqual(['shop will be deleted']);
     expect(got.at(-1)?.text).toContain('shop: DocumentMissing. this cluster will be deleted at 10:00');
@@ -279,12 +279,12 @@ describe('a deletion that comes', () => {
     fleet.rows = [COMING];
     await fleet.lead(1_000);
     fleet.rows = [{ ...FINE, phase: 'Paused', because: 'held: every change, because paused by ada' }];
-    expect(await fleet.lead(2 * MINUTE)).toEqual(['shop is not deleted']);
+    expect(await fleet.lead(2 * MINUTE)).toEqual(['shop is no longer pending deletion']);
     expect(got.at(-1)?.body).toMatchObject({
       type: 'skep.over',
       data: {
         ended: ['shop'],
-        lines: ['shop: held: every change, because paused by ada', 'No cluster is in trouble.'],
+        lines: ['shop: held: every change, because paused by ada', 'No cluster has an active alert.'],
       },
     });
     fleet.rows = [COMING];
@@ -306,14 +306,14 @@ describe('a deletion that comes', () => {
     fleet.rows = [{ ...FINE, ...HELD }];
     await fleet.lead(MINUTE);
     fleet.rows = [{ ...FINE, phase: 'Deleted', because: 'given back: its swarm goes on as it is.' }];
-    expect(await fleet.lead(5 * MINUTE)).toEqual(['shop was given back']);
+    expect(await fleet.lead(5 * MINUTE)).toEqual(['shop was released']);
   });
 
   it('is told to a new receiver right after the greeting', async () => {
     const fleet = createFleet();
     fleet.tell(`slack ${origin()}/a`);
     fleet.rows = [COMING, { ...FINE, ...HELD, name: 'blog' }];
-    expect(await fleet.lead(1_000)).toEqual(['skep writes here from now on', 'shop will be deleted']);
+    expect(await fleet.lead(1_000)).toEqual(['skep will send alerts here', 'shop will be deleted']);
   });
 
   it('wakes skep, which looks only now and then otherwise', async () => {
@@ -340,10 +340,10 @@ describe('a receiver that fails', () => {
     const fleet = await aKnownFleet();
     reply = { status: 503 };
     fleet.rows = [{ ...FINE, ...DEGRADED }];
-    expect(await fleet.lead(4 * MINUTE)).toEqual(['shop is in trouble', 'shop is in trouble']);
+    expect(await fleet.lead(4 * MINUTE)).toEqual(['shop is unhealthy', 'shop is unhealthy']);
     fleet.rows = [FINE, { ...FINE, ...HELD, name: 'blog' }];
     reply = OK;
-    expect(await fleet.lead(10 * MINUTE)).toEqual(['blog is in trouble']);
+    expect(await fleet.lead(10 * MINUTE)).toEqual(['blog is unhealthy']);
   });
 
   it('is left alone as long as it asks for', async () => {
@@ -380,9 +380,9 @@ describe('a receiver that fails', () => {
       reply = OK;
       fleet.tell('# it is back', line);
     };
-    expect(await fleet.lead(25 * MINUTE)).toEqual(['shop is in trouble', 'shop is in trouble']);
+    expect(await fleet.lead(25 * MINUTE)).toEqual(['shop is unhealthy', 'shop is unhealthy']);
     expect(fleet.sink.events.find(({ code }) => code === 'SKP512')?.data.what).toBe(
-      `json ${new URL(origin()).host} (line 1): it answers 410; skep tries again when ${fleet.file} changes`,
+      `json ${new URL(origin()).host} (line 1): responded with HTTP 410; skep retries when ${fleet.file} changes`,
     );
   });
 
@@ -393,7 +393,7 @@ describe('a receiver that fails', () => {
     await fleet.lead(20 * MINUTE);
     expect(got.length).toBeGreaterThan(4);
     const told = fleet.sink.events.filter(({ code }) => code === 'SKP512').map(({ data }) => data.what);
-    expect(told).toEqual([`slack ${new URL(origin()).host} (line 1): it answers 404; skep tries again`]);
+    expect(told).toEqual([`slack ${new URL(origin()).host} (line 1): responded with HTTP 404; skep will retry`]);
     expect(JSON.stringify([fleet.sink.events, fleet.told])).not.toMatch(/SECRET/);
   });
 
@@ -403,7 +403,7 @@ describe('a receiver that fails', () => {
     reply = { status: 307, headers: { location: `${origin()}/elsewhere` } };
     await fleet.lead(MINUTE / 2);
     expect(got.map(({ path }) => path)).toEqual(['/a']);
-    expect(fleet.sink.events[0]?.data.what).toContain('skep follows no redirect: correct the URL');
+    expect(fleet.sink.events[0]?.data.what).toContain('skep does not follow redirects: correct the URL');
   });
 
   it('keeps no other from its message', async () => {
@@ -413,9 +413,9 @@ describe('a receiver that fails', () => {
     const { port } = closed.address() as AddressInfo;
     await new Promise((resolve) => closed.close(resolve));
     fleet.tell(`slack http://127.0.0.1:${port}/`, `json ${origin()}/json`);
-    expect(await fleet.lead(MINUTE)).toEqual(['skep writes here from now on']);
+    expect(await fleet.lead(MINUTE)).toEqual(['skep will send alerts here']);
     expect(fleet.sink.events[0]?.data.what).toBe(
-      `slack 127.0.0.1:${port} (line 1): no connection (ECONNREFUSED); skep tries again`,
+      `slack 127.0.0.1:${port} (line 1): cannot connect (ECONNREFUSED); skep will retry`,
     );
   });
 });
@@ -428,7 +428,7 @@ describe('what users write', () => {
     fleet.rows = [{ ...FINE, ...held(because) }];
     await fleet.lead(MINUTE);
     expect(got.at(-1)?.body).toEqual({
-      text: 'shop is in trouble\nshop: QuorumLost. service "&lt;!channel&gt;" &amp; [a](http://b) **c** \\u202edrow',
+      text: 'shop is unhealthy\nshop: QuorumLost. service "&lt;!channel&gt;" &amp; [a](http://b) **c** \\u202edrow',
       mrkdwn: false,
       unfurl_links: false,
     });
@@ -462,7 +462,7 @@ describe('a card in Teams', () => {
     const lines = attachments[0]?.content.body.map(({ inlines }) => inlines[0]?.text) ?? [];
     const detailed = (lines.length - 2) / reasons.length;
     expect(detailed).toBeGreaterThan(3);
-    expect([lines[0], lines.at(-1)]).toEqual(['30 clusters are in trouble', `And ${30 - detailed} more: skep status`]);
+    expect([lines[0], lines.at(-1)]).toEqual(['30 clusters are unhealthy', `And ${30 - detailed} more: skep status`]);
   });
 });
 
@@ -488,7 +488,7 @@ describe('a webhook', () => {
       type: 'skep.trouble',
       timestamp: new Date(Number(second?.headers['webhook-timestamp']) * 1000).toISOString(),
       data: {
-        title: 'shop is in trouble',
+        title: 'shop is unhealthy',
         lines: ['shop: QuorumLost. held: every change; what ends it: skep recover shop'],
         clusters: [{ name: 'shop', simulated: false, ...HELD }],
         began: ['shop'],
@@ -509,7 +509,7 @@ describe('the notify file', () => {
     fleet.tell(`json ${origin()}/hook whsec_${'A'.repeat(88)}`);
     expect(await fleet.lead(MINUTE)).toHaveLength(1);
     expect(fleet.sink.events.find(({ code }) => code === 'SKP513')?.data.what).toContain(
-      'line 1: its key is longer than the 64 bytes',
+      'line 1: the key is longer than the 64 bytes',
     );
   });
 
@@ -531,7 +531,7 @@ describe('the notify file', () => {
     const told = fleet.sink.events.filter(({ code }) => code === 'SKP513').map(({ data }) => String(data.what));
     expect(told[0]).toContain('no such file');
     expect(told.slice(1)).toEqual([
-      `${fleet.file}: line 4: it must begin with slack, teams or json; line 5: its second word must be a URL with https:// or http://; line 6: the URL may hold no user name or password; line 7: there is more than the URL; line 8: its key must be whsec_ and base64, as of: echo whsec_$(openssl rand -base64 32); line 9: there is more than the URL`,
+      `${fleet.file}: line 4: must start with slack, teams or json; line 5: the second field must be a URL with https:// or http://; line 6: the URL must not contain a user name or password; line 7: unexpected text after the URL; line 8: the key must be whsec_ followed by base64, e.g. from: echo whsec_$(openssl rand -base64 32); line 9: unexpected text after the URL`,
     ]);
   });
 });

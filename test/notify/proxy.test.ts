@@ -28,7 +28,7 @@ describe('the proxy of a receiver', () => {
 
 it('a proxy that is no URL is told', () => {
   expect(() => proxyFor(new URL('https://a/'), { HTTPS_PROXY: 'http://:a b' })).toThrow(
-    expect.objectContaining({ code: 'the proxy in the environment is no URL' }),
+    expect.objectContaining({ code: 'the proxy in the environment is not a valid URL' }),
   );
 });
 
@@ -87,7 +87,7 @@ describe('a message', () => {
     );
     expect(answer).toMatchObject({
       ok: false,
-      why: expect.stringMatching(/^no connection by the proxy 127\.0\.0\.1:\d+ \(it answers 407\)$/),
+      why: expect.stringMatching(/^cannot connect through proxy 127\.0\.0\.1:\d+ \(proxy status 407\)$/),
     });
   });
 

@@ -72,7 +72,7 @@ describe('a swarm whose networks fail while Docker shows all green', () => {
   it('is Ready again when a person has opened the port', async () => {
     const { phases } = await lived({}, [100_000, { kind: 'network', how: 'closed', roll: 0.5, ms: 200_000 }]);
     expect(phases.map(({ phase }) => phase)).toEqual(['Degraded', 'Ready']);
-    expect(phases[0]?.because).toMatch(/^packets between w1 and the other servers get lost/);
+    expect(phases[0]?.because).toMatch(/^overlay network packets between w1 and the other servers are dropped/);
   });
 
   it.each([
@@ -124,7 +124,7 @@ describe('a server that restarts, and whose firewall then closes a port', () => 
     const { phases } = await lived({ reboot: 'WhenNeeded' }, needs, closed(180_000));
     expect(phases.slice(-3).map(({ phase }) => phase)).toEqual(['Held', 'Updating', 'Ready']);
     expect(phases.at(-3)?.because).toMatch(
-      /^held: let w1 take tasks, because it is up to date, and packets between w1 and the other servers get lost/,
+      /^held: let w1 accept tasks, because it is up to date, and overlay network packets between w1 and the other servers are dropped/,
     );
     expect(phases.at(-1)?.at).toBeGreaterThan(300_000);
   });

@@ -179,16 +179,16 @@ describe('an absence counts only when somebody removed the document, and not whe
       BOTH,
       { ...OTHER, 'a.yaml': commented('a') },
     ],
-    ['its file is something else now', /^a\.yaml holds something other/, BOTH, { ...OTHER, 'a.yaml': COMPOSE }],
+    ['its file is something else now', /^a\.yaml contains something other/, BOTH, { ...OTHER, 'a.yaml': COMPOSE }],
     [
       'it was commented out beside another',
-      /^a\.yaml still names it/,
+      /^a\.yaml still mentions the cluster/,
       shared,
       { 'a.yaml': `${specText('b')}---\n${commented('a')}` },
     ],
     [
       'its kind was misspelt beside another',
-      /^a\.yaml still names it/,
+      /^a\.yaml still mentions the cluster/,
       shared,
       {
         'a.yaml': `${specText('b')}---\n${specText('a').replace('skep/v1alpha1', 'v1').replace('ClusterSpec', 'Cluster')}`,
@@ -249,9 +249,9 @@ describe('an absence counts only when somebody removed the document, and not whe
   });
 
   it.each([
-    ['.', 'put that right'],
-    ['team', 'put that right'],
-    ['team/a.yaml', 'put that right, or remove team/a.yaml'],
+    ['.', 'fix that error'],
+    ['team', 'fix that error'],
+    ['team/a.yaml', 'fix that error, or remove team/a.yaml'],
   ])('never has anybody remove a directory for it: %s', async (place, cure) => {
     const unread = { [place]: 'cannot be read (EACCES)' };
     const said = await saidAfter([listing(0, OTHER, { unread })], [record('a', 'team/a.yaml')]);

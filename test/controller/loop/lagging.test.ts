@@ -37,7 +37,9 @@ describe('the guard against a lagging checkout', () => {
 
   it('holds while git does not answer, and asks again', async () => {
     const guard = guardWith({ kind: 'silent', because: 'git did not answer' }, { kind: 'newer' });
-    expect(await guard.heed(changed, record, OLD)).toMatchObject({ behind: expect.stringContaining('is not known') });
+    expect(await guard.heed(changed, record, OLD)).toMatchObject({
+      behind: expect.stringContaining('cannot determine whether'),
+    });
     expect(await guard.heed(changed, record, OLD)).toBe(changed);
   });
 
@@ -64,7 +66,12 @@ describe('a history that lacks a document', () => {
     ['does not when it never had that commit', [{ ...UNKNOWN, isWhole: true }], NEW, astray],
     ['is taken at its word when it is cut off', [{ ...BESIDE, isWhole: false }], NEW, null],
     ['is taken at its word when nobody can compare', [{ ...UNKNOWN, isWhole: false }], NEW, null],
-    ['does not while git is silent', [{ kind: 'silent', because: 'no answer' }], NEW, /is not known: no answer/],
+    [
+      'does not while git is silent',
+      [{ kind: 'silent', because: 'no answer' }],
+      NEW,
+      /^cannot determine whether .*: no answer/,
+    ],
     ['shows one when the document was there at the same commit', [BESIDE as Ancestry], OLD, null],
   ])('%s', async (_, ages, seen, expected) => {
     const why = await guardWith(...ages).strayed(OLD, seen === OLD ? null : NEW, seen);

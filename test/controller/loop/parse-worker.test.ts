@@ -42,7 +42,7 @@ describe('the time that a file may take', () => {
     ['a second of the processor, however long that takes', 0.2, 5],
     ['ten seconds in any case', 0.001, 10],
   ])('ends after %s', async (_, share, afterS) => {
-    const said = ['the file takes longer than 1 s to parse; skep tries it again'];
+    const said = ['the file takes longer than 1 s to parse; skep will retry'];
     expect(await parseWith(share, 60_000)).toEqual({ afterS, said });
   });
 });

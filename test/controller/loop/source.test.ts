@@ -107,9 +107,9 @@ describe('a listing of the specs directory', () => {
     const view = await sourceOf(dir).list();
     expect(names(view)).toEqual(['good']);
     expect(complaints(view).sort()).toEqual([
-      'dangling.yaml: is a link that leads nowhere',
+      'dangling.yaml: is a dangling symlink',
       'loop.yaml: cannot be read (ELOOP)',
-      'pipe.yaml: is no regular file',
+      'pipe.yaml: is not a regular file',
     ]);
     expect([view.steady, view.complete]).toEqual([true, false]);
   });
@@ -211,8 +211,8 @@ describe('a listing of the specs directory', () => {
     }
     expect(tried.map((at) => at - (tried[0] ?? 0))).toEqual([0, 10, 30, 70]);
     expect([...new Set(said)]).toEqual([
-      'the file takes longer than 2 s to parse; skep tries it again',
-      'the file breaks the parser: no thread; skep tries it again',
+      'the file takes longer than 2 s to parse; skep will retry',
+      'the file crashed the parser: no thread; skep will retry',
       'one',
     ]);
   });

@@ -56,8 +56,8 @@ describe('where people reach services', () => {
       ({ kind }) => kind === 'PortClosed',
     );
     expect(said.map(({ what }) => what)).toEqual([
-      'api cannot be reached at port 81/tcp of 127.0.0.1: something else uses it',
-      'api cannot be reached at port 53/udp of 127.0.0.1: only TCP is forwarded',
+      'api cannot be reached on port 81/tcp of 127.0.0.1: something else uses it',
+      'api cannot be reached on port 53/udp of 127.0.0.1: only TCP is forwarded',
     ]);
   });
 });

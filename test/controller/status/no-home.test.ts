@@ -68,7 +68,7 @@ describe('the notice NoHome', () => {
   it('says for a service of a stack what to write into its file', () => {
     const deployment = { specHash: '', monitorMs: 0, startedAt: null };
     const cureFor = (labels: ServiceView['labels']) => noticed({ deployment, labels })[0]?.cure;
-    expect(cureFor({})).toContain(`in the stack's file of db, add node.hostname==${W1} to its`);
+    expect(cureFor({})).toContain(`in the compose file of db, add node.hostname==${W1} to its`);
     expect(cureFor({ 'skep.deployed': 'd1' }), 'skep deploys it').toContain(
       'add skep.data: home to its deploy.labels,',
     );

@@ -110,7 +110,7 @@ describe('notices', () => {
     const onAws = { ...spec, spec: { ...spec.spec, provider: 'aws' as const } };
     const [notice] = noticesOf(observed, null, aRecord({ spec: onAws, images: { '/aws/x': 'ami-1' } }));
     expect(notice).toMatchObject({ kind: 'NewerImage', cure: expect.stringContaining('{id: ami-2}') });
-    expect(notice?.what).toContain('still makes nodes from ami-1');
+    expect(notice?.what).toContain('still creates nodes from ami-1');
   });
 
   it.each([
@@ -137,15 +137,15 @@ describe('notices', () => {
       const observed = anObserved({ swarm: { ok: true, value: aSwarm({ members: managers(3) }) } });
       return noticesOf(observed, aDesired({ spec: { provider, engine: { version } } }), null).map(({ what }) => what);
     };
-    expect(told('local', '27.5')).toEqual([expect.stringContaining('Docker 27.5 is declared')]);
+    expect(told('local', '27.5')).toEqual([expect.stringContaining('the spec declares Docker 27.5')]);
     expect(told('local', '28.5')).toEqual([]);
     expect(told('local', null)).toEqual([]);
     expect(told('simulated', '27.5')).toEqual([]);
   });
 
   it.each<[string, 'local' | 'hosts', readonly string[]]>([
-    ['29.4.3', 'local', ['m0, m1, m2', 'declare spec.local.image: docker:29.7.0-dind']],
-    ['29.6.1+dfsg1', 'hosts', ['m0, m1, m2, w1', 'declare spec.engine.version: 29.7.0']],
+    ['29.4.3', 'local', ['m0, m1, m2', 'set spec.local.image: docker:29.7.0-dind']],
+    ['29.6.1+dfsg1', 'hosts', ['m0, m1, m2, w1', 'set spec.engine.version: 29.7.0']],
     ['29.5.3', 'hosts', []],
     ['28.0.4', 'hosts', []],
   ])(
@@ -177,7 +177,7 @@ describe('notices', () => {
       const observed = anObserved({ infrastructure: { ok: true, value } });
       return noticesOf(observed, null, null).map(({ kind, what }) => `${kind} ${what}`);
     };
-    expect(told({})).toEqual([expect.stringMatching(/^OlderAgent the agents of i-2 are older/)]);
+    expect(told({})).toEqual([expect.stringMatching(/^OlderAgent the agents on i-2 are older/)]);
     expect(told({ things: null })).toEqual([]);
     expect(told({ engine: null })).toEqual([]);
   });

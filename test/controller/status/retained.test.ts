@@ -42,13 +42,15 @@ describe('a cluster that is kept without a document', () => {
     const { phase, message } = said(aSpec({ managers: 3, workers, spec: aws }), machines);
     expect(phase).toBe('Orphaned');
     expect(message).toContain(
-      'Still paid for: 4 machine(s) (3 t3.medium, 1 t3.large), which skep neither heals nor upgrades',
+      'Still billed: 4 machine(s) (3 t3.medium, 1 t3.large), which skep neither heals nor upgrades',
     );
-    expect(message).toContain('to end it put the document back with deletionPolicy Delete');
+    expect(message).toContain('to delete the cluster, restore its spec with deletionPolicy Delete');
   });
 
   it('does not say that nothing runs where nobody could look', () => {
-    expect(said(aSpec({ spec: aws }), null).message).toContain('what of it still runs is not known now');
+    expect(said(aSpec({ spec: aws }), null).message).toContain(
+      'skep cannot currently tell which resources are still running',
+    );
   });
 
   it('says of one that nobody is paid for how many machines it takes', () => {
@@ -59,7 +61,7 @@ describe('a cluster that is kept without a document', () => {
   it("is given back by its own command on people's servers, and never by a deletion", () => {
     const { phase, message } = said(aHostsSpec({ more: '  deletionPolicy: Retain' }), machines.slice(0, 2));
     expect(phase).toBe('Orphaned');
-    expect(message).toMatch(/Still there: 2 server\(s\).*; to take the swarm back as it is: skep release demo$/);
+    expect(message).toMatch(/Still there: 2 server\(s\).*; to release the swarm unchanged: skep release demo$/);
     expect(message).not.toContain('Delete');
   });
 });
@@ -79,7 +81,7 @@ describe('a cluster that skep keeps no more', () => {
   const NO_PLAN = { batch: [], holds: [], waits: [], asDeclared: false, differences: [], drift: [] };
   const before = { observedGeneration: 1, provider: 'hosts' } as const;
   const marked = aRecord({ spec: aHostsSpec(), deletion: { markedAt: 1, because: 'ann said so' } });
-  const GIVEN_BACK = 'given back: its swarm goes on as it is, and skep leaves it alone';
+  const GIVEN_BACK = 'given back: the swarm keeps running, and skep no longer manages it';
 
   it.each([
     ['was given back', gone({ ...before, phase: 'Paused' }), GIVEN_BACK],
@@ -87,10 +89,10 @@ describe('a cluster that skep keeps no more', () => {
     [
       'ended',
       gone({ ...before, phase: 'Deleting' }),
-      /^deleted: its swarm ended with its services, secrets and configs/,
+      /^deleted: the swarm ended with its services, secrets and configs/,
     ],
-    ['ended in the first look', gone(null, marked), /^deleted: its swarm ended/],
-    ['was made by skep', gone({ ...before, provider: 'local', phase: 'Deleting' }), 'deleted; nothing of it is left'],
+    ['ended in the first look', gone(null, marked), /^deleted: the swarm ended/],
+    ['was made by skep', gone({ ...before, provider: 'local', phase: 'Deleting' }), 'deleted; no resources remain'],
   ])('says that it %s', (_, message, expected) => expect(message).toMatch(expected));
 
   it('says the same at each later look, which knows no provider', () => {

@@ -38,9 +38,11 @@ describe('what servers show', () => {
   it('is one sentence about managers that restart by themselves, with what that does to the quorum', () => {
     const two = prod({ m1: [restarts('02:00')], m2: [restarts('02:00')], m3: [] }).notices;
     expect(two).toHaveLength(1);
-    expect(two[0]).toContain('take the quorum of the swarm with them: m1 (at 02:00), m2 (at 02:00) →');
+    expect(two[0]).toContain(
+      'would lose quorum if the managers among them rebooted together: m1 (at 02:00), m2 (at 02:00) →',
+    );
     expect(prod({ m1: [restarts('')], m2: [], m3: [], w1: [restarts('')] }).notices[0]).toContain(
-      'nothing drains them before: m1, w1 → run on each: echo',
+      'they are not drained first: m1, w1 → run on each: echo',
     );
   });
 
@@ -55,7 +57,7 @@ describe('what servers show', () => {
 
   it('is a wrong clock only where it differs from most: else it is the one of skep', () => {
     expect(prod({ m1: ahead(300), m2: [], w1: [] }).notices).toEqual([
-      expect.stringContaining('HostSick: m1: its clock'),
+      expect.stringContaining('HostSick: m1: clock skew'),
     ]);
     expect(prod({ m1: ahead(300), m2: ahead(300), w1: ahead(310) }).notices).toEqual([]);
   });

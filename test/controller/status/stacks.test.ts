@@ -28,7 +28,7 @@ it('a stack stays as it was last seen while the swarm is silent, unless its file
   const { recheckMs: _, isUnseen: __, ...seen } = SILENT;
   const before = { ...seen, state: 'Healthy', because: '2 of 2 tasks run', running: 2, since: 'then' } as const;
   const once = told([before], SILENT);
-  expect(once).toEqual([{ ...before, because: 'the swarm does not answer; before that: 2 of 2 tasks run' }]);
+  expect(once).toEqual([{ ...before, because: 'the swarm does not answer; last known state: 2 of 2 tasks run' }]);
   expect(told(once, SILENT), 'it is said once').toEqual(once);
   expect(told([before], { ...SILENT, hash: 'h2' })).toMatchObject([{ state: 'Waiting', hash: 'h2' }]);
 });

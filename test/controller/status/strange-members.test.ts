@@ -6,8 +6,6 @@ import { aMember, anInfrastructure, aSpec, aSwarm } from '../../support/planner/
 it('a server that somebody brought into the swarm is told with the way to have it kept too', () => {
   const why = (spec: Parameters<typeof unmanagedMembers>[0]) =>
     unmanagedMembers(spec, anInfrastructure([]), aSwarm({ members: [aMember('newbox')] })).map((one) => one.why);
-  expect(why(aHostsSpec())).toEqual([
-    expect.stringContaining('add its line to spec.hosts.machines, and skep keeps it too'),
-  ]);
+  expect(why(aHostsSpec())).toEqual([expect.stringContaining('add it to spec.hosts.machines so that skep manages it')]);
   expect(why(aSpec())).toEqual(['it belongs to no machine of this cluster']);
 });

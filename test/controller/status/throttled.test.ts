@@ -37,7 +37,7 @@ describe('a look that is only told to wait', () => {
         [...conditions.slice(0, -1), expect.objectContaining({ type: 'Healthy', status: 'Unknown' })],
       ]);
       expect(status.because).toMatch(
-        /^everything is as declared, as last seen; waits, .* fewer requests; looks again at /,
+        /^everything is as declared, as last observed; waiting because skep is being rate limited; looks again at /,
       );
     }
     await keeper.clock.step(1_000);
@@ -56,7 +56,9 @@ describe('a look that is only told to wait', () => {
     const { keeper, putOff } = await aReadyCluster({ kind: 'throttled', retryAfterMs, ...who });
     putOff((call) => call.port === 'infrastructure');
     expect(delayOf(await keeper.pass(), 50_000)).toBe(delayMs);
-    expect(keeper.status().status.because).toContain(`waits, since ${'what' in who ? who.what : 'skep was asked'}`);
+    expect(keeper.status().status.because).toContain(
+      `waiting because ${'what' in who ? who.what : 'skep is being rate limited'}`,
+    );
   });
 
   it('leaves a held cluster held, and by what', async () => {
@@ -86,5 +88,5 @@ it('a note that is put off takes nothing from a Ready cluster, and is said', asy
   await keeper.pass();
   const { phase, because } = keeper.status().status;
   expect(phase).toBe('Ready');
-  expect(because).toMatch(/; waits to .* fewer requests and to wait 5 s\.$/);
+  expect(because).toMatch(/; waiting to .* rate limited and must wait 5 s\.$/);
 });

@@ -42,13 +42,13 @@ describe('the history', () => {
         cluster: 'demo',
         pass: 'p1',
         term: 3,
-        text: 'step met a problem: no room',
+        text: 'step encountered an error: no room',
         facts: { step: 'join' },
       },
     ]);
-    expect(texts(path, { level: 'warn' })).toEqual(['step met a problem: no room']);
+    expect(texts(path, { level: 'warn' })).toEqual(['step encountered an error: no room']);
     expect(texts(path, { after: 1 })).toHaveLength(1);
-    expect(texts(path, { limit: 1 })).toEqual(['step met a problem: no room']);
+    expect(texts(path, { limit: 1 })).toEqual(['step encountered an error: no room']);
     expect(readChanges(path, 'demo', 1)).toEqual([
       { cluster: 'demo', startedAt: 4, durationMs: 2, kind: 'rollout', result: 'done' },
     ]);

@@ -21,7 +21,7 @@ describe('the log', () => {
       level: 'warn',
       time: '2026-01-02T03:04:05.000Z',
       code: 'SKP303',
-      text: 'step met a problem: no room',
+      text: 'step encountered an error: no room',
       what: 'no room',
       cluster: 'demo',
       pass: 'p',
@@ -32,7 +32,7 @@ describe('the log', () => {
   it('is a line for people when asked', () => {
     const { sink, written } = lines('pretty');
     sink.emit('SKP303', { cluster: 'demo', what: 'no room' });
-    expect(written).toEqual(['03:04:05 warn  demo step met a problem: no room SKP303\n']);
+    expect(written).toEqual(['03:04:05 warn  demo step encountered an error: no room SKP303\n']);
   });
 
   it.each(['json', 'pretty'] as const)('leaves out what is below the level (%s)', (format) => {

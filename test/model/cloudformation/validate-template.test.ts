@@ -20,7 +20,7 @@ describe('a template of one’s own', () => {
   it('that is too long all the same is refused with the way out', () => {
     const long = dockerTemplate().replace('"Description": "', `"Description": "${'y'.repeat(8_846)}`);
     expect(validateCustomTemplate(long, wish).wrong).toEqual([
-      '51201 bytes without white space and comments (allowed: 51200; with spec.aws.template.bucket 1000000)',
+      '51201 bytes without white space and comments (allowed: 51200; 1000000 with spec.aws.template.bucket)',
     ]);
     expect(validateCustomTemplate(long.replace('yy', 'y'), wish)).toMatchObject({ wrong: [], isStored: false });
   });
@@ -95,7 +95,7 @@ y''z'},
     ['{"a": 1', 'not JSON'],
     ['a: [', 'not YAML'],
     ['A: !Nothing x\nResources: {}', 'not YAML'],
-    ['- a', 'it has no Resources'],
+    ['- a', 'Resources is missing'],
     [`| | a\n${'b: c\n'.repeat(1_000)}`, 'not YAML'],
   ])('that is none is refused: %s', (text, why) => {
     const [wrong = ''] = validateCustomTemplate(text, wish).wrong;
@@ -106,9 +106,9 @@ y''z'},
   it('that lacks what it is bound by is refused', () => {
     const pools = { managers: { group: 'Vpc', countParameter: 'Size' } };
     expect(validateCustomTemplate(dockerTemplate(), { pools, parameters: { Typo: 1 }, bucket: null }).wrong).toEqual([
-      expect.stringContaining('it has no parameter Typo (allowed: ManagerSize,'),
-      expect.stringContaining('pool managers: it has no parameter Size'),
-      'pool managers: Vpc is no Auto Scaling group of it (allowed: ManagerAsg, NodeAsg)',
+      expect.stringContaining('the template has no parameter Typo (allowed: ManagerSize,'),
+      expect.stringContaining('pool managers: the template has no parameter Size'),
+      'pool managers: Vpc is not an Auto Scaling group in the template (allowed: ManagerAsg, NodeAsg)',
     ]);
   });
 
@@ -126,7 +126,7 @@ y''z'},
       expect.stringContaining('MinSize is not 0'),
     ]);
     delete Properties.DesiredCapacity;
-    expect(said()[0]).toContain('has no DesiredCapacity');
+    expect(said()[0]).toContain('DesiredCapacity is not set');
     expect(validateCustomTemplate(ampTemplate(), wish).odd).toEqual([]);
   });
 });

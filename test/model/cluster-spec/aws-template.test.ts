@@ -46,7 +46,7 @@ describe('a document with a template of its own', () => {
       'with a bucket that nothing is put into',
       own('url: https://b/c\n      bucket: ours'),
       '',
-      /bucket.*is for a file/,
+      /bucket.*cannot be combined with url/,
     ],
     ['that binds too little', own('file: a', 'pools: {managers: {group: A, countParameter: B}}'), '', /web is missing/],
     ['that binds too much', own('file: a', `${POOLS}\n        big: {group: C, countParameter: D}`), '', /no pool big/],
@@ -61,16 +61,21 @@ describe('a document with a template of its own', () => {
       'that names an image',
       own('file: a', POOLS, '    image: {id: ami-0123456789abcdef0}\n'),
       '',
-      /made by the template/,
+      /cannot be set with a custom template/,
     ],
-    ['that names a version of skep’s', own('file: a', POOLS, '    templateVersion: 1\n'), '', /made by the template/],
+    [
+      'that names a version of skep’s',
+      own('file: a', POOLS, '    templateVersion: 1\n'),
+      '',
+      /cannot be set with a custom template/,
+    ],
     [
       'that opens port 22',
       own('file: a', POOLS, '    access: {ssh: {from: [10.0.0.0/8]}}\n'),
       '',
-      /made by the template/,
+      /cannot be set with a custom template/,
     ],
-    ['that configures engines', own(), '  engine: {config: {debug: true}}\n', /made by the template/],
+    ['that configures engines', own(), '  engine: {config: {debug: true}}\n', /cannot be set with a custom template/],
   ])('%s is refused', (_, aws, spec, why) => {
     expect(parse(aws, spec).said).toMatch(why);
   });
@@ -84,10 +89,10 @@ describe('a document with a template of its own', () => {
   });
 
   it.each([
-    ['{}', /Secret: names one source \(allowed: fromEnv or fromFile\)/],
-    ['{fromEnv: A, fromFile: b}', /Secret: names one source/],
+    ['{}', /Secret: must specify exactly one source \(allowed: fromEnv or fromFile\)/],
+    ['{fromEnv: A, fromFile: b}', /Secret: must specify exactly one source/],
     ['{fromenv: A}', /unknown key "fromenv"/],
-    ['{fromEnv: A B}', /fromEnv: "A B" is not allowed \(allowed: the name of a variable\)/],
+    ['{fromEnv: A B}', /fromEnv: "A B" is not allowed \(allowed: a variable name\)/],
     ['{fromFile: ""}', /fromFile: "" is not allowed/],
     ['[fromEnv]', /Secret: a list is not allowed/],
   ])('takes none from %s', (source, why) => {
@@ -98,6 +103,6 @@ describe('a document with a template of its own', () => {
     const { said } = parse('    parameters: {A: b}\n');
     expect(said).toMatch(/image is missing/);
     expect(said).toMatch(/agent is missing/);
-    expect(said).toMatch(/of a template/);
+    expect(said).toMatch(/requires a custom template/);
   });
 });

@@ -39,7 +39,7 @@ describe('a document for aws', () => {
 
   it.each([
     ['without its block', POOLS, '', /spec\.aws/],
-    ['with zones of another region', '  managers: {count: 1, zones: [a]}', AWS, /no zone of eu-west-3/],
+    ['with zones of another region', '  managers: {count: 1, zones: [a]}', AWS, /not a zone in eu-west-3/],
     [
       'whose machines share addresses with its overlays',
       POOLS,
@@ -56,24 +56,24 @@ describe('a document for aws', () => {
     ['with subnets and no VPC', POOLS, inNetwork('subnetIds: [subnet-0a1b2c3d]'), /subnetIds: .*with vpcId/],
     ['with groups and no VPC', POOLS, inNetwork('securityGroupIds: [sg-0a1b2c3d]'), /securityGroupIds: .*with vpcId/],
     ['with a VPC and a network of its own', POOLS, inNetwork(`${GIVEN}, cidr: 172.21.0.0/16`), /vpcId or cidr/],
-    ['with a VPC and zones', '  managers: {count: 1, zones: [eu-west-3a]}', inNetwork(GIVEN), /all of subnetIds/],
+    ['with a VPC and zones', '  managers: {count: 1, zones: [eu-west-3a]}', inNetwork(GIVEN), /across all subnetIds/],
     [
       'with the port of raft open',
       POOLS,
       inNetwork('allow: [{port: 2377, from: [0.0.0.0/0]}]'),
-      /2377 is for the swarm/,
+      /2377 is reserved for swarm traffic/,
     ],
     [
       'with the port of gossip open',
       POOLS,
       inNetwork('allow: [{port: 7946, from: [0.0.0.0/0]}]'),
-      /7946 is for the swarm/,
+      /7946 is reserved for swarm traffic/,
     ],
     [
       'with the port of overlays open',
       POOLS,
       inNetwork('allow: [{port: 4789, protocol: udp, from: [0.0.0.0/0]}]'),
-      /4789 is for the swarm/,
+      /4789 is reserved for swarm traffic/,
     ],
     ['with a port open for nobody', POOLS, inNetwork('allow: [{port: 443, from: []}]'), /from/],
     [
@@ -86,7 +86,7 @@ describe('a document for aws', () => {
       'with more ways in than there is room for',
       POOLS,
       inNetwork(`allow: [{port: 443, from: [${Array.from({ length: 21 }, (_, i) => `10.${i}.0.0/16`)}]}]`),
-      /21 ways in/,
+      /21 ingress rules/,
     ],
     [
       'whose balancer has a port twice',
@@ -98,7 +98,7 @@ describe('a document for aws', () => {
       'whose balancer leads to the port of raft',
       POOLS,
       `${AWS}\n    balancer: {listeners: [{port: 443, to: 2377}]}`,
-      /2377 is for the swarm/,
+      /2377 is reserved for swarm traffic/,
     ],
     [
       'whose balancer has subnets and no VPC',
@@ -106,7 +106,12 @@ describe('a document for aws', () => {
       `${AWS}\n    balancer: {subnetIds: [subnet-0a1b2c3d]}`,
       /subnetIds: .*with network\.vpcId/,
     ],
-    ['whose balancer leads to no pool', POOLS, `${AWS}\n    balancer: {pools: [edge]}`, /"edge" is no pool here/],
+    [
+      'whose balancer leads to no pool',
+      POOLS,
+      `${AWS}\n    balancer: {pools: [edge]}`,
+      /"edge" is not a pool of this cluster/,
+    ],
     [
       'with policies of templates that have none',
       POOLS,
@@ -115,7 +120,7 @@ describe('a document for aws', () => {
     ],
     ['with a policy that is none', POOLS, `${AWS}\n    nodePolicies: [admin]`, /the ARN of a policy/],
     ['with a role that is none', POOLS, `${AWS}\n    roleArn: skep`, /the ARN of a role/],
-    ['with a table that is none', POOLS, `${AWS}\n    tableName: a/b`, /a table's name/],
+    ['with a table that is none', POOLS, `${AWS}\n    tableName: a/b`, /a table name/],
     ['with an external id and no role', POOLS, `${AWS}\n    externalId: ours`, /with roleArn/],
     ['with no image', POOLS, AWS.replace('id: ami-0123456789abcdef0', 'rootDevice: /dev/sda1'), /neither id nor ssm/],
     ['with two images', POOLS, AWS.replace('{id:', '{ssm: /aws/service/x, id:'), /both id and ssm/],
@@ -163,7 +168,7 @@ describe('a document for aws', () => {
       `${AWS.replace('a.tgz', `a.tgz?${'x'.repeat(1_000)}`)}
     userData: {before: "#!/bin/sh ${'x'.repeat(2_000)}", after: "#!/bin/sh ${'x'.repeat(2_000)}"}
   engine: {config: {registry-mirrors: [${'x'.repeat(2_800)}]}}`,
-      /agent\.source: 10\d\d characters \(allowed beside userData and engine\.config: \d+/,
+      /agent\.source: 10\d\d characters \(allowed with this userData and engine\.config: \d+/,
     ],
     ['with spot managers', '  managers: {count: 1, machine: {spot: true}}', AWS, /spot/],
     ['whose agent is fetched by what a shell would read', POOLS, AWS.replace('a.tgz', "a'$(x)"), /URL/],

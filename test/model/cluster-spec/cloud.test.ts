@@ -29,9 +29,13 @@ it.each([
   ['program: docker', 'program: ../docker', '9:14 spec.cloud.program: "../docker" is not allowed'],
   ['program: docker', 'program: /tmp/docker', '9:14 spec.cloud.program: "/tmp/docker" is not allowed'],
   ['program: docker', 'program: docker.sh', '9:14 spec.cloud.program: "docker.sh" is not allowed'],
-  [GOOD.slice(GOOD.indexOf('  cloud:\n')), '', 'spec.provider: is cloud, and there is no spec.cloud'],
-  ['{web: {size', '{wbe: {size', 'spec.cloud.pools.wbe: is no pool here (allowed: managers, web)'],
-  ['name: web, ', 'name: web, machine: {spot: true}, ', 'machine: is of machines on aws (allowed: spec.cloud.pools)'],
+  [GOOD.slice(GOOD.indexOf('  cloud:\n')), '', 'spec.provider: is cloud, but there is no spec.cloud'],
+  ['{web: {size', '{wbe: {size', 'spec.cloud.pools.wbe: is not a pool of this cluster (allowed: managers, web)'],
+  [
+    'name: web, ',
+    'name: web, machine: {spot: true}, ',
+    'machine: applies only to machines on aws (allowed: spec.cloud.pools)',
+  ],
   ['size: 2', 'size: {a: 1}', 'spec.cloud.pools.web.size'],
 ])('%s → %s is a complaint', (from, to, told) => {
   expect(complaints(GOOD.replace(from, to)).join('\n')).toContain(told);
@@ -42,7 +46,9 @@ it('servers are cared for where skep reaches them, and restarted only where they
     complaints(GOOD.replace('provider: cloud', `provider: ${provider}\n  care: ${care}`)).join('\n');
   expect(withCare('{reboot: Report, images: {above: 80%}}')).toBe('');
   expect(withCare('{reboot: WhenNeeded}')).toContain('machines on cloud are replaced (allowed: on hosts)');
-  expect(withCare('{images: {above: 80%}}', 'local')).toContain('spec.care.images: is for machines that skep reaches');
+  expect(withCare('{images: {above: 80%}}', 'local')).toContain(
+    'spec.care.images: applies only to machines that skep reaches',
+  );
 });
 
 it('further types for the day when the first is sold out replace no machine', () => {

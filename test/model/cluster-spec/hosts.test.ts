@@ -29,39 +29,39 @@ it.each([
   ['ssh: w2', 'ssh: "-oProxyCommand=x"', 'spec.hosts.machines[2].ssh: "-oProxyCommand=x" is not allowed'],
   ['name: s1', 'name: w1', '"w1" is there twice (allowed: once; the first is spec.hosts.machines[1].name)'],
   ['ssh: s1', 'ssh: w2', '"w2" is there twice'],
-  ['ssh: w2, pool: web', 'ssh: w2, pool: wbe', '"wbe" is no pool here (allowed: managers, web, data)'],
+  ['ssh: w2, pool: web', 'ssh: w2, pool: wbe', '"wbe" is not a pool of this cluster (allowed: managers, web, data)'],
   [
     'data, count: 1',
     'data, count: 2',
-    '7:56 spec.workers[1].count: 2, and spec.hosts.machines has 1 with the spares for data',
+    '7:56 spec.workers[1].count: is 2, but spec.hosts.machines has only 1 including spares for data',
   ],
-  ['web, count: 2', 'web, count: 3', 'spec.workers[1].count: 1, and spec.hosts.machines has 0 for data'],
+  ['web, count: 2', 'web, count: 3', 'spec.workers[1].count: is 1, but spec.hosts.machines has only 0 for data'],
   [
     'managers: {count: 1}',
     'managers: {count: 3}',
-    '6:21 spec.managers.count: 3, and spec.hosts.machines has 1 for managers',
+    '6:21 spec.managers.count: is 3, but spec.hosts.machines has only 1 for managers',
   ],
-  ['managers: {count: 1}', 'managers: {count: 1, zones: [a]}', 'zones: is of machines that skep makes'],
+  ['managers: {count: 1}', 'managers: {count: 1, zones: [a]}', 'zones: applies only to machines that skep creates'],
   [
     '  managers:',
     '  engine: {version: "28.5.2", config: {debug: true}}\n  managers:',
-    'the daemon.json of a host is its own',
+    'skep does not manage daemon.json on hosts',
   ],
   [
     'ssh: w2',
     'ssh: w2, hostKey: ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIOMqqnkVzrm0SdG6UOoqKLsabgH5C9okWi0d',
-    'not a whole host key (allowed: one that skep trust wrote)',
+    'incomplete host key (allowed: a key written by skep trust)',
   ],
   [
     '  hosts:',
     '  hosts:\n    ssh: {jump: "a b"}',
-    'spec.hosts.ssh.jump: no bastion (allowed: what you type after ssh -J',
+    'spec.hosts.ssh.jump: invalid bastion (allowed: a destination as for ssh -J',
   ],
-  ['  hosts:', '  hosts:\n    ssh: {jump: [a, -b]}', 'spec.hosts.ssh.jump[1]: no bastion (allowed: what'],
+  ['  hosts:', '  hosts:\n    ssh: {jump: [a, -b]}', 'spec.hosts.ssh.jump[1]: invalid bastion (allowed: a destination'],
   ['  hosts:', '  hosts:\n    ssh: {jump: []}', 'spec.hosts.ssh.jump'],
   ['  hosts:', '  care: {images: {above: 100%}}\n  hosts:', 'spec.care.images.above: "100%" is not allowed'],
   ['  hosts:', '  care: {images: {unusedFor: 7d}}\n  hosts:', 'spec.care.images.above'],
-  ['10.0.0.21', '10.0.0', 'no IPv4 address (allowed: one such as 10.0.0.21)'],
+  ['10.0.0.21', '10.0.0', 'not an IPv4 address (allowed: one such as 10.0.0.21)'],
 ])('%s → %s', (from, to, expected) => {
   expect(complaints(GOOD.replace(from, to)).join('\n')).toContain(expected);
 });
@@ -79,6 +79,6 @@ it('a document with every default filled in is good too', () => {
 
 it('without the block it is said what lacks', () => {
   expect(complaints(GOOD.slice(0, GOOD.indexOf('  hosts:')))).toEqual([
-    '5:13 spec.provider: is hosts, and there is no spec.hosts (allowed: with it)',
+    '5:13 spec.provider: is hosts, but there is no spec.hosts (allowed: with spec.hosts)',
   ]);
 });

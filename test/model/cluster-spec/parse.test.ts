@@ -152,7 +152,7 @@ describe('a merge conflict that was left in a file', () => {
     ['\r\n', conflict.replaceAll('\n', '\r\n')],
   ])('is named, with its line and nothing else: lines end with %j', (_, text) => {
     const line = conflict.split('\n').indexOf('<<<<<<< HEAD') + 1;
-    expect(complaintsOf(text)).toEqual([expect.stringMatching(`^${line}:1 a merge conflict was left here`)]);
+    expect(complaintsOf(text)).toEqual([expect.stringMatching(`^${line}:1 unresolved merge conflict`)]);
     expect(parseFile('edge.yaml', text).documents).toMatchObject([{ name: 'edge', spec: null }]);
   });
 });
@@ -164,11 +164,11 @@ describe('what a chat, an editor or a word processor left in a file', () => {
   const inKey = change('{env: prod}', '{env:\u00a0prod}');
   const tabbed = change('    count: 3', '\tcount: 3');
   it.each([
-    ['a fence', `\`\`\`yaml\n${GOOD}\`\`\`\n`, '1:1 a fence, as in Markdown'],
-    ['a no-break space', afterColon, `${line(afterColon, '\u00a0')}:11 a no-break space \\(U\\+00A0\\)`],
-    ['a wide space', indented, `${line(indented, '\u2003')}:1 an invisible character \\(U\\+2003\\)`],
-    ['one in a key', inKey, `${line(inKey, '\u00a0')}:16 a no-break space`],
-    ['a tab', tabbed, `${line(tabbed, '\t')}:1 a tab is here`],
+    ['a fence', `\`\`\`yaml\n${GOOD}\`\`\`\n`, '1:1 unexpected Markdown code fence'],
+    ['a no-break space', afterColon, `${line(afterColon, '\u00a0')}:11 found a no-break space \\(U\\+00A0\\)`],
+    ['a wide space', indented, `${line(indented, '\u2003')}:1 found an invisible character \\(U\\+2003\\)`],
+    ['one in a key', inKey, `${line(inKey, '\u00a0')}:16 found a no-break space`],
+    ['a tab', tabbed, `${line(tabbed, '\t')}:1 tab used for indentation`],
   ])('is named with its place, and nothing else: %s', (_, text, complaint) => {
     expect(complaintsOf(text)).toEqual([expect.stringMatching(`^${complaint}`)]);
   });

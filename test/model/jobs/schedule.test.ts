@@ -58,7 +58,7 @@ describe('a schedule of swarm-cronjob', () => {
   it.each([
     [cronjob('61 * * * *'), /not a valid cron expression/],
     [{ 'swarm.cronjob.enable': 'true' }, /needs swarm.cronjob.schedule/],
-    [cronjob('CRON_TZ=Mars 0 3 * * *'), /no time zone/],
+    [cronjob('CRON_TZ=Mars 0 3 * * *'), /not a valid time zone/],
     [cronjob('0 3 * * *', { 'skep.schedule': '0 3 * * *' }), /remove one of them/],
     [{ 'skep.schedule': '0 3 * * *', 'skep.schedule.overlap': 'yes' }, /must be skip or replace, not yes/],
     [{ 'skep.schedule': '@dayly' }, /did you mean @daily/],

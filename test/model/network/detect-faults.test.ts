@@ -25,7 +25,7 @@ describe('detectNetworkFaults', () => {
   });
 
   it('blames the server that reaches nobody, also when only one direction is closed', () => {
-    const said = ['packets between w2 and the other servers get lost: UDP 4789 is closed'];
+    const said = ['overlay network packets between w2 and the other servers are dropped: UDP 4789 is blocked'];
     expect(
       sawIn(
         askedAll(
@@ -51,7 +51,9 @@ describe('detectNetworkFaults', () => {
       FIVE,
       closed((from, to) => from === 'm1' && to === 'w2'),
     );
-    expect(sawIn(seen, swarm)).toEqual(['packets between m1 and w2 get lost, though others reach both']);
+    expect(sawIn(seen, swarm)).toEqual([
+      'overlay network packets between m1 and w2 are dropped, although other servers reach both',
+    ]);
   });
 
   it('tells once of a cause that lies between all', () => {
@@ -63,7 +65,7 @@ describe('detectNetworkFaults', () => {
         ),
         swarm,
       ),
-    ).toEqual(['packets between all servers get lost: UDP 4789 is closed']);
+    ).toEqual(['overlay network packets between all servers are dropped: UDP 4789 is blocked']);
     const two = someNetworks(['m1', 'w1']);
     expect(
       sawIn(
@@ -73,7 +75,7 @@ describe('detectNetworkFaults', () => {
         ),
         two,
       ),
-    ).toEqual(['packets between m1 and w1 get lost: UDP 4789 is closed']);
+    ).toEqual(['overlay network packets between m1 and w1 are dropped: UDP 4789 is blocked']);
   });
 
   it('tells nothing more of what a closed way explains', () => {
@@ -97,13 +99,13 @@ describe('detectNetworkFaults', () => {
       network === INGRESS ? { is: 'large-lost', carries: 1450 } : {},
     );
     expect(sawIn(large, swarm)).toEqual([
-      'large packets get lost between all servers: the network below carries 1450 bytes, and Docker sends more',
+      'large packets are dropped between all servers (MTU mismatch): the underlying network carries overlay packets of 1450 bytes, but Docker sends larger ones',
     ]);
   });
 
   it('names the service that is not found, and the servers that do not find it', () => {
     expect(sawIn(askedAll(FIVE, undefined, { m1: lacksName(0), w1: lacksName(0) }), swarm)).toEqual([
-      'm1 and w1 do not find api by its name, though its 2 tasks run',
+      'm1 and w1 do not resolve api (DNS record missing), although its 2 tasks are running',
     ]);
     expect(sawIn(askedAll(FIVE, undefined, { m1: lacksName(1) }), swarm)).toEqual([
       'm1 finds only 1 of 2 tasks of api by its name',
@@ -128,7 +130,7 @@ describe('detectNetworkFaults', () => {
     });
     expect(detectNetworkFaults(seen, swarm)).toMatchObject([
       {
-        saw: 'm1 has lost the way to api on w2',
+        saw: 'm1 has lost the way to api on w2 (missing VXLAN FDB or neighbor entry)',
         servers: [idOf('m1')],
         service: { name: 'api' },
         entries: [{ on: idOf('m1') }],
