@@ -36,10 +36,10 @@ const FILES = {
 const versions = readdirSync(FIXTURES).sort((a, b) => a.localeCompare(b, 'en', { numeric: true }));
 const current = `v${minorVersion()}`;
 
-describe('the formats of this version', () => {
+describe('the stored formats of this version', () => {
   const yaml = readFileSync(join(FIXTURES, versions.at(-1) ?? '', 'demo.yaml'), 'utf8');
 
-  it('are those of the newest fixture: another format needs another version and another fixture', async () => {
+  it('match the newest fixture (a format change needs a new version and fixture)', async () => {
     const now = await writeFormats(yaml);
     if (process.env.UPDATE === '1') write(current, now);
     const kept = read(versions.at(-1) ?? '');
@@ -49,19 +49,22 @@ describe('the formats of this version', () => {
     expect(masked(now.nodeLabels)).toEqual(masked(kept.nodeLabels));
   });
 
-  it.each(PROVIDER_KINDS)('make machines on %s of the hash in the fixture: else all that live are replaced', (kind) => {
-    const madeBy = (all: Formats['machineHash']) => all.filter(({ provider }) => provider === kind);
-    const kept = madeBy(read(versions.at(-1) ?? '').machineHash);
-    expect(kept, 'a new provider needs a new fixture').not.toEqual([]);
-    expect(madeBy(machineHashes(documentOf(yaml)))).toEqual(kept);
-  });
+  it.each(PROVIDER_KINDS)(
+    'give machines on %s the hash in the fixture (otherwise all running machines are replaced)',
+    (kind) => {
+      const madeBy = (all: Formats['machineHash']) => all.filter(({ provider }) => provider === kind);
+      const kept = madeBy(read(versions.at(-1) ?? '').machineHash);
+      expect(kept, 'a new provider needs a new fixture').not.toEqual([]);
+      expect(madeBy(machineHashes(documentOf(yaml)))).toEqual(kept);
+    },
+  );
 
-  it('have a fixture of their own version', () => {
+  it('have a fixture for this version', () => {
     expect(versions).toContain(current);
   });
 });
 
-describe.each(versions)('what skep %s left', (version) => {
+describe.each(versions)('the state stored by skep %s', (version) => {
   const kept = read(version);
   const yaml = readFileSync(join(FIXTURES, version, 'demo.yaml'), 'utf8');
   const desired = expand(documentOf(yaml), SOURCE);
@@ -71,11 +74,11 @@ describe.each(versions)('what skep %s left', (version) => {
     for (const dir of dirs.splice(0)) rmSync(dir, { recursive: true });
   });
 
-  it('is a status that this version calls valid', () => {
+  it('has a status that is valid in this version', () => {
     expect(statusFileSchema.parse(kept.status)).toEqual(kept.status);
   });
 
-  it('is planned over without a step, from the observation in its status', async () => {
+  it('yields an empty plan from the observation in its status', async () => {
     const now = kept.world.at;
     const { observed } = await readObserved(join(FIXTURES, version, FILES.status));
     const facts = {
@@ -95,7 +98,7 @@ describe.each(versions)('what skep %s left', (version) => {
     });
   });
 
-  it('is taken over as it stands: its world, its record, its status', async () => {
+  it('is taken over unchanged: simulated world, record and status', async () => {
     const dir = mkdtempSync(join(tmpdir(), 'skep-fixture-'));
     dirs.push(dir);
     cpSync(join(FIXTURES, version, FILES.world), join(dir, 'demo.json'));
@@ -128,7 +131,7 @@ describe.each(versions)('what skep %s left', (version) => {
     expect(status?.history).toEqual(kept.status.status.history);
   });
 
-  it('are hashes that this version computes alike from the inputs that were kept', () => {
+  it('has hashes that this version reproduces from the stored inputs', () => {
     for (const { inputs, hash } of kept.machineHash) expect(machineHashV1(inputs)).toBe(hash);
     expect(desired.pools.map((pool) => pool.machineHash)).toEqual(
       desired.pools.map(() => kept.machineHash.find(({ provider }) => provider === 'simulated')?.hash),

@@ -3,12 +3,12 @@ import { describe, expect, it } from 'vitest';
 import { INVARIANTS } from '../src/simulation/invariants/all.ts';
 import { GUARDS } from './support/planner/guard-table.ts';
 
-describe('the table of guards', () => {
+describe('the guard table', () => {
   it.each(Object.keys(INVARIANTS))('has a row for %s', (rule) => {
     expect(GUARDS.some((row) => row.rule === rule)).toBe(true);
   });
 
-  it.each(GUARDS)('$rule, $guard: its test is there', ({ file, test }) => {
+  it.each(GUARDS)('$rule, $guard: its test exists', ({ file, test }) => {
     const titles = readFileSync(new URL(file, import.meta.url), 'utf8')
       .split('\n')
       .filter((line) => /^\s*(it|\]\)\(|guard:|it\.each.*\)\()|^\s*['`]|\{ guard: /.test(line));

@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it } from 'vitest';
 import { systemClock } from '../../src/base/clock.ts';
 
-it.each([30, 400])('sleeps for %i days, longer than a timer of Node can', async (days) => {
+it.each([30, 400])('the clock sleeps for %i days, beyond the limit of a Node.js timer', async (days) => {
   const stop = new AbortController();
   const sleeping = systemClock.sleep(days * 24 * 3_600_000, stop.signal).then(
     () => 'woke',

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { runTaskGroup } from '../../src/base/concurrency.ts';
 
-describe('parts that run together', () => {
+describe('concurrent tasks', () => {
   const until = (signal: AbortSignal, ended: string[], name: string) =>
     new Promise<void>((resolve) => {
       const end = (): void => void setTimeout(() => resolve(void ended.push(name)), 5);
@@ -9,7 +9,7 @@ describe('parts that run together', () => {
       else signal.addEventListener('abort', end, { once: true });
     });
 
-  it('end when they are stopped', async () => {
+  it('exit when they are aborted', async () => {
     const stop = new AbortController();
     const ended: string[] = [];
     const run = runTaskGroup(stop.signal, (inner) => [until(inner, ended, 'a'), until(inner, ended, 'b')]);
@@ -18,7 +18,7 @@ describe('parts that run together', () => {
     expect(ended).toEqual(['a', 'b']);
   });
 
-  it('are stopped by the fault of one of them, which is told when all have ended', async () => {
+  it('are aborted when one fails, and the error is thrown after all have exited', async () => {
     const ended: string[] = [];
     const fault = new Error('a fault');
     const run = runTaskGroup(new AbortController().signal, (inner) => [

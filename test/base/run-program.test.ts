@@ -4,7 +4,7 @@ import { expect, it } from 'vitest';
 const LOADER = `data:text/javascript,import { register } from 'node:module'; register('${new URL('../support/ts-loader.mjs', import.meta.url)}')`;
 const SOURCE = new URL('../../src/base/run-program.ts', import.meta.url);
 
-it('with too many files open no program starts, and whoever asked for it hears why', () => {
+it('starting a process fails with a clear error when too many files are open', () => {
   const main = `
     import { openSync } from 'node:fs';
     import { runProgram } from ${JSON.stringify(String(SOURCE))};

@@ -10,13 +10,13 @@ const FORMS = {
   'lines of an old Mac': Buffer.from(TEXT.replaceAll('\n', '\r')),
 };
 
-it.each(Object.entries(FORMS))('a file in %s is read, and written again as it was', (_, bytes) => {
+it.each(Object.entries(FORMS))('a text file in %s is read and written back unchanged', (_, bytes) => {
   expect(isText(bytes)).toBe(true);
   expect(decodeText(bytes)).toBe(TEXT);
   expect(Buffer.compare(encodeLike(bytes, TEXT), bytes)).toBe(0);
 });
 
-it('lines that end as on Windows stay so', () => {
+it('a text file keeps its CRLF line endings', () => {
   const windows = TEXT.replaceAll('\n', '\r\n');
   expect(decodeText(Buffer.from(windows))).toBe(windows);
   expect(Buffer.from(encodeLike(Buffer.from(windows), windows)).toString()).toBe(windows);
@@ -24,7 +24,7 @@ it('lines that end as on Windows stay so', () => {
 
 it.each([
   ['Latin 1', Buffer.from('caf\xe9', 'latin1')],
-  ['half a character of UTF-16', Buffer.from([0xff, 0xfe, 0x61])],
-])('%s is no text', (_, bytes) => {
+  ['a truncated UTF-16 character', Buffer.from([0xff, 0xfe, 0x61])],
+])('%s is rejected as not text', (_, bytes) => {
   expect(isText(bytes)).toBe(false);
 });

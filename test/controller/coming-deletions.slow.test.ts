@@ -27,11 +27,11 @@ async function aFleet() {
   });
 }
 
-describe('a cluster without a document', () => {
+describe('a cluster whose spec was removed', () => {
   it.each([
     ['a resume', async (fleet: Awaited<ReturnType<typeof aFleet>>) => fleet.ask('prod', 'resume')],
-    ['the end of its time', async () => {}],
-  ])('has the whole grace time after a pause that %s ended', async (_, end) => {
+    ['its expiry', async () => {}],
+  ])('gets the full grace period after a pause that was ended by %s', async (_, end) => {
     const fleet = await aFleet();
     await fleet.remove('prod.yaml');
     await fleet.untilComing();
@@ -50,7 +50,7 @@ describe('a cluster without a document', () => {
     await fleet.controller.end();
   });
 
-  it('is deleted after a pause at once when somebody names it, and a pause takes that word back', async () => {
+  it('is deleted immediately after a pause if the deletion is confirmed, and a new pause revokes the confirmation', async () => {
     const fleet = await aFleet();
     await fleet.remove('prod.yaml');
     await fleet.untilComing();
@@ -67,7 +67,7 @@ describe('a cluster without a document', () => {
     await fleet.controller.end();
   });
 
-  it('is deleted when its status said, though the controller was restarted meanwhile', async () => {
+  it('is deleted at the time in its status, even after a controller restart', async () => {
     const fleet = await aFleet();
     await fleet.remove('prod.yaml');
     await fleet.untilComing();
@@ -81,7 +81,7 @@ describe('a cluster without a document', () => {
     await next.end();
   });
 
-  it('has the whole grace time anew when it ran out while no controller was there', async () => {
+  it('gets a new grace period if the old one expired while no controller was running', async () => {
     const fleet = await aFleet();
     await fleet.remove('prod.yaml');
     await fleet.untilComing();
@@ -95,7 +95,7 @@ describe('a cluster without a document', () => {
     await next.end();
   });
 
-  it('is held after a restart as before, without a moment in which it looks well', async () => {
+  it('stays held across a restart, and never appears healthy in between', async () => {
     const fleet = await aFleet();
     await fleet.write('third.yaml', 'third');
     await fleet.untilReady('third');

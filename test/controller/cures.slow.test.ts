@@ -79,8 +79,8 @@ const withOlderAgents = (world: Provider): Provider => ({
   },
 });
 
-describe('a node that is to go', () => {
-  it('goes when the label that keeps it is taken off', async () => {
+describe('a node pending removal', () => {
+  it('is removed once its hold label is removed', async () => {
     const keeper = await aCluster({ workers: { web: 1 } });
     const node = await one(keeper, 'web');
     await keeper.acts.labelByHand(keeper.cluster, node, { 'skep.hold': 'mine' });
@@ -90,7 +90,7 @@ describe('a node that is to go', () => {
     expect(await workersOf(keeper)).toBe(0);
   });
 
-  it('goes when somebody lets go of the data on it, of all or of the service', async () => {
+  it('is removed once its data is marked as discardable, for the node or for the service', async () => {
     for (const ofAll of [true, false]) {
       const keeper = await aCluster({ workers: { web: 1 } });
       const node = await one(keeper, 'web');
@@ -108,20 +108,20 @@ describe('a node that is to go', () => {
     }
   });
 
-  it('goes when a service that would run nowhere may be stopped', async () => {
+  it('is removed once an unschedulable service is allowed to stop', async () => {
     const keeper = await shrinking({ name: 'db', replicas: 3, maxReplicasPerNode: 1 });
     await obeyed(keeper, REMEDIATION_COMMANDS.stopInDrain('db'));
     expect(await workersOf(keeper)).toBe(2);
   });
 
-  it('goes when the failed update of its service is rolled back', async () => {
+  it('is removed once the failed update of its service is rolled back', async () => {
     const web: NewService = { name: 'web', replicas: 6, updateOrder: 'start-first', constraints: ON_WEB };
     const keeper = await shrinking(web, (kept) => kept.acts.deployService(kept.cluster, { ...web, broken: true }));
     await obeyed(keeper, REMEDIATION_COMMANDS.rollBack('web'));
     expect(await workersOf(keeper)).toBe(2);
   });
 
-  it('goes when the restarts of its service are counted anew', async () => {
+  it('is removed once the restart count of its service is reset', async () => {
     const keeper = await aCluster({ workers: { web: 3 } });
     await keeper.acts.deployService(keeper.cluster, {
       name: 'db',
@@ -138,14 +138,14 @@ describe('a node that is to go', () => {
     expect(await workersOf(keeper)).toBe(1);
   });
 
-  it('goes when nobody waits for a long job any more', async () => {
+  it('is removed once skep is told not to wait for a long-running job', async () => {
     const keeper = await shrinking({ name: 'sums', replicas: 6, job: true, jobMs: 600_000 });
     await obeyed(keeper, REMEDIATION_COMMANDS.skipInDrain('sums'));
     expect(await workersOf(keeper)).toBe(2);
   });
 });
 
-it('a server is upgraded when a service is bound to its data there, and may be stopped', async () => {
+it('a server with local data is upgraded once the service is pinned to it and allowed to stop', async () => {
   const keeper = createKeeper(1, { over: (_, parts) => createSimulatedHosts(parts) });
   const declare = (version: string) =>
     keeper.say({
@@ -174,7 +174,7 @@ it('a server is upgraded when a service is bound to its data there, and may be s
   );
 });
 
-it('a node whose agent does not say what data is there is asked itself', async () => {
+it('a node whose agent does not report local data is queried directly', async () => {
   const keeper = createKeeper(1, { over: withOlderAgents });
   keeper.declare({ workers: { web: 1 } });
   await keepFor(keeper, MINUTE);
@@ -190,8 +190,8 @@ it('a node whose agent does not say what data is there is asked itself', async (
   expect(said).toContain('pgdata');
 });
 
-describe('the managers', () => {
-  it('can change again when one that is needed is promoted back', async () => {
+describe('manager remediation', () => {
+  it('unblocks membership changes when a required manager is promoted again', async () => {
     const keeper = await aCluster({ managers: 3 });
     const [first, second] = (await keeper.world()).swarm?.members.filter(({ manager }) => !manager?.leader) ?? [];
     await keeper.acts.cutOff(keeper.cluster, second?.hostname as MachineId);
@@ -202,7 +202,7 @@ describe('the managers', () => {
     await obeyed(keeper, REMEDIATION_COMMANDS.promote(first?.hostname ?? ''));
   });
 
-  it('can change again when a computer that is not skep’s is none any more', async () => {
+  it('unblocks membership changes when an unmanaged manager is demoted', async () => {
     const keeper = await aCluster({ managers: 3 });
     await keeper.acts.joinByHand(keeper.cluster, 'laptop');
     await keeper.clock.step(5_000);
@@ -211,7 +211,7 @@ describe('the managers', () => {
     await obeyed(keeper, REMEDIATION_COMMANDS.demote('laptop'));
   });
 
-  it('can change again when a rotation no longer waits for a node that never returns', async () => {
+  it('unblocks membership changes when a CA rotation stops waiting for a permanently lost node', async () => {
     const keeper = await aCluster({ workers: { web: 2 } });
     const gone = await one(keeper, 'web');
     await keeper.acts.freeze(keeper.cluster, gone);
@@ -221,7 +221,7 @@ describe('the managers', () => {
     await obeyed(keeper, REMEDIATION_COMMANDS.removeMember(gone));
   });
 
-  it('are told of a root certificate that ends, and it is renewed', async () => {
+  it('reports an expiring root certificate, and renews it', async () => {
     const keeper = createKeeper(1, { over: withOldRoot });
     keeper.declare({ managers: 3 });
     await keepFor(keeper, MINUTE);
@@ -229,7 +229,7 @@ describe('the managers', () => {
     expect(keeper.status().status.phase).toBe('Ready');
   });
 
-  it('are whole again when one that lost its place in the swarm leaves it', async () => {
+  it('restores all managers when one that lost its membership leaves the swarm', async () => {
     const keeper = await aCluster({ managers: 3 });
     const lost = (await keeper.world()).swarm?.members.find(({ manager }) => !manager?.leader)?.hostname as MachineId;
     await keeper.acts.freeze(keeper.cluster, lost);
@@ -244,7 +244,7 @@ describe('the managers', () => {
     expect(keeper.status().status.phase).toBe('Ready');
   });
 
-  it('are told of autolock, with the key and the way out of it', async () => {
+  it('reports autolock, with commands to get the key and to disable autolock', async () => {
     const keeper = await aCluster({ managers: 3 });
     await keeper.acts.autolock(keeper.cluster, true);
     await keepFor(keeper, 5_000);
@@ -256,7 +256,7 @@ describe('the managers', () => {
     await obeyed(keeper, REMEDIATION_COMMANDS.endAutolock());
   });
 
-  it('are whole again when a locked one is unlocked', async () => {
+  it('restores all managers when a locked one is unlocked', async () => {
     const keeper = await aCluster({ managers: 3 });
     const locked = await one(keeper, 'managers');
     await keeper.acts.autolock(keeper.cluster, true);

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { EVENTS } from '../../src/base/events.ts';
 import { createKeeper } from '../support/planner/keeper.ts';
 
-it('that a cluster is being deleted is told with each look from then on, and not before', async () => {
+it('every observation tells the provider that a cluster is being deleted, but not before the deletion starts', async () => {
   const told: [isMarked: boolean, isGoing: boolean | undefined][] = [];
   const keeper = createKeeper(1, {
     over: (world) => ({
@@ -25,7 +25,7 @@ it('that a cluster is being deleted is told with each look from then on, and not
   expect(told.filter(([isMarked, isGoing]) => isMarked !== (isGoing ?? false))).toEqual([]);
 });
 
-it('that a cluster will be deleted is a warning in the log, once for each time that is named', async () => {
+it('a pending deletion is logged as a warning, once per scheduled time', async () => {
   const keeper = createKeeper();
   keeper.declare({ spec: { deletionPolicy: 'Delete' } });
   await keeper.keep();

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import type { ClusterRef } from '../../src/providers/provider.ts';
 import { createKeeper } from '../support/planner/keeper.ts';
 
-it('every look and change is told where the spec in force lies, which names other files from there', async () => {
+it('every provider call receives the path of the spec in effect, to resolve relative file names', async () => {
   const told: string[] = [];
   const keeper = createKeeper(1, {
     over: (world) => {

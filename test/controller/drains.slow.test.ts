@@ -39,8 +39,8 @@ const running = ({ swarm }: World, name: string): number => {
 };
 const drains = ({ swarm }: World): boolean => swarm?.members.some((m) => m.availability === 'drain') ?? false;
 
-describe('a drain in a simulated world', () => {
-  it('never dips a service that is moved start-first, and leaves nothing of it behind', async () => {
+describe('a drain in a simulated cluster', () => {
+  it('never reduces the replicas of a service that is moved start-first, and cleans up afterwards', async () => {
     const surge = { 'skep.drain': 'surge' };
     const keeper = await shrinking({ name: 'db', replicas: 6, labels: surge, updateOrder: 'start-first' });
     const seen = await watched(keeper);
@@ -51,14 +51,14 @@ describe('a drain in a simulated world', () => {
     expect(seen.some(drains)).toBe(true);
   });
 
-  it('dips one without the label: Docker stops first', async () => {
+  it('briefly reduces the replicas of a service without the label, because Docker stops first', async () => {
     const keeper = await shrinking({ name: 'db', replicas: 6, updateOrder: 'start-first' });
     const seen = await watched(keeper);
     expect(Math.min(...seen.map((w) => running(w, 'db')))).toBeLessThan(6);
     expect(running(await keeper.world(), 'db')).toBe(6);
   });
 
-  it('lets jobs end first, without new ones on the node, and then drains', async () => {
+  it('waits for jobs to finish, schedules no new ones on the node, and then drains', async () => {
     const keeper = await shrinking({ name: 'sums', replicas: 6, job: true, jobMs: 20_000 });
     const seen = await watched(keeper);
     const first = seen.findIndex(drains);
@@ -69,7 +69,7 @@ describe('a drain in a simulated world', () => {
     expect(seen.at(-1)?.machines).toHaveLength(3);
   });
 
-  it('holds what would run nowhere, and goes on when there is room', async () => {
+  it('holds while a task would be unschedulable, and continues once there is capacity', async () => {
     const keeper = await shrinking({ name: 'db', replicas: 3, maxReplicasPerNode: 1 });
     await keeper.keep();
     expect(keeper.status().status.holds).toMatchObject([{ reason: 'Unplaceable' }]);
@@ -79,7 +79,7 @@ describe('a drain in a simulated world', () => {
     expect((await keeper.world()).machines).toHaveLength(3);
   });
 
-  it('takes out the constraint when the count goes back up meanwhile', async () => {
+  it('removes its constraint if the pool is scaled back up meanwhile', async () => {
     const options = { name: 'db', replicas: 6, labels: { 'skep.drain': 'surge' }, updateOrder: 'start-first' } as const;
     const keeper = await shrinking(options);
     const isKeptOff = async () => {
@@ -97,7 +97,7 @@ describe('a drain in a simulated world', () => {
   });
 });
 
-describe('a service that a drain would end', () => {
+describe('a service that a drain would stop permanently', () => {
   const held = (keeper: Keeper) => keeper.status().status.holds;
 
   it('is left alone while its update is paused, and moves once that is rolled back', async () => {
@@ -120,7 +120,7 @@ describe('a service that a drain would end', () => {
     expect((await keeper.world()).machines).toHaveLength(3);
   });
 
-  it('is kept off a node that stays after all while its update is paused: to let it back would end one more task', async () => {
+  it('stays excluded from a node whose removal was canceled while its update is paused, to avoid stopping another task', async () => {
     const labels = { 'skep.drain': 'surge' };
     const keeper = await shrinking({ name: 'web', replicas: 6, labels });
     const web = async () => (await keeper.world()).swarm?.services[0];
@@ -149,7 +149,7 @@ describe('a service that a drain would end', () => {
     expect((await keeper.world()).swarm?.members.map((m) => m.availability)).toEqual(Array(4).fill('active'));
   });
 
-  it('keeps its last restart: each move takes one, and an update gives them back', async () => {
+  it('keeps its last restart attempt: each move uses one, and an update resets them', async () => {
     const db = { name: 'db', replicas: 6, restartMaxAttempts: 1, constraints: ['node.labels.skep.pool==web'] };
     const keeper = await shrinking(db);
     await keeper.keep();
@@ -170,7 +170,7 @@ const matching = ({ why, release }: { readonly why: RegExp; readonly release: Re
 });
 
 describe('rebalancing', () => {
-  it('spreads services over the new nodes once a rollout has ended, if the spec says so', async () => {
+  it('spreads services over the new nodes after a rollout, if the spec enables it', async () => {
     const spreadOf = async (rebalance: boolean): Promise<number> => {
       const keeper = createKeeper();
       const options = { workers: { web: 3 } };

@@ -9,7 +9,7 @@ const WISH = {
   workers: { web: { count: 2, nodeLabels: { tier: 'web' } } },
 } as const satisfies SpecWish;
 
-describe('a living cluster', () => {
+describe('a running cluster', () => {
   let keeper: ReturnType<typeof createKeeper>;
   let worker: MachineId;
 
@@ -34,8 +34,8 @@ describe('a living cluster', () => {
     keeper.events.length = 0;
   });
 
-  describe('whose labels were changed by hand', () => {
-    it('gets them back, keeps what people added, and says what differed', async () => {
+  describe('whose labels were changed manually', () => {
+    it('has them restored, keeps additional labels, and reports the drift', async () => {
       await keeper.acts.labelByHand(keeper.cluster, worker, { tier: 'db', 'skep.zone': null, rack: '7' });
       const { zone } = (await keeper.world()).machines.find((m) => m.id === worker) ?? {};
       const passes = await keeper.keep();
@@ -54,14 +54,14 @@ describe('a living cluster', () => {
       expect([relabelled(), drift()]).toEqual([1, []]);
     });
 
-    it('gets back the pool label of a node that works, without a moment of pause', async () => {
+    it('has the pool label of a healthy node restored without pausing the node', async () => {
       await keeper.acts.labelByHand(keeper.cluster, worker, { 'skep.pool': null });
       await keeper.keep();
       expect(await member()).toMatchObject({ availability: 'active', labels: { 'skep.pool': 'web' } });
       expect(told('SKP208')).toHaveLength(1);
     });
 
-    it('is put right at once though a clock that was ahead noted when it was last', async () => {
+    it('is corrected immediately even if the last correction has a timestamp in the future', async () => {
       await keeper.acts.labelByHand(keeper.cluster, worker, { tier: 'db' });
       await keeper.keep();
       const before = relabelled();
@@ -71,7 +71,7 @@ describe('a living cluster', () => {
       expect(relabelled()).toBe(before + 1);
     });
 
-    it('is not fought over: ever rarer, told, and right at last', async () => {
+    it('backs off from repeated corrections, reports them, and eventually converges', async () => {
       const fight = async (ms: number, everyMs: number): Promise<number> => {
         const before = relabelled();
         for (const end = keeper.clock.now() + ms; keeper.clock.now() < end; await keeper.clock.step(everyMs)) {
@@ -93,7 +93,7 @@ describe('a living cluster', () => {
       expect(record()?.corrections).toEqual({});
     });
 
-    it('is put right at once when the document changes, whatever was fought over before', async () => {
+    it('is corrected immediately when the spec changes, regardless of earlier backoff', async () => {
       for (let i = 0; i < 20; i++) {
         await keeper.acts.labelByHand(keeper.cluster, worker, { tier: 'db' });
         await keeper.pass();
@@ -104,7 +104,7 @@ describe('a living cluster', () => {
       expect((await member()).labels.tier).toBe('front');
     });
 
-    it('keeps a node that carries skep.hold as it is, and says so', async () => {
+    it('leaves a node labeled skep.hold unchanged, and reports that', async () => {
       await keeper.acts.labelByHand(keeper.cluster, worker, { tier: 'db', 'skep.hold': 'mine' });
       await keeper.keep();
       expect((await member()).labels).toMatchObject({ tier: 'db', 'skep.hold': 'mine' });
@@ -112,7 +112,7 @@ describe('a living cluster', () => {
     });
   });
 
-  it('follows the labels of its document, and takes off only those that came from it', async () => {
+  it('applies the labels in its spec, and removes only labels that came from the spec', async () => {
     await keeper.acts.labelByHand(keeper.cluster, worker, { disk: 'mine' });
     keeper.declare({ ...WISH, workers: { web: { count: 2, nodeLabels: { tier: 'front', ssd: 'yes' } } } });
     await keeper.keep();
@@ -129,7 +129,7 @@ describe('a living cluster', () => {
     expect((await member()).labels.ssd).toBe('mine');
   });
 
-  it('takes off what came from a document that was overtaken before it was all applied', async () => {
+  it('removes labels from a spec that was superseded before it was fully applied', async () => {
     keeper.declare({ ...WISH, workers: { web: { count: 2, nodeLabels: { half: 'way' } } } });
     for (let i = 0; i < 3; i++) await keeper.pass();
     expect((await member()).labels.half).toBe('way');
@@ -139,7 +139,7 @@ describe('a living cluster', () => {
   });
 
   describe('whose swarm options were changed', () => {
-    it('by hand, has them put right and told', async () => {
+    it('manually has them corrected and reported', async () => {
       await keeper.acts.setOptionsByHand(keeper.cluster, { taskHistoryLimit: 1, certExpiryMs: 3_600_000 });
       await keeper.keep();
       expect(await options()).toEqual({
@@ -152,7 +152,7 @@ describe('a living cluster', () => {
       ]);
     });
 
-    it('in the document, follows it, which is no drift', async () => {
+    it('in the spec applies them without reporting drift', async () => {
       const before = (await keeper.world()).swarm;
       keeper.declare({
         ...WISH,
@@ -168,7 +168,7 @@ describe('a living cluster', () => {
       expect((await keeper.world()).swarm?.id).toBe(before?.id);
     });
 
-    it('is born with those of its document, in no second step', async () => {
+    it('is created with the options in its spec, in a single step', async () => {
       const other = createKeeper(2);
       other.declare({ spec: { swarm: { taskHistoryLimit: 9 } } });
       await other.keep();
@@ -177,8 +177,8 @@ describe('a living cluster', () => {
     });
   });
 
-  describe('one of whose nodes somebody drained or paused', () => {
-    it.each(['drain', 'pause'] as const)('keeps the %s and shows it with what releases it', async (availability) => {
+  describe('with a manually drained or paused node', () => {
+    it.each(['drain', 'pause'] as const)('keeps the %s and shows how to clear it', async (availability) => {
       await keeper.acts.editMember(keeper.cluster, worker, { availability });
       await keeper.keep();
       expect((await member()).availability).toBe(availability);
@@ -186,13 +186,13 @@ describe('a living cluster', () => {
       expect(status.drift).toMatchObject([
         {
           what: `node ${worker}`,
-          difference: `availability is ${availability} by hand`,
+          difference: `availability is ${availability}, set by hand`,
           answer: expect.stringContaining(worker),
         },
       ]);
       expect(status.nodes.filter(({ aside }) => aside).map(({ name }) => name)).toEqual([worker]);
       expect(status.phase).toBe('Ready');
-      expect(status.because).toContain(`availability is ${availability} by hand`);
+      expect(status.because).toContain(`availability is ${availability}, set by hand`);
       expect(status.pools.find((p) => p.name === 'web')).toMatchObject({ declared: 2, ready: 1 });
       const since = status.drift[0]?.since;
       await keeper.clock.step(60_000);
@@ -201,7 +201,7 @@ describe('a living cluster', () => {
       expect(told('SKP208')).toHaveLength(1);
     });
 
-    it('makes it active again under undoManualDrain, for that pool', async () => {
+    it('reactivates the node if its pool sets undoManualDrain', async () => {
       const manager = (await keeper.world()).machines.find((m) => m.pool === 'managers')?.id as MachineId;
       for (const id of [worker, manager]) await keeper.acts.drainByHand(keeper.cluster, id);
       keeper.declare({ ...WISH, workers: { web: { ...WISH.workers.web, health: { undoManualDrain: true } } } });
@@ -210,11 +210,11 @@ describe('a living cluster', () => {
     });
   });
 
-  describe('whose managers are to be drained', () => {
+  describe('whose spec drains the managers', () => {
     const drained = { ...WISH, spec: { managers: { count: 3, availability: 'Drain' } } } as const;
     const availabilities = async () => (await members()).filter((m) => m.manager !== null).map((m) => m.availability);
 
-    it('drains them, counts them as ready, and undoes it when the document does', async () => {
+    it('drains them, counts them as ready, and reactivates them when the spec changes back', async () => {
       keeper.declare(drained);
       await keeper.keep();
       expect(await availabilities()).toEqual(['drain', 'drain', 'drain']);
@@ -226,7 +226,7 @@ describe('a living cluster', () => {
       expect((await members()).filter((m) => m.labels['skep.availability'] !== undefined)).toEqual([]);
     });
 
-    it('drains one again that somebody made active', async () => {
+    it('drains a manually reactivated manager again', async () => {
       keeper.declare(drained);
       await keeper.keep();
       const manager = (await keeper.world()).machines.find((m) => m.pool === 'managers')?.id as MachineId;
@@ -237,7 +237,7 @@ describe('a living cluster', () => {
     });
   });
 
-  it('whose network was damaged has it mended, and says what was missing', async () => {
+  it('repairs a damaged network, and reports what was missing', async () => {
     await keeper.acts.damageInfrastructure(keeper.cluster, 'the forwarder is missing');
     const passes = await keeper.keep();
     expect(passes[0]?.status.drift).toMatchObject([{ what: 'infrastructure', difference: 'the forwarder is missing' }]);
@@ -245,7 +245,7 @@ describe('a living cluster', () => {
     expect(keeper.status().status.infrastructure.state).toBe('ready');
   });
 
-  it('calls nothing drift before it was once as declared', async () => {
+  it('reports no drift before it has matched its spec once', async () => {
     const other = createKeeper(2);
     other.declare(WISH);
     while (other.worlds.read(other.cluster)?.carriers == null) await other.pass();
@@ -254,7 +254,7 @@ describe('a living cluster', () => {
     expect(other.events.filter(({ code }) => code === 'SKP208')).toEqual([]);
   });
 
-  it('shows a member that joined by hand, and never touches it', async () => {
+  it('shows a manually joined member, and never modifies it', async () => {
     await keeper.acts.joinByHand(keeper.cluster, 'laptop');
     await keeper.clock.step(60_000);
     await keeper.keep();
@@ -266,7 +266,7 @@ describe('a living cluster', () => {
     expect(await member('laptop')).toMatchObject({ state: 'ready', availability: 'active', labels: {} });
   });
 
-  it('has the same machine hash without engine.config as before there was one, and another with it', () => {
+  it('keeps its earlier machine hash without engine.config, and gets a different hash with it', () => {
     const hash = (spec: object) => keeper.declare({ ...WISH, spec: { ...spec } }).pools.map((p) => p.machineHash);
     const [plain] = hash({});
     expect(hash({ engine: { config: {} } })[0]).toBe(plain);

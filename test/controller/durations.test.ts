@@ -11,12 +11,12 @@ async function aCluster(): Promise<Keeper> {
   return keeper;
 }
 
-describe('the record of a cluster', () => {
-  it('says nothing of its first day, when all machines boot at once', async () => {
+describe('the durations in a cluster record', () => {
+  it('exclude cluster creation, when all machines boot at once', async () => {
     expect(recordOf(await aCluster())?.durations).toEqual({});
   });
 
-  it('learns from each node that comes, and writes nothing for it otherwise', async () => {
+  it('are updated by each new node, and cause no other writes', async () => {
     const keeper = await aCluster();
     keeper.declare({ workers: { web: 3 } });
     await keeper.keep();

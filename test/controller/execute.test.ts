@@ -40,8 +40,8 @@ async function asked(isChanged: boolean) {
   return { calls, isDone: (await done)[0]?.result.ok };
 }
 
-describe('the removal of a lost node', () => {
-  it('drains it first, and gives the swarm a moment to see that', async () => {
+describe('removing a lost node', () => {
+  it('drains the node first, and gives the swarm time to notice', async () => {
     const to = { availability: 'drain', labels: { pool: 'web' } };
     expect(await asked(false)).toEqual({
       calls: [
@@ -52,7 +52,7 @@ describe('the removal of a lost node', () => {
     });
   });
 
-  it('ends when somebody else changed the node meanwhile', async () => {
+  it('stops if the node was modified concurrently', async () => {
     const { calls, isDone } = await asked(true);
     expect([calls.length, isDone]).toEqual([1, false]);
   });

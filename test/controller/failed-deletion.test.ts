@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { createKeeper } from '../support/planner/keeper.ts';
 
-it('a deletion that fails says its first cause, is tried again with pauses, and ends by itself once that is gone', async () => {
+it('a failed deletion reports its root cause, retries with backoff, and completes once the cause is fixed', async () => {
   const stuck = { why: 'skep-demo-Base could not be deleted: Vpc: it has dependencies', release: 'take them away' };
   let isBlocked = true;
   const keeper = createKeeper(1, {
@@ -37,7 +37,7 @@ it('a deletion that fails says its first cause, is tried again with pauses, and 
   expect(keeper.status().status).toMatchObject({ phase: 'Deleted', holds: [] });
 });
 
-it('a deletion that this skep may not go on with waits for somebody, and says so', async () => {
+it('a deletion that this skep version may not continue is reported as Stalled', async () => {
   const keeper = createKeeper();
   keeper.declare({ workers: { web: 1 } });
   await keeper.keep();

@@ -20,19 +20,19 @@ const silent = answering(fail(SILENT));
 const spoilt = answering(fail(SPOILT));
 
 describe('findRecord', () => {
-  it('finds the record wherever it is', async () => {
+  it('finds the record at any provider', async () => {
     expect(await findRecord(cluster, [none], [none, holder], signal)).toMatchObject({ provider: holder });
     expect(await findRecord(cluster, [silent], [silent, holder], signal)).toMatchObject({ provider: holder });
   });
 
-  it('believes in none only when every provider that was named said so', async () => {
+  it('reports no record only when every queried provider has none', async () => {
     const nothing = { provider: none, record: { ok: true, value: null } };
     expect(await findRecord(cluster, [none], [none, silent], signal)).toEqual(nothing);
     const unknown = { provider: silent, record: fail(SILENT) };
     expect(await findRecord(cluster, [none, silent], [none, silent], signal)).toEqual(unknown);
   });
 
-  it('takes one that cannot be read for what it is, whoever keeps it', async () => {
+  it('reports an unreadable record as unreadable, at any provider', async () => {
     expect(await findRecord(cluster, [none], [none, spoilt], signal)).toEqual({
       provider: spoilt,
       record: fail(SPOILT),
@@ -40,8 +40,8 @@ describe('findRecord', () => {
   });
 });
 
-describe('a cluster whose document names another provider', () => {
-  it('is not born a second time while the old one is silent', async () => {
+describe('a cluster whose spec names a different provider', () => {
+  it('is not created again while the old provider is unreachable', async () => {
     const keeper = createKeeper();
     keeper.declare({ workers: { web: 1 } });
     await keeper.keep();

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { createKeeper } from '../support/planner/keeper.ts';
 
-describe('the status of a cluster that is rolled', () => {
-  it('shows the forecast with what each step costs, also while nothing is begun because it settles', async () => {
+describe('the status during a rollout', () => {
+  it('shows the forecast and the cost of each step, even while waiting for a node to settle', async () => {
     const keeper = createKeeper(1, { withForecasts: true });
     keeper.declare({ workers: { web: 2 } });
     await keeper.keep();

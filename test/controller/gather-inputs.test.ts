@@ -9,7 +9,7 @@ import { createKeeper } from '../support/planner/keeper.ts';
 
 const WORK = { kind: 'deploy', hash: 'h1' } as const;
 
-it('a look takes no deployment for done that ended after the services were seen', async () => {
+it('an observation does not treat a deployment as done if it finished after the services were listed', async () => {
   let isOver = false;
   const provider = {
     records: { read: async () => ok(null) },

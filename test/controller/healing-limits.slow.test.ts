@@ -21,8 +21,8 @@ const GONE = {
 
 const WIDE = { workers: { web: 5 } } as const;
 
-describe('the brake', () => {
-  it('keeps what still exists while too many of a pool look bad, and lets go when they recover', async () => {
+describe('the healing circuit breaker', () => {
+  it('blocks replacements while too many nodes in a pool are unhealthy, and resets when they recover', async () => {
     const keeper = await aCluster(WIDE);
     const names = await namesOf(keeper, 'web');
     const [first, second] = names.filter((_, i) => i === 1 || i === 4);
@@ -43,7 +43,7 @@ describe('the brake', () => {
     await expectWhole(keeper, 1, 5);
   });
 
-  it('does not keep what is gone from being made again', async () => {
+  it('does not block recreating machines that no longer exist', async () => {
     const keeper = await aCluster(WIDE);
     const names = await namesOf(keeper, 'web');
     for (const name of names.slice(0, 4)) await keeper.acts.removeMachine(keeper.cluster, name);
@@ -51,7 +51,7 @@ describe('the brake', () => {
     await expectWhole(keeper, 1, 5);
   });
 
-  it('keeps a zone that is wholly bad, however much the pool allows', async () => {
+  it("blocks replacements in an entirely unhealthy zone, regardless of the pool's limit", async () => {
     const keeper = await aCluster({ ...WIDE, spec: { health: { maxUnhealthy: 5 }, simulated: { zones: ['a', 'b'] } } });
     const { machines } = await keeper.world();
     const zone = machines.filter((m) => m.zone === 'b').map((m) => m.id);
@@ -62,7 +62,7 @@ describe('the brake', () => {
     expect(removals(keeper)).toEqual([]);
   });
 
-  it('of 0 lets nothing that exists be taken away', async () => {
+  it('blocks every removal when maxUnhealthy is 0', async () => {
     const keeper = await aCluster({ ...WIDE, spec: { health: { maxUnhealthy: 0 } } });
     await keeper.acts.freeze(keeper.cluster, await one(keeper, 'web'));
     await keepFor(keeper, 8 * MINUTE);
@@ -74,7 +74,7 @@ describe('the brake', () => {
 describe('a machine that never joins', () => {
   const slow = { spec: { simulated: { bootTime: '1h' } } };
 
-  it('is replaced three times in a row, then held until somebody says retry', async () => {
+  it('is replaced three times in a row, then held until skep retry', async () => {
     const keeper = await aCluster({ workers: { web: 1 } });
     keeper.declare({ ...slow, workers: { web: { count: 2, health: { maxUnhealthy: 2, startupTimeout: '1m' } } } });
     await keepFor(keeper, 8 * MINUTE);
@@ -88,7 +88,7 @@ describe('a machine that never joins', () => {
     expect(holdsOf(keeper)).toEqual(['StartupFailed']);
   });
 
-  it('is counted anew under a changed document', async () => {
+  it('has its attempt count reset by a spec change', async () => {
     const keeper = await aCluster({ workers: { web: 1 } });
     keeper.declare({ ...slow, workers: { web: { count: 2, health: { maxUnhealthy: 2, startupTimeout: '1m' } } } });
     await keepFor(keeper, 8 * MINUTE);
@@ -98,7 +98,7 @@ describe('a machine that never joins', () => {
     await expectWhole(keeper, 1, 2);
   });
 
-  it('is started when a crash came between making and starting it', async () => {
+  it('is started if the controller crashed between creating and starting it', async () => {
     const keeper = await aCluster({ workers: { web: 1 } });
     const id = 'demo-web-abcd' as MachineId;
     await keeper.worlds.change(keeper.cluster, null, new AbortController().signal, ({ world }) => {
@@ -114,7 +114,7 @@ describe('a machine that never joins', () => {
   });
 });
 
-describe('a node that looks bad is not replaced', () => {
+describe('an unhealthy node is not replaced', () => {
   it('when health.replace is false', async () => {
     const keeper = await aCluster({ workers: { web: { count: 1, health: { replace: false } } } });
     await keeper.acts.freeze(keeper.cluster, await one(keeper, 'web'));
@@ -123,7 +123,7 @@ describe('a node that looks bad is not replaced', () => {
     expect(removals(keeper)).toEqual([]);
   });
 
-  it('when it holds local data; gone, it is', async () => {
+  it('when it has local data, unless its machine no longer exists', async () => {
     const keeper = await aCluster({ workers: { web: 1 }, spec: { managers: { count: 1, availability: 'Drain' } } });
     await keeper.acts.deployService(keeper.cluster, { name: 'db', replicas: 1, localData: ['pgdata'] });
     await keeper.clock.step(5_000);
@@ -138,7 +138,7 @@ describe('a node that looks bad is not replaced', () => {
     expect(keeper.status().status.phase).toBe('Ready');
   });
 
-  it('nor started, when it carries skep.hold', async () => {
+  it('or started when it is labeled skep.hold', async () => {
     const keeper = await aCluster();
     const id = await one(keeper, 'web');
     await keeper.acts.labelByHand(keeper.cluster, id, { 'skep.hold': 'mine' });
@@ -148,7 +148,7 @@ describe('a node that looks bad is not replaced', () => {
     expect(stepsOf(keeper).filter((s) => s.includes(id) && /^(start|remove)/.test(s))).toEqual([]);
   });
 
-  it('while its document is missing; a stopped one is started all the same', async () => {
+  it('while its spec is missing, although a stopped node is still started', async () => {
     const keeper = await aCluster({ workers: { web: 2 } });
     const [stopped, frozen] = await namesOf(keeper, 'web');
     if (!stopped || !frozen) throw new Error('two workers');

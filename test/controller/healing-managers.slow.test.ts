@@ -29,9 +29,9 @@ async function follower(keeper: Keeper): Promise<MachineId> {
 }
 const indexOf = (steps: readonly string[], start: string): number => steps.findIndex((s) => s.startsWith(start));
 
-describe('managers that are lost', () => {
+describe('lost managers', () => {
   it.each([3, 5] as const)(
-    'one after the other, of %i: each replaced, and raft is never left with a dead peer',
+    'are replaced one after another in a cluster of %i, and leave no dead raft peer',
     async (managers) => {
       const keeper = await aCluster({ managers, workers: { web: 1 } });
       for (let i = 0; i < 3; i++) {
@@ -42,7 +42,7 @@ describe('managers that are lost', () => {
     },
   );
 
-  it('two of five at once: one is out of raft, then the other, and only then anybody is promoted', async () => {
+  it('are both removed from raft before any promotion when two of five fail at once', async () => {
     const keeper = await aCluster({ managers: 5, ...QUICK });
     const leader = (await swarmOf(keeper)).members.find((m) => m.manager?.leader)?.hostname;
     const lost = (await namesOf(keeper)).filter((id) => id !== leader).slice(0, 2);
@@ -56,7 +56,7 @@ describe('managers that are lost', () => {
     expect(indexOf(steps, 'promote')).toBeGreaterThan(Math.max(...demotions));
   });
 
-  it('with the quorum: nothing is made, nothing removed, and who comes back releases it', async () => {
+  it('cause no creation or removal while quorum is lost, and a returning manager clears the hold', async () => {
     const keeper = await aCluster({ managers: 3, workers: { web: 1 } });
     const before = await namesOf(keeper);
     const frozen = (await namesOf(keeper, 'managers')).slice(0, 2);
@@ -71,7 +71,7 @@ describe('managers that are lost', () => {
     await expectWhole(keeper, 3, 1);
   });
 
-  it('for good, with the quorum: QuorumLost in the words that a person needs', async () => {
+  it('result in QuorumLost with recovery instructions when quorum is permanently lost', async () => {
     const keeper = await aCluster({ managers: 3, workers: { web: 1 } });
     const [first, second, survivor] = await namesOf(keeper, 'managers');
     for (const id of [first, second]) await keeper.acts.removeMachine(keeper.cluster, id as MachineId);
@@ -81,7 +81,7 @@ describe('managers that are lost', () => {
     expect(await namesOf(keeper, 'managers')).toEqual([survivor]);
   });
 
-  it('with the quorum, while the list still calls them reachable: nothing is made', async () => {
+  it('cause no creation when quorum is lost but the node list still shows them as reachable', async () => {
     let isOld = false;
     const before = (call: Call): Fault | null =>
       isOld && call.port === 'swarm' && call.method === 'observe' ? { kind: 'stale' } : null;
@@ -97,7 +97,7 @@ describe('managers that are lost', () => {
     expect(await namesOf(keeper, 'managers')).toEqual([survivor]);
   });
 
-  it('all of them, with an empty machine in the place of the first: never a second swarm', async () => {
+  it('never lead to a second swarm when all are lost and an empty machine replaces the first', async () => {
     const keeper = await aCluster({ managers: 1, workers: { web: 1 } });
     const id = await one(keeper, 'managers');
     await keeper.worlds.change(keeper.cluster, null, signal, ({ world }) => {
@@ -112,8 +112,8 @@ describe('managers that are lost', () => {
   });
 });
 
-describe('raft', () => {
-  it('loses one that was promoted and died before it got there, by force', async () => {
+describe('raft membership', () => {
+  it('force-removes a promoted node that died before joining raft', async () => {
     const keeper = await aCluster({ managers: 1, workers: { web: 1 } });
     const id = await one(keeper, 'web');
     const swarm = await swarmOf(keeper);
@@ -127,7 +127,7 @@ describe('raft', () => {
     await expectWhole(keeper, 1, 1);
   });
 
-  it('with a member that the node list lacks changes no manager until the leader took it out', async () => {
+  it('is not changed while raft has a member missing from the node list, until the leader removes it', async () => {
     const keeper = await aCluster({ managers: 3, ...QUICK });
     const done = stepsOf(keeper).length;
     await keeper.acts.makeGhost(keeper.cluster, await follower(keeper));
@@ -141,8 +141,8 @@ describe('raft', () => {
   });
 });
 
-describe('a manager that somebody demoted', () => {
-  it('is replaced, drained and taken away; it is never promoted again', async () => {
+describe('a manually demoted manager', () => {
+  it('is replaced, drained and removed, and never promoted again', async () => {
     const keeper = await aCluster({ managers: 3, workers: { web: 1 } });
     await keeper.acts.deployService(keeper.cluster, { name: 'hello', replicas: 8 });
     await keeper.clock.step(5_000);

@@ -4,8 +4,8 @@ import { aCluster, expectWhole, namesOf, one, recordOf, stepsOf } from '../suppo
 
 const MINUTE = 60_000;
 
-describe('a node that fails', () => {
-  it.each(['web', 'managers'])('is started again when it stopped, as the same node: %s', async (pool) => {
+describe('a failed node', () => {
+  it.each(['web', 'managers'])('is restarted as the same node if it stopped: %s', async (pool) => {
     const keeper = await aCluster();
     const before = await namesOf(keeper);
     await keeper.acts.killMachine(keeper.cluster, await one(keeper, pool));
@@ -14,7 +14,7 @@ describe('a node that fails', () => {
     await expectWhole(keeper, 3, 2);
   });
 
-  it.each(['web', 'managers'])('is replaced at once when it is gone: %s', async (pool) => {
+  it.each(['web', 'managers'])('is replaced immediately if its machine no longer exists: %s', async (pool) => {
     const keeper = await aCluster();
     const id = await one(keeper, pool);
     const at = keeper.clock.now();
@@ -25,7 +25,7 @@ describe('a node that fails', () => {
     expect(keeper.clock.now() - at).toBeLessThan(MINUTE);
   });
 
-  it.each(['web', 'managers'])('is replaced after unhealthyAfter when it runs and is down: %s', async (pool) => {
+  it.each(['web', 'managers'])('is replaced after unhealthyAfter if it is running but Down: %s', async (pool) => {
     const keeper = await aCluster();
     const id = await one(keeper, pool);
     await keeper.acts.freeze(keeper.cluster, id);
@@ -41,7 +41,7 @@ describe('a node that fails', () => {
     expect(keeper.clock.now() - since).toBeGreaterThan(5 * MINUTE);
   });
 
-  it.each(['web', 'managers'])('is left alone when it comes back in time: %s', async (pool) => {
+  it.each(['web', 'managers'])('is left alone if it recovers in time: %s', async (pool) => {
     const keeper = await aCluster();
     const id = await one(keeper, pool);
     const before = await namesOf(keeper);
@@ -55,7 +55,7 @@ describe('a node that fails', () => {
     expect((await recordOf(keeper)).health.filter((n) => n.kind === 'bad')).toEqual([]);
   });
 
-  it('is a member again when somebody had it leave the swarm', async () => {
+  it('rejoins after being manually removed from the swarm', async () => {
     const keeper = await aCluster();
     const before = await namesOf(keeper);
     must(await keeper.provider.swarm.leave({ cluster: keeper.cluster }, await one(keeper, 'web'), signal));
@@ -64,7 +64,7 @@ describe('a node that fails', () => {
     await expectWhole(keeper, 3, 2);
   });
 
-  it('is replaced when three starts within ten minutes did not help', async () => {
+  it('is replaced after three unsuccessful starts within ten minutes', async () => {
     const keeper = await aCluster();
     const id = await one(keeper, 'web');
     for (let i = 0; i < 3; i++) {
@@ -81,7 +81,7 @@ describe('a node that fails', () => {
 });
 
 describe('a dead manager', () => {
-  it('leaves raft before its replacement is promoted, and its machine goes last', async () => {
+  it('leaves raft before its replacement is promoted, and its machine is removed last', async () => {
     const keeper = await aCluster();
     const id = await one(keeper, 'managers');
     const before = stepsOf(keeper).length;
@@ -97,7 +97,7 @@ describe('a dead manager', () => {
     expect(found.slice(1)).toEqual(found.slice(1).sort((a, b) => a - b));
   });
 
-  it('that is cut off goes as well, though its own engine never hears that it manages no more', async () => {
+  it('is removed even if it is partitioned and its engine never learns of the demotion', async () => {
     const keeper = await aCluster();
     const id = await one(keeper, 'managers');
     await keeper.acts.cutOff(keeper.cluster, id);
@@ -108,8 +108,8 @@ describe('a dead manager', () => {
   });
 });
 
-describe('all nodes stopped at once', () => {
-  it('are started, managers first, none replaced, and it is the same swarm', async () => {
+describe('nodes that all stopped at once', () => {
+  it('are started, managers first, without replacements and in the same swarm', async () => {
     const keeper = await aCluster();
     await keeper.acts.deployService(keeper.cluster, { name: 'hello', replicas: 4 });
     await keeper.clock.step(5_000);

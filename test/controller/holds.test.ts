@@ -43,11 +43,11 @@ const WITHOUT_WEB = document({ workers: { web: 1 } });
 
 /** Every way into a hold that the planner knows: what is wrong, and how its release is worded. */
 const CASES: readonly (readonly [HoldReason, string, RegExp, Case])[] = [
-  ['Paused', 'its document says so', /spec\.paused/, { declared: document({ spec: { paused: true } }) }],
-  ['Paused', 'somebody said so', /skep resume demo/, { observed: withRecord({ intents: [anIntent('pause')] }) }],
+  ['Paused', 'the spec sets paused', /spec\.paused/, { declared: document({ spec: { paused: true } }) }],
+  ['Paused', 'an operator paused it', /skep resume demo/, { observed: withRecord({ intents: [anIntent('pause')] }) }],
   [
     'Paused',
-    'a node that is to go is labelled',
+    'a node pending removal has the hold label',
     /label-rm skep\.hold/,
     {
       declared: WITHOUT_WEB,
@@ -62,13 +62,13 @@ const CASES: readonly (readonly [HoldReason, string, RegExp, Case])[] = [
   ],
   [
     'DeletionHeld',
-    'the absence is suspicious',
+    'the missing spec is suspicious',
     /put the document back/,
     { declared: absent({ suspicion: { why: 'the specs directory is gone', cure: 'put the document back' } }) },
   ],
   [
     'DeletionHeld',
-    'others went within the hour',
+    'other clusters were deleted within the hour',
     /skep confirm demo/,
     { declared: absent(), facts: { deletionsLastHour: 1 } },
   ],
@@ -84,7 +84,7 @@ const CASES: readonly (readonly [HoldReason, string, RegExp, Case])[] = [
   ],
   [
     'LocalDataHeld',
-    'a service keeps data on it',
+    'a service has local data on the node',
     /localData: Discard/,
     {
       declared: WITHOUT_WEB,
@@ -94,7 +94,7 @@ const CASES: readonly (readonly [HoldReason, string, RegExp, Case])[] = [
   ],
   [
     'Unplaceable',
-    'a service could run nowhere else',
+    'a service cannot run on any other node',
     /skep\.drain=force/,
     {
       declared: WITHOUT_WEB,
@@ -118,7 +118,7 @@ const CASES: readonly (readonly [HoldReason, string, RegExp, Case])[] = [
   ['Braked', 'both of two workers are down', /maxUnhealthy/, { observed: down(2) }],
   [
     'ReplacementHeld',
-    'replacing is switched off',
+    'replacement is disabled',
     /health\.replace: true/,
     { declared: document({ spec: { health: { replace: false } } }), observed: down(1) },
   ],
@@ -143,19 +143,19 @@ const CASES: readonly (readonly [HoldReason, string, RegExp, Case])[] = [
   ],
   [
     'SpecInvalid',
-    'it asks for what cannot change',
+    'the spec changes an immutable field',
     /previous value/,
     { declared: document({ spec: { swarm: { subnetSize: 25 } } }) },
   ],
   [
     'NameConflict',
-    'two documents have this name',
+    'two specs have this name',
     /all but one/,
     { declared: { kind: 'conflict', places: [SOURCE, { ...SOURCE, path: 'b.yaml' }] } },
   ],
   [
     'IdentityConflict',
-    'it is another swarm',
+    'a different swarm responds',
     /another responds again; or, since nothing runs in .*swarm leave/,
     { observed: withRecord({ swarmId: 'another' as never }) },
   ],
@@ -190,13 +190,13 @@ const CASES: readonly (readonly [HoldReason, string, RegExp, Case])[] = [
   ],
   [
     'MembershipUnsettled',
-    'the authority is rotated',
+    'a CA rotation is in progress',
     /rotation completes/,
     { observed: withSwarm({ rootRotationInProgress: true }) },
   ],
   [
     'StackNeedsHuman',
-    'what carries the machines is stuck',
+    'the infrastructure is stuck',
     /continue it by hand/,
     {
       observed: ({ infrastructure }) => {
@@ -208,7 +208,7 @@ const CASES: readonly (readonly [HoldReason, string, RegExp, Case])[] = [
   ],
   [
     'HostNeeded',
-    'the document has no other server that is free',
+    'the spec has no other free server',
     /add an entry with pool: web/,
     { declared: taken.declared, facts: { writer: '0.4' }, observed: () => taken.observed },
   ],
@@ -225,7 +225,7 @@ const CASES: readonly (readonly [HoldReason, string, RegExp, Case])[] = [
   ],
   [
     'ReplacementHeld',
-    'a change of what carries the machines would replace something',
+    'an infrastructure change would replace a resource',
     /skep confirm demo --change 3f2a/,
     {
       observed: ({ infrastructure }) => {
@@ -237,7 +237,7 @@ const CASES: readonly (readonly [HoldReason, string, RegExp, Case])[] = [
   ],
   [
     'ReplacementHeld',
-    'somebody aborted the rollout',
+    'an operator aborted the rollout',
     /skep rollout demo --now/,
     { observed: outdated({ intents: [anIntent('abort')] }) },
   ],
@@ -256,7 +256,7 @@ const CASES: readonly (readonly [HoldReason, string, RegExp, Case])[] = [
   ],
   [
     'CanaryFailed',
-    'the first node of the new spec left something unwell',
+    'the cluster is unhealthy after the first updated node',
     /change the spec/,
     {
       observed: (at) => ({
@@ -283,7 +283,7 @@ describe('a hold', () => {
     };
   });
 
-  it('is none on a healthy cluster', () => {
+  it('does not occur on a healthy cluster', () => {
     expect(planned({})).toMatchObject({ holds: [], batch: [], asDeclared: true });
   });
 
@@ -296,14 +296,14 @@ describe('a hold', () => {
     expect(plan.asDeclared).toBe(false);
   });
 
-  it.each(CASES)('%s (%s) asks for the word that its release names', (_reason, _, __, given) => {
+  it.each(CASES)('%s (%s) requests the intent that its release command names', (_reason, _, __, given) => {
     for (const { release, ask, change } of planned(given).holds) {
       const [, word] = /skep (confirm|resume|rollout|retry) demo/.exec(release) ?? [];
       expect(ask).toBe(change === undefined ? word : 'confirm-change');
     }
   });
 
-  it.each(CASES)('%s (%s) takes nothing away', (_reason, _, __, given) => {
+  it.each(CASES)('%s (%s) plans no destructive step', (_reason, _, __, given) => {
     const taking = [
       'remove-machine',
       'leave',
@@ -316,15 +316,18 @@ describe('a hold', () => {
     expect(planned(given).batch.filter((step) => taking.includes(step.kind))).toEqual([]);
   });
 
-  it.each(HOLD_REASONS)('%s is among these cases', (reason) => {
+  it.each(HOLD_REASONS)('%s has a test case', (reason) => {
     expect(CASES.map(([first]) => first)).toContain(reason);
   });
 
-  it.each(HOLD_REASONS)('%s ends by the world when a case of it does: then skep looks again soon', (reason) => {
-    const cases = CASES.filter(([first]) => first === reason);
-    const isInWorld = cases.some(([, , , given]) => !planned(inHealthyWorld(given)).holds.some(isOf(reason)));
-    expect(HOLDS[reason].endsBy, `endsBy of ${reason} in src/model/hold.ts`).toBe(isInWorld ? 'world' : 'operator');
-  });
+  it.each(HOLD_REASONS)(
+    '%s has endsBy "world" if a case clears without an operator, so that skep rechecks soon',
+    (reason) => {
+      const cases = CASES.filter(([first]) => first === reason);
+      const isInWorld = cases.some(([, , , given]) => !planned(inHealthyWorld(given)).holds.some(isOf(reason)));
+      expect(HOLDS[reason].endsBy, `endsBy of ${reason} in src/model/hold.ts`).toBe(isInWorld ? 'world' : 'operator');
+    },
+  );
 });
 
 const isOf = (reason: HoldReason) => (hold: Hold) => hold.reason === reason;

@@ -19,20 +19,20 @@ const pending = (name: string, isManager = false): EngineView =>
   ({ ...IN_NONE, swarm: 'pending', nodeId: `node-${name}`, isManager }) as EngineView;
 const claim = { owner: 'you', cluster: 'theirs', pool: 'web', zone: 'default', hash: 'v1:0', since: 1 };
 
-describe('a host that does not answer', () => {
-  it('is left alone while the swarm hears of it', () => {
+describe('an unreachable host', () => {
+  it('is left alone while the swarm reports it as ready', () => {
     const { steps, holds, says } = toldOf({ spec: WITH_SPARE, hosts: { w1: silent }, bad: ['w1'] });
     expect([steps, holds]).toEqual([[], []]);
     expect(says).toContain('waits: the engine of w1 does not answer (Connection timed out)');
   });
 
-  it('is replaced by a spare once the swarm has called it down for long enough', () => {
+  it('is replaced by a spare once the swarm has reported it as down for long enough', () => {
     const story = { spec: WITH_SPARE, hosts: { w1: silent }, members: { w1: DOWN } };
     expect(toldOf(story).steps).toEqual([]);
     expect(toldOf({ ...story, bad: ['w1'] }).steps).toEqual(['take s1 into web', 'take w1 out of service']);
   });
 
-  it('is threatened with its replacement only where one would come', () => {
+  it('has a replacement deadline only if it would actually be replaced', () => {
     const story = { hosts: { w1: silent }, members: { w1: DOWN } };
     expect(toldOf({ ...story, spec: WITH_SPARE }).says).toContain('will be replaced unless it recovers by');
     const kept = aHostsSpec({ spares: ['s1'], more: '  health: {replace: false}' });
@@ -40,14 +40,14 @@ describe('a host that does not answer', () => {
       expect(toldOf({ ...story, spec }).says).toContain('and skep waits for recovery until');
   });
 
-  it('serves on as a spare although the managers were too slow to say so: no other spare is taken', () => {
+  it('remains the active spare when the managers respond too slowly, and no other spare is added', () => {
     const spec = aHostsSpec({ lines: ['w1'], spares: ['w2', 's1'], more: MORE });
     const { steps, holds, says } = toldOf({ spec, hosts: { w2: silent }, isSlow: true });
     expect([steps, holds]).toEqual([[], []]);
     expect(says).toContain('waits: w2 responds, or the managers report that it is in service');
   });
 
-  it('was demoted, and leaves at once to come back as a manager when no other server can take its place', () => {
+  it('leaves the swarm to rejoin as a manager if it was demoted and no other server can replace it', () => {
     const members = { m3: { role: 'worker', manager: null } } as const;
     expect(toldOf({ members }).steps).toEqual(['drain m3']);
     const others = aHostsSpec({ managers: ['m4'] });
@@ -57,7 +57,7 @@ describe('a host that does not answer', () => {
   it.each([
     ['w1', 'web', DOWN],
     ['m2', 'managers', LOST],
-  ])('and that nobody can replace, %s, is to be started by its people', (name, pool, member) => {
+  ])('must be started by its operators if nothing can replace it: %s', (name, pool, member) => {
     const { steps, holds } = toldOf({
       spec: ALONE,
       hosts: { [name]: silent },
@@ -73,7 +73,7 @@ describe('a host that does not answer', () => {
   });
 });
 
-it('nobody is told to remove a server of their own: its line can go', () => {
+it("the advice for an operator's own server is to remove its entry, never to delete the server", () => {
   const spec = aHostsSpec({ more: '  health: {unhealthyAfter: 1m, replace: false}' });
   const { holds } = toldOf({ spec, hosts: { w1: silent }, members: { w1: DOWN }, bad: ['w1'] });
   const way = 'start it on site or at its provider, or remove w1 from spec.hosts.machines';
@@ -86,7 +86,7 @@ it('nobody is told to remove a server of their own: its line can go', () => {
   ]);
 });
 
-it('a host that does not answer is never taken into service: the next one is', () => {
+it('an unreachable host is never put into service, and the next one is used instead', () => {
   const story = { hosts: { w1: silent }, members: { w1: null } };
   expect(toldOf({ spec: WITH_SPARE, ...story }).steps).toEqual(['take s1 into web']);
   const { steps, holds } = toldOf({ spec: ALONE, ...story });
@@ -97,7 +97,7 @@ it.each([
   ['m2', LOST, 'the other managers reach m2 at 10.0.0.11:2377'],
   ['w1', DOWN, 'w1 reaches a manager at 10.0.0.10:2377, 10.0.0.11:2377, 10.0.0.12:2377'],
 ])(
-  'a host whose address changed, %s, answers and is cut off: the hold has the address to give back',
+  'a host whose IP address changed (%s) is reachable but partitioned, and the hold names the address to restore',
   (name, member, way) => {
     const { steps, holds } = toldOf({ spec: ALONE, members: { [name]: member }, bad: [name] });
     expect([steps, holds]).toEqual([
@@ -107,7 +107,7 @@ it.each([
   },
 );
 
-it('a manager that is cut off is described by what the others see, not by its own words', () => {
+it('a partitioned manager is described by what the other managers see, not by its own error', () => {
   const error = 'rpc error: code = Unknown desc = The swarm does not have a leader';
   const engine = { ...IN_NONE, swarm: 'active', nodeId: 'node-m2', isManager: true, error } as EngineView;
   const { of } = toldOf({ spec: ALONE, hosts: { m2: { engine } }, members: { m2: LOST } });
@@ -116,23 +116,23 @@ it('a manager that is cut off is described by what the others see, not by its ow
   );
 });
 
-describe('a host that stays Down, since Docker missed its return', () => {
-  it('is a manager that the others reach: nobody is sent to the network', () => {
+describe('a host that stays Down because Docker missed its return', () => {
+  it('gets no network advice if it is a manager that the others can reach', () => {
     const m2 = { ...DOWN, manager: { leader: false, reachability: 'reachable' } } as const;
     const { of, holds } = toldOf({ spec: ALONE, members: { m2 }, bad: ['m2'] });
     expect(of.m2).toContain('the other managers can reach it: if the node stays Down, restart Docker on the node');
     expect(holds).toEqual([expect.stringContaining('-> m2 reconnects to the swarm: restart Docker on the node')]);
   });
 
-  it('is a worker, which may as well be cut off: the restart comes second', () => {
+  it('gets network advice first and restart advice second if it is a worker', () => {
     const { of, holds } = toldOf({ spec: ALONE, members: { w1: DOWN }, bad: ['w1'] });
     expect(of.w1).toContain('; if those ports are open, restart Docker on the node');
     expect(holds).toEqual([expect.stringContaining('or open the port, or else restart Docker on the node')]);
   });
 });
 
-describe('a host that comes back after its member was removed', () => {
-  it('leaves at once, and is then taken as a new one', () => {
+describe('a host that returns after its node was removed from the swarm', () => {
+  it('leaves the swarm immediately, and is then added as a new node', () => {
     expect(toldOf({ spec: ALONE, hosts: { w1: { engine: pending('w1') } }, members: { w1: null } }).steps).toEqual([
       'take w1 out of service',
     ]);
@@ -141,7 +141,7 @@ describe('a host that comes back after its member was removed', () => {
     ]);
   });
 
-  it('and was a manager holds up nothing either', () => {
+  it('blocks nothing even if it was a manager', () => {
     const { steps, holds } = toldOf({
       spec: ALONE,
       hosts: { m3: { engine: pending('m3', true) } },
@@ -150,13 +150,13 @@ describe('a host that comes back after its member was removed', () => {
     expect([steps, holds]).toEqual([['take m3 out of service'], []]);
   });
 
-  it('but managers that are a majority of those they know may have a swarm of their own: nothing is done', () => {
+  it('is left alone if the returning managers form a majority and may run their own swarm', () => {
     const hosts = { m2: { engine: pending('m2', true) }, m3: { engine: pending('m3', true) } };
     const { steps, holds } = toldOf({ spec: ALONE, hosts, members: { m2: null, m3: null } });
     expect([steps, holds]).toEqual([[], [expect.stringContaining('m2 reports that it is a swarm manager')]]);
   });
 
-  it('stays out when it was taken out for looking bad, and the status says what takes it again', () => {
+  it('stays excluded if it was removed as unhealthy, and the status shows how to reuse it', () => {
     const bench = { w1: { engine: IN_NONE, benchedAt: 1 } };
     expect(toldOf({ spec: ALONE, hosts: bench, members: { w1: null } }).holds).toEqual([
       '2 declared, 1 there; w1: previously taken out of service as unhealthy -> skep retry demo makes the host eligible again; or add an entry with pool: web to spec.hosts.machines',
@@ -170,14 +170,14 @@ describe('a host that comes back after its member was removed', () => {
   });
 });
 
-describe('a host that was reinstalled', () => {
-  it('is a new one: the old member goes first', () => {
+describe('a reinstalled host', () => {
+  it('is treated as new, after its old node is removed', () => {
     const engine = { engine: IN_NONE };
     expect(toldOf({ spec: ALONE, hosts: { w1: engine }, members: { w1: DOWN } }).steps).toEqual(['remove member w1']);
     expect(toldOf({ spec: ALONE, hosts: { m2: engine }, members: { m2: LOST } }).steps).toEqual(['demote m2']);
   });
 
-  it('and calls itself otherwise is not taken under a name that nobody declared', () => {
+  it('is not added under an undeclared host name', () => {
     const { steps, holds } = toldOf({
       spec: ALONE,
       hosts: { w1: { engine: IN_NONE, hostname: 'debian' } },
@@ -194,7 +194,7 @@ describe('a host that was reinstalled', () => {
   });
 });
 
-describe('a host of somebody else', () => {
+describe('a host owned by someone else', () => {
   const elsewhere = { engine: { ...IN_NONE, swarm: 'active', nodeId: 'x' } as EngineView, managers: ['y'] };
   it.each([
     [
@@ -204,16 +204,16 @@ describe('a host of somebody else', () => {
     ],
     ['in another swarm', elsewhere, 'it is in another swarm, and skep only adds servers that are not in a swarm'],
     [
-      'a manager of another swarm whose keys are locked since it started again',
+      'a manager of another swarm that is locked after a restart',
       { engine: { ...IN_NONE, swarm: 'locked' } as EngineView },
       'it is in a locked swarm, which cannot be identified until the server is unlocked: docker swarm unlock on w1',
     ],
     [
-      'with containers that run',
+      'with running containers',
       { engine: IN_NONE, containers: 2 },
       '2 containers run there, and skep only adds unused hosts',
     ],
-  ])('%s: nothing is done to it, the status says why, and a spare serves in its place', (_, host, why) => {
+  ])('%s: is left alone, the status gives the reason, and a spare is used instead', (_, host, why) => {
     const { steps, holds } = toldOf({ spec: ALONE, hosts: { w1: host }, members: { w1: null } });
     expect([steps, holds]).toEqual([[], [expect.stringContaining(`2 declared, 1 there; w1: ${why}`)]]);
     expect(toldOf({ spec: WITH_SPARE, hosts: { w1: host }, members: { w1: null } }).steps).toEqual([
@@ -221,14 +221,14 @@ describe('a host of somebody else', () => {
     ]);
   });
 
-  it('that stands by and is not needed holds up nothing', () =>
+  it('blocks nothing if it is an unneeded spare', () =>
     expect(toldOf({ spec: WITH_SPARE, hosts: { s1: { claim } } })).toMatchObject({
       says: 'Ready: everything is as declared.',
       others: [expect.stringContaining('host s1: another skep (owner you) manages it as cluster theirs')],
     }));
 });
 
-it('a swarm that nobody gave to skep: the plan of a document says so before anything is written', () => {
+it('the plan reports a swarm that was not adopted before anything is written', () => {
   const { declared, observed } = worldOf({ isTheirs: true });
   const facts = { owner: 'other', term: 1, writer: '0.4', listedAt: START, deletionsLastHour: 0, maxDeletions: 1 };
   const { holds, batches } = makeForecast(declared, observed, { ...facts, silentSince: null });
@@ -238,7 +238,7 @@ it('a swarm that nobody gave to skep: the plan of a document says so before anyt
   );
 });
 
-it('two lines that lead to one host: the other one is not touched for what that says', () => {
+it('when two entries point to one host, the second host is not changed based on the first', () => {
   const hosts = { w2: { hostname: 'w1', engine: { ...IN_NONE, swarm: 'active', nodeId: 'node-w1' } as EngineView } };
   const { steps, holds, says } = toldOf({ spec: WITH_SPARE, hosts, bad: ['w2'] });
   expect([steps, holds]).toEqual([[], []]);
@@ -247,7 +247,7 @@ it('two lines that lead to one host: the other one is not touched for what that 
   );
 });
 
-it('a spare whose line leads to a host of the cluster is not that host', () => {
+it('a spare whose entry points to a cluster host is not mistaken for that host', () => {
   const mine = { ...claim, owner: 'me', cluster: 'demo' };
   const { observed } = worldOf({ spec: WITH_SPARE, hosts: { s1: { hostname: 'w1', claim: mine } } });
   const view = observed.infrastructure.ok ? observed.infrastructure.value : null;
@@ -255,7 +255,7 @@ it('a spare whose line leads to a host of the cluster is not that host', () => {
   expect(view?.refused).toMatchObject([{ id: 's1', why: expect.stringContaining('points to w1') }]);
 });
 
-it('a swarm that is lost is told before what else is missing', () => {
+it('a lost swarm is reported before missing hosts', () => {
   const adopted = { engine: IN_NONE, swarm: null, managers: [] };
   const joined = { ...adopted, claim: { ...claim, owner: 'me', cluster: 'demo' } };
   const { declared, observed } = worldOf({ hosts: { m1: adopted, m2: joined, m3: joined } });

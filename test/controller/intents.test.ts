@@ -21,7 +21,7 @@ async function aReadyCluster(): Promise<Keeper> {
 const recorded = ({ worlds, cluster }: Keeper): readonly Intent[] => worlds.read(cluster)?.record?.intents ?? [];
 
 describe('an intent', () => {
-  it('to pause for a while ends by itself within one resync', async () => {
+  it('to pause temporarily expires within one resync', async () => {
     const keeper = await aReadyCluster();
     leave(keeper, 'pause', { until: keeper.clock.now() + 7_200_000 });
     await keeper.keep();
@@ -38,7 +38,7 @@ describe('an intent', () => {
     expect(recorded(keeper)).toEqual([]);
   });
 
-  it('outlives every database of ours and a change of holder', async () => {
+  it('survives the loss of all local databases and a leader change', async () => {
     const keeper = await aReadyCluster();
     leave(keeper, 'pause', { reason: 'night' });
     await keeper.keep();
@@ -55,7 +55,7 @@ describe('an intent', () => {
     expect((await keeper.world()).machines).toHaveLength(2);
   });
 
-  it('to retry leaves a pause as it is, and only the last retry is kept', async () => {
+  it('to retry does not affect a pause, and only the last retry is retained', async () => {
     const keeper = await aReadyCluster();
     leave(keeper, 'pause');
     await keeper.pass();
@@ -72,7 +72,7 @@ describe('an intent', () => {
     ]);
   });
 
-  it('is left where it is by whoever does not hold the lease any more', async () => {
+  it('is left in the inbox by a controller that has lost the lease', async () => {
     const keeper = createKeeper();
     leave(keeper, 'pause');
     keeper.ports.mayBegin = () => false;
@@ -81,7 +81,7 @@ describe('an intent', () => {
     expect(keeper.events).toEqual([]);
   });
 
-  it('for a cluster that does not exist is dropped, and that is said', async () => {
+  it('for a nonexistent cluster is dropped and reported', async () => {
     const keeper = createKeeper();
     leave(keeper, 'pause');
     await keeper.pass();
@@ -90,12 +90,12 @@ describe('an intent', () => {
   });
 
   it.each([
-    ['whose document is broken', { kind: 'broken', complaints: [] }],
+    ['whose spec is invalid', { kind: 'broken', complaints: [] }],
     [
       'whose directory is gone',
       { kind: 'absent', absence: { ...ABSENT, suspicion: { why: 'it is gone', cure: 'bring it back' } } },
     ],
-  ] as const)('waits for a cluster %s', async (_, declared) => {
+  ] as const)('stays queued for a cluster %s', async (_, declared) => {
     const keeper = createKeeper();
     keeper.say(declared);
     leave(keeper, 'pause');
@@ -103,7 +103,7 @@ describe('an intent', () => {
     expect(keeper.intents).toHaveLength(1);
   });
 
-  it('to take a cluster over is carried out once, also when the process dies in between, and ends no pause', async () => {
+  it('to take over a cluster is executed once, even across a crash, and does not end a pause', async () => {
     const keeper = await aReadyCluster();
     leave(keeper, 'pause');
     await keeper.pass();
@@ -124,7 +124,7 @@ describe('an intent', () => {
     expect(keeper.status().status.phase).toBe('Paused');
   });
 
-  it('waits for the record of a cluster that is being born, and then holds', async () => {
+  it('waits for the record of a cluster that is being created, and then takes effect', async () => {
     const keeper = createKeeper();
     keeper.declare({ workers: { web: 1 } });
     leave(keeper, 'pause');

@@ -92,8 +92,8 @@ async function aReadyCluster(wish: SpecWish = WEB(1)): Promise<Keeper> {
   return keeper;
 }
 
-describe('a status file, read by the rules of kstatus', () => {
-  it('is in progress from the very first write until the world is as declared, then current', async () => {
+describe('the kstatus of a status file', () => {
+  it('is InProgress from the first write until the cluster matches its spec, then Current', async () => {
     const keeper = createKeeper();
     keeper.declare({ managers: 3, workers: { web: 2 } });
     const readings = await readingsOf(keeper, hasNodes(keeper, 3, 2));
@@ -102,9 +102,9 @@ describe('a status file, read by the rules of kstatus', () => {
   });
 
   it.each([
-    ['a number that grows', WEB(1), WEB(3), 3],
-    ['a number that shrinks', WEB(3), WEB(1), 1],
-  ])('is in progress at once after an edit: %s', async (_, from, to, web) => {
+    ['a higher count', WEB(1), WEB(3), 3],
+    ['a lower count', WEB(3), WEB(1), 1],
+  ])('is InProgress immediately after an edit: %s', async (_, from, to, web) => {
     const keeper = await aReadyCluster(from);
     keeper.declare(to);
     const readings = await readingsOf(keeper, hasNodes(keeper, 1, web));
@@ -112,7 +112,7 @@ describe('a status file, read by the rules of kstatus', () => {
     expect(keeper.status()).toMatchObject({ metadata: { generation: 2 }, status: { observedGeneration: 2 } });
   });
 
-  it('stays current over passes in which nothing happens', async () => {
+  it('stays Current across reconciliations that change nothing', async () => {
     const keeper = await aReadyCluster();
     await keeper.pass();
     const before = keeper.status();
@@ -123,7 +123,7 @@ describe('a status file, read by the rules of kstatus', () => {
     expect(observation).toMatchObject({ now: keeper.clock.now() });
   });
 
-  it('is terminating from the deletion mark to the tombstone, and in progress when the document returns', async () => {
+  it('is Terminating from the deletion mark to the tombstone, and InProgress when the spec returns', async () => {
     const keeper = await aReadyCluster();
     keeper.say(missing(false));
     expect(await passOf(keeper)).toBe('InProgress');
@@ -137,8 +137,8 @@ describe('a status file, read by the rules of kstatus', () => {
 
   it.each([
     ['its file is broken', BROKEN, 'SpecInvalid'],
-    ['two documents have this name', CONFLICT, 'NameConflict'],
-  ])('has failed for a cluster never seen before when %s', async (_, declared, reason) => {
+    ['two specs have its name', CONFLICT, 'NameConflict'],
+  ])('is Failed for a new cluster when %s', async (_, declared, reason) => {
     const keeper = createKeeper();
     keeper.say(declared);
     expect(await passOf(keeper)).toBe('Failed');
@@ -149,8 +149,8 @@ describe('a status file, read by the rules of kstatus', () => {
 
   it.each([
     ['its file is broken', BROKEN],
-    ['two documents have this name', CONFLICT],
-  ])('has failed for a living cluster when %s, and is current again when it is mended', async (_, declared) => {
+    ['two specs have its name', CONFLICT],
+  ])('is Failed for a running cluster when %s, and Current again once that is fixed', async (_, declared) => {
     const keeper = await aReadyCluster();
     keeper.say(declared);
     expect(await passOf(keeper)).toBe('Failed');
@@ -158,14 +158,14 @@ describe('a status file, read by the rules of kstatus', () => {
     expect(await passOf(keeper)).toBe('Current');
   });
 
-  it('has failed when the document asks for what a living cluster cannot change', async () => {
+  it('is Failed when the spec changes an immutable field', async () => {
     const keeper = await aReadyCluster();
     keeper.declare({ ...WEB(1), spec: { swarm: { subnetSize: 25 } } });
     expect(await passOf(keeper)).toBe('Failed');
     expect(keeper.status().status.holds[0]?.reason).toBe('SpecInvalid');
   });
 
-  it('has failed while a step is refused, and goes on when it no longer is', async () => {
+  it('is Failed while a step is rejected, and recovers afterwards', async () => {
     const keeper = createKeeper();
     keeper.declare(WEB(1));
     inject(keeper, (c) => c.method === 'resize', {
@@ -180,14 +180,14 @@ describe('a status file, read by the rules of kstatus', () => {
     expect(distinct(await readingsOf(keeper, hasNodes(keeper, 1, 1)))).toEqual(['InProgress', 'Current']);
   });
 
-  it('has failed when its very first step is refused', async () => {
+  it('is Failed when the very first step is rejected', async () => {
     const keeper = createKeeper();
     keeper.declare(WEB(1));
     inject(keeper, (c) => c.method === 'swap', { kind: 'refused', field: null, detail: 'not allowed' });
     expect(await passOf(keeper)).toBe('Failed');
   });
 
-  it('is in progress while the world does not answer', async () => {
+  it('is InProgress while the provider is unreachable', async () => {
     const keeper = createKeeper();
     keeper.declare(WEB(1));
     inject(keeper, () => true, { kind: 'unreachable', what: 'the engine', detail: 'connection refused' });
@@ -195,7 +195,7 @@ describe('a status file, read by the rules of kstatus', () => {
   });
 
   it.each(['records', 'infrastructure', 'swarm'] as const)(
-    'is in progress while the look at its %s fails',
+    'is InProgress while observing the %s fails',
     async (port) => {
       const keeper = await aReadyCluster();
       const problem: Problem = { kind: 'unreachable', what: port, detail: 'connection refused' };
@@ -206,7 +206,7 @@ describe('a status file, read by the rules of kstatus', () => {
     },
   );
 
-  it('has failed when something is held', async () => {
+  it('is Failed while a step is held', async () => {
     const keeper = await aReadyCluster(WEB(2));
     await keeper.acts.deployService(keeper.cluster, { name: 'db', replicas: 6, localData: ['pgdata'] });
     await keeper.clock.step(5_000);
@@ -216,7 +216,7 @@ describe('a status file, read by the rules of kstatus', () => {
     expect(keeper.status().status.phase).toBe('Held');
   });
 
-  it('has failed when its deletion waits for a word, and is current when the document is back', async () => {
+  it('is Failed while a deletion awaits confirmation, and Current when the spec returns', async () => {
     const keeper = await aReadyCluster({ ...WEB(1), spec: { deletionPolicy: 'Confirm' } });
     keeper.say(missing(true));
     expect(await passOf(keeper)).toBe('Failed');
@@ -224,7 +224,7 @@ describe('a status file, read by the rules of kstatus', () => {
     expect(await passOf(keeper)).toBe('Current');
   });
 
-  it('has failed while it is paused, by its document or by a person, and goes on when it no longer is', async () => {
+  it('is Failed while paused by the spec or by an operator, and recovers afterwards', async () => {
     const keeper = await aReadyCluster();
     keeper.declare({ ...WEB(2), spec: { paused: true } });
     expect(await passOf(keeper)).toBe('Failed');
@@ -238,7 +238,7 @@ describe('a status file, read by the rules of kstatus', () => {
     expect(await passOf(keeper)).toBe('Current');
   });
 
-  it('keeps the time of a condition until its status changes', async () => {
+  it('keeps the transition time of a condition until its status changes', async () => {
     const keeper = createKeeper();
     const times = new Map<string, { status: string; at: string }>();
     const moved: string[] = [];
@@ -275,7 +275,7 @@ describe('a status file, read by the rules of kstatus', () => {
     ]);
   });
 
-  it('names the document it speaks of and the one that is in force', async () => {
+  it('identifies both the declared spec and the spec in effect', async () => {
     const keeper = await aReadyCluster();
     const living = expand(aSpec({ name: 'demo', ...WEB(1) }), SOURCE);
     expect(keeper.status().status).toMatchObject({ specHash: living.specHash, observedSpecHash: living.specHash });
@@ -285,41 +285,41 @@ describe('a status file, read by the rules of kstatus', () => {
   });
 });
 
-describe('the reading itself', () => {
+describe('the kstatus reader', () => {
   const file = (status: object, metadata: object = { generation: 2 }) => ({ kind: 'ClusterStatus', metadata, status });
   const condition = (type: string, status: string) => ({ type, status, reason: 'R', message: type });
 
   it.each([
-    ['is current without a status', { kind: 'ClusterStatus', metadata: {} }, 'Current'],
-    ['is current without an observed generation', file({}), 'Current'],
+    ['reports Current without a status', { kind: 'ClusterStatus', metadata: {} }, 'Current'],
+    ['reports Current without an observed generation', file({}), 'Current'],
     [
-      'is in progress while generations differ, stalled or not',
+      'reports InProgress while generations differ, stalled or not',
       file({ observedGeneration: 1, conditions: [condition('Stalled', 'True')] }),
       'InProgress',
     ],
     [
-      'is terminating before anything else',
+      'reports Terminating before anything else',
       file({ observedGeneration: 1 }, { generation: 2, deletionTimestamp: '2026-01-01T00:00:00Z' }),
       'Terminating',
     ],
-    ['has failed when stalled', file({ observedGeneration: 2, conditions: [condition('Stalled', 'True')] }), 'Failed'],
     [
-      'takes no notice of Stalled being False',
-      file({ observedGeneration: 2, conditions: [condition('Stalled', 'False')] }),
-      'Current',
+      'reports Failed when stalled',
+      file({ observedGeneration: 2, conditions: [condition('Stalled', 'True')] }),
+      'Failed',
     ],
+    ['ignores Stalled=False', file({ observedGeneration: 2, conditions: [condition('Stalled', 'False')] }), 'Current'],
     [
-      'takes the first of two conditions',
+      'uses the first of two conditions',
       file({ conditions: [condition('Reconciling', 'True'), condition('Stalled', 'True')] }),
       'InProgress',
     ],
     [
-      'is in progress when Ready is False',
+      'reports InProgress when Ready is False',
       file({ observedGeneration: 2, conditions: [condition('Ready', 'False')] }),
       'InProgress',
     ],
     [
-      'is in progress when Ready is Unknown',
+      'reports InProgress when Ready is Unknown',
       file({ observedGeneration: 2, conditions: [condition('Ready', 'Unknown')] }),
       'InProgress',
     ],
@@ -328,13 +328,10 @@ describe('the reading itself', () => {
   });
 
   it.each([
-    ['a generation that is no integer', file({ observedGeneration: 1.5 })],
-    [
-      'a condition time that is none',
-      file({ conditions: [{ ...condition('Ready', 'True'), lastTransitionTime: 'now' }] }),
-    ],
-    ['a status that is no object', { metadata: { generation: 1 }, status: 'fine' }],
-  ])('is an error with %s', (_, resource) => {
+    ['a generation that is not an integer', file({ observedGeneration: 1.5 })],
+    ['an invalid condition time', file({ conditions: [{ ...condition('Ready', 'True'), lastTransitionTime: 'now' }] })],
+    ['a status that is not an object', { metadata: { generation: 1 }, status: 'fine' }],
+  ])('fails on %s', (_, resource) => {
     expect(() => kstatus(resource)).toThrow();
   });
 });

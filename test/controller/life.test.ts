@@ -8,8 +8,8 @@ const GONE = {
   absence: { firstMissedAt: 1, settled: true, settlesAt: null, suspicion: null },
 } as const;
 
-describe('a cluster in a simulated world', () => {
-  it('is made from its document, 3 managers and 2 workers, labelled and active', async () => {
+describe('a simulated cluster', () => {
+  it('is created from its spec with 3 managers and 2 workers, labeled and active', async () => {
     const keeper = createKeeper(1, { withForecasts: true });
     keeper.declare({ managers: 3, workers: { web: { count: 2, nodeLabels: { tier: 'web' } } } });
     const way = await keeper.keep();
@@ -27,7 +27,7 @@ describe('a cluster in a simulated world', () => {
     expect(swarm?.members.filter((m) => m.labels.tier === 'web')).toHaveLength(2);
   });
 
-  it('follows its number up and down, draining before a node goes, and leaves no member behind', async () => {
+  it('scales up and down, drains nodes before removal, and leaves no member behind', async () => {
     const keeper = createKeeper(1, { withForecasts: true });
     keeper.declare({ workers: { web: 1 } });
     await keeper.keep();
@@ -48,7 +48,7 @@ describe('a cluster in a simulated world', () => {
     ]);
   });
 
-  it('accepts its document in the same words at birth and at every change, in plan and event', async () => {
+  it('reports the acceptance of its spec identically at creation and on every change, in plan and event', async () => {
     const keeper = createKeeper(1, { withForecasts: true });
     const said: string[] = [];
     for (const [i, web] of [1, 2].entries()) {
@@ -65,7 +65,7 @@ describe('a cluster in a simulated world', () => {
     ]);
   });
 
-  it('goes when its document is gone for good, and leaves a tombstone', async () => {
+  it('is deleted when its spec is permanently removed, and leaves a tombstone', async () => {
     const keeper = createKeeper(1, { withForecasts: true });
     keeper.declare({ workers: { web: 1 } });
     await keeper.keep();
@@ -77,7 +77,7 @@ describe('a cluster in a simulated world', () => {
     expect(keeper.worlds.list()).toEqual([]);
   });
 
-  it('comes back, and that it went counts for an hour all the same, whoever leads then', async () => {
+  it('counts toward the hourly deletion limit even after it is recreated, under any leader', async () => {
     const keeper = createKeeper();
     keeper.declare({ workers: { web: 1 } });
     await keeper.keep();
@@ -115,7 +115,7 @@ describe('a cluster in a simulated world', () => {
     expect(swarm?.members).toHaveLength(2);
   });
 
-  it('holds a node with local data instead of taking it away, and names both ways on', async () => {
+  it('holds the removal of a node with local data, and names both ways to proceed', async () => {
     const keeper = createKeeper(1, { withForecasts: true });
     keeper.declare({ workers: { web: 2 } });
     await keeper.keep();

@@ -44,7 +44,7 @@ const forgetTasks = (keeper: Keeper): Promise<void> =>
   });
 
 describe('the only copy of data', () => {
-  it('stays when its node failed for a moment and the task has moved', async () => {
+  it('is retained when its node failed briefly and the task was rescheduled', async () => {
     const { keeper, first } = await withDatabase();
     await keeper.acts.freeze(keeper.cluster, first);
     await keepFor(keeper, 30_000);
@@ -59,7 +59,7 @@ describe('the only copy of data', () => {
     ]);
   });
 
-  it('stays when its node is silent, whatever becomes of the tasks that the swarm remembers', async () => {
+  it("is retained when its node is unreachable, regardless of the swarm's task history", async () => {
     const { keeper, first } = await withDatabase();
     await keeper.pass();
     await keeper.acts.freeze(keeper.cluster, first);
@@ -72,7 +72,7 @@ describe('the only copy of data', () => {
     ]);
   });
 
-  it('stays when its node falls silent while the machines cannot be looked at', async () => {
+  it('is retained when its node becomes unreachable while machines cannot be observed', async () => {
     let failing = 0;
     const problem = { kind: 'unreachable', what: 'the provider', detail: 'test' } as const;
     const { keeper, first } = await withDatabase({
@@ -91,7 +91,7 @@ describe('the only copy of data', () => {
     ]);
   });
 
-  it('stays in a container that the swarm did not make, also one that came during the drain', async () => {
+  it('is retained in a standalone container, even one created during the drain', async () => {
     const keeper = createKeeper();
     keeper.declare({ workers: { web: 1 } });
     await keeper.keep();
@@ -104,7 +104,7 @@ describe('the only copy of data', () => {
     expect(whys(keeper)).toEqual(['LocalDataHeld: its disk has data that no other node has: container mydb']);
   });
 
-  it('goes with its node when a person says so of the node', async () => {
+  it('is deleted with its node when an operator marks the node as discardable', async () => {
     const { keeper, first } = await withDatabase();
     await keeper.acts.labelByHand(keeper.cluster, first, { 'skep.data': 'discard' });
     await keepFor(keeper, 10_000);
@@ -115,7 +115,7 @@ describe('the only copy of data', () => {
   });
 });
 
-it('a dead manager whose disk nobody knows leaves raft, another takes its place, and its machine stays until it answers', async () => {
+it('a dead manager with unknown disk contents leaves raft and is replaced, but its machine is retained until it responds', async () => {
   const keeper = createKeeper();
   keeper.declare({ managers: 3 });
   await keeper.keep();
@@ -134,7 +134,7 @@ it('a dead manager whose disk nobody knows leaves raft, another takes its place,
   expect(keeper.status().status.phase).toBe('Ready');
 });
 
-describe('a machine that somebody removed by hand, with its disk left', () => {
+describe('a manually removed machine whose disk remains', () => {
   /** The host's engine keeps the disks of machines that are gone, until it is told otherwise. */
   function withDisks() {
     const disks = new Set<MachineId>();
@@ -167,7 +167,7 @@ describe('a machine that somebody removed by hand, with its disk left', () => {
     return { keeper, disks, going, rm };
   }
 
-  it('is removed with its disk when nothing is on it, once another machine has taken its place', async () => {
+  it('is cleaned up with its disk once it has been replaced, if the disk holds no data', async () => {
     const { keeper, disks, rm } = withDisks();
     keeper.declare({ workers: { web: 2 } });
     await keeper.keep();
@@ -180,7 +180,7 @@ describe('a machine that somebody removed by hand, with its disk left', () => {
     expect(keeper.status().status).toMatchObject({ phase: 'Ready', because: 'everything is as declared.' });
   });
 
-  it('is known until its disk is free, however long Docker takes to remove it', async () => {
+  it('stays tracked until its disk is released, however long Docker takes to remove it', async () => {
     const { keeper, disks, going, rm } = withDisks();
     keeper.declare({ workers: { web: 2 } });
     await keeper.keep();
@@ -197,7 +197,7 @@ describe('a machine that somebody removed by hand, with its disk left', () => {
     expect(keeper.status().status.notices).toBeUndefined();
   });
 
-  it('leaves the disk when data is on it, and is named with it', async () => {
+  it('keeps a disk that holds data, and is reported with it', async () => {
     const { keeper, disks, rm } = withDisks();
     keeper.declare({ workers: { web: 1 }, spec: { managers: { count: 1, availability: 'Drain' } } });
     await keeper.keep();

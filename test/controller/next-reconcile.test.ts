@@ -5,8 +5,8 @@ import type { StatusFile } from '../../src/model/status/status.ts';
 import { createKeeper } from '../support/planner/keeper.ts';
 import { aSituation, seen } from '../support/planner/worlds.ts';
 
-describe('the next visit of a held cluster', () => {
-  it('is left to the resync while only its file or an intent can release it', async () => {
+describe('the next reconciliation of a held cluster', () => {
+  it('waits for the resync if only a spec change or an intent can clear the hold', async () => {
     const keeper = createKeeper();
     keeper.declare({ workers: { web: 1 } });
     await keeper.keep();
@@ -14,7 +14,7 @@ describe('the next visit of a held cluster', () => {
     expect(await keeper.pass()).toMatchObject({ nextMs: null, rest: { ok: false } });
   });
 
-  it('comes within seconds where a task may end or a person put something right', () => {
+  it('is due within seconds if a finishing task or a manual fix may clear the hold', () => {
     const nextMs = (...reasons: HoldReason[]) => {
       const holds = reasons.map((reason) => ({ reason, what: 'it', why: 'because', release: 'it ends' }));
       const plan = { batch: [], holds, waits: [], asDeclared: false, differences: [], drift: [] };
@@ -31,7 +31,7 @@ describe('the next visit of a held cluster', () => {
     [50_010, 5_001],
     [599_980, 59_998],
     [600_000, null],
-  ])('comes ever more rarely, and at last with the resync: held for %i ms', (heldMs, nextMs) => {
+  ])('backs off up to the resync period: held for %i ms', (heldMs, nextMs) => {
     const hold = { reason: 'DrainTimedOut', what: 'it', why: 'because', release: 'it ends' } as const;
     const newer = { ...hold, what: 'another' };
     const at = aSituation({ managers: 1 }, { managers: 1 });
@@ -49,7 +49,7 @@ describe('the next visit of a held cluster', () => {
     expect(visit([hold, newer], said({ ...hold, since }))).toBe(5_000);
   });
 
-  it('comes soon while something in the swarm may release it without a word to us', async () => {
+  it('is due soon if a change in the swarm may clear the hold without an event', async () => {
     const keeper = createKeeper();
     keeper.declare({ managers: 3, workers: { web: 1 } });
     await keeper.keep();
@@ -63,8 +63,8 @@ describe('the next visit of a held cluster', () => {
   });
 });
 
-describe('the next visit of a cluster whose batch might not begin', () => {
-  it('comes a moment later, not at once: nobody looks in a tight circle while a renewal of the lease is in doubt', async () => {
+describe('the next reconciliation of a cluster whose batch was not allowed to start', () => {
+  it('is delayed briefly, to avoid a busy loop while a lease renewal is uncertain', async () => {
     const keeper = createKeeper();
     keeper.declare({ workers: { web: 1 } });
     keeper.ports.mayBegin = () => false;

@@ -4,7 +4,7 @@ import { createAccount } from '../simulation/search/cloud/account.ts';
 import { cloudProviderOver, textsInMemory } from '../simulation/search/cloud/provider.ts';
 import { createKeeper } from '../support/planner/keeper.ts';
 
-it('a machine for which a cloud has no room is asked for until there is some, and nothing else is done or told', async () => {
+it('creating a machine is retried until the cloud has capacity, with no other action or event', async () => {
   let limit = 3;
   const keeper = createKeeper(1, {
     over: (_, { faults, ...parts }) => {

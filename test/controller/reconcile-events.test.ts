@@ -22,14 +22,14 @@ const withStack = (state: StackState['state']) =>
     ],
   });
 
-describe('the events of a pass', () => {
+describe('reconciliation events', () => {
   it.each([
     ['Deploying', 'Healthy', ['shop is Healthy (commit 1a2b3c4d): 2 of 2 tasks run']],
     ['Deploying', 'RolledBack', ['shop is RolledBack (commit 1a2b3c4d): 2 of 2 tasks run']],
     ['Deploying', 'Deploying', []],
     // A node was replaced, and nothing deployed.
     ['Degraded', 'Healthy', []],
-  ] as const)('tell how a deployment ended: %s, then %s', (before, after, told) => {
+  ] as const)('report the outcome of a deployment: %s, then %s', (before, after, told) => {
     const sink = collectEvents();
     emitReconcileEvents(sink, withStack(before), withStack(after), { plan: NO_PLAN, results: [] });
     expect(sink.events.filter(({ code }) => code === 'SKP211').map(({ data }) => data?.what)).toEqual(told);

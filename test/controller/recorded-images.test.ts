@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import type { ClusterRecord } from '../../src/model/record.ts';
 import { createKeeper } from '../support/planner/keeper.ts';
 
-it('what an image reference named when the cluster took it up stays on its record, and every look and change is told', async () => {
+it('the first resolution of an image reference is stored in the record and passed to every provider call', async () => {
   let names = 'first';
   const told: (ClusterRecord['images'] | undefined)[] = [];
   const keeper = createKeeper(1, {

@@ -45,7 +45,7 @@ const onWorkers = ({ worlds, cluster }: Keeper): readonly string[] => {
 };
 
 describe('a swarm that lost two of three managers', () => {
-  it('goes on with the third once that is agreed to, the same swarm, its tasks untouched, three managers again', async () => {
+  it('recovers from the third after confirmation, as the same swarm with its tasks untouched and three managers', async () => {
     const { keeper, swarmId, managers } = await withoutQuorum();
     const survivor = managers[2] as MachineId;
     const before = onWorkers(keeper);
@@ -61,7 +61,7 @@ describe('a swarm that lost two of three managers', () => {
     expect(onWorkers(keeper)).toEqual(expect.arrayContaining([...before]));
   });
 
-  it('does so too when its root certificate was ever rotated: no other rotation begins', async () => {
+  it('also recovers if its root certificate was rotated earlier, without starting another rotation', async () => {
     const keeper = await aCluster({ managers: 3, workers: { web: 2 } });
     await keeper.acts.rotateRoot(keeper.cluster);
     await keepFor(keeper, MINUTE);
@@ -77,7 +77,7 @@ describe('a swarm that lost two of three managers', () => {
     await expectWhole(keeper, 3, 2);
   });
 
-  it('heals in the middle of a rotation, which waits for the managers that are lost', async () => {
+  it('recovers during a CA rotation that is waiting for the lost managers', async () => {
     const { keeper, swarmId, managers } = await withoutQuorum();
     agree(keeper, { how: 'survivor', survivor: managers[2] as MachineId, swarmId, removes: [] });
     await keepFor(keeper, 2_000);
@@ -86,7 +86,7 @@ describe('a swarm that lost two of three managers', () => {
     await expectWhole(keeper, 3, 2);
   });
 
-  it('is left alone while an old manager may come back, and goes on when that is no more', async () => {
+  it('is left alone while an old manager may return, and recovers once it cannot', async () => {
     const { keeper, swarmId, managers } = await withoutQuorumFrozen();
     const survivor = managers[2] as MachineId;
     const done = stepsOf(keeper).length;
@@ -104,7 +104,7 @@ describe('a swarm that lost two of three managers', () => {
     expect((await recordOf(keeper)).swarmId).toBe(swarmId);
   });
 
-  it('is not touched by what was agreed a quarter of an hour ago', async () => {
+  it('ignores a confirmation that is 15 minutes old', async () => {
     const { keeper, swarmId, managers } = await withoutQuorum();
     agree(keeper, { how: 'survivor', survivor: managers[2] as MachineId, swarmId, removes: [] });
     await keeper.clock.step(15 * MINUTE);
@@ -126,7 +126,7 @@ async function withoutQuorumFrozen(): Promise<Awaited<ReturnType<typeof withoutQ
 }
 
 describe('a swarm that lost all its managers', () => {
-  it('is given up once that is agreed to: the same workers in a new one, which the record then names', async () => {
+  it('is abandoned after confirmation: the same workers join a new swarm, which the record then names', async () => {
     const { keeper, swarmId } = await withoutQuorum(3);
     const workers = await namesOf(keeper, 'web');
     agree(keeper, { how: 'start-over', swarmId, removes: [] });
@@ -139,7 +139,7 @@ describe('a swarm that lost all its managers', () => {
     expect(await namesOf(keeper, 'web')).toEqual(workers);
   });
 
-  it('is given up once only, however often it was said', async () => {
+  it('is abandoned only once, however often that is requested', async () => {
     const { keeper, swarmId } = await withoutQuorum(3);
     agree(keeper, { how: 'start-over', swarmId, removes: [] });
     await keeper.keep(10 * MINUTE);
@@ -151,7 +151,7 @@ describe('a swarm that lost all its managers', () => {
 });
 
 /** A recovery that fails or dies half way: what may still be needed is there until the swarm answers, and it ends all the same. */
-describe('a recovery that is interrupted', () => {
+describe('an interrupted recovery', () => {
   const REFUSED = { kind: 'refuse', problem: { kind: 'refused', field: null, detail: 'no' } } as const;
 
   /** One manager is left in some way; another one is stopped for good, and goes by name. */
@@ -182,7 +182,7 @@ describe('a recovery that is interrupted', () => {
     ['start-over', 'leave'],
     ['start-over', 'resize'],
     ['start-over', 'init'],
-  ] as const)('with %s keeps the old manager on its disk while "%s" is refused', async (how, method) => {
+  ] as const)('with %s keeps the old manager state on disk while "%s" is rejected', async (how, method) => {
     const { keeper, isThere, refuse } = await halfLost(how);
     refuse(method);
     await keepFor(keeper, 5 * MINUTE);
@@ -203,7 +203,7 @@ describe('a recovery that is interrupted', () => {
     ).flatMap(([how, steps]) =>
       steps.flatMap((step) => [`${step}:before`, `${step}:after`].map((at) => [how, at] as const)),
     ),
-  )('with %s goes on after the controller died at %s', async (how, place) => {
+  )('with %s continues after the controller crashed at %s', async (how, place) => {
     let isArmed = false;
     const { keeper, isThere, refuse } = await halfLost(how, (at) => {
       if (!isArmed || at !== place) return;
@@ -225,7 +225,7 @@ describe('a recovery that is interrupted', () => {
     expect(await isThere()).toBe(false);
   });
 
-  it('begins no second swarm with the old managers when the survivor falls silent for good, until its machine is gone', async () => {
+  it('starts no second swarm from the old managers if the survivor stays unreachable, until its machine is removed', async () => {
     let refused: string | null = 'startMachine';
     const keeper = createKeeper(1, { faults: { before: ({ method }) => (method === refused ? REFUSED : null) } });
     keeper.declare({ managers: 3, workers: { web: 1 } });
@@ -249,7 +249,7 @@ describe('a recovery that is interrupted', () => {
     expect(stepsOf(keeper).slice(done)).toEqual(expect.arrayContaining(removes.map((id) => `start ${id}`)));
   });
 
-  it('takes old managers that answer along, and their tasks are not touched', async () => {
+  it('includes old managers that are reachable, and leaves their tasks untouched', async () => {
     const keeper = await aCluster({ managers: 5, workers: { web: 1 } });
     await keeper.acts.deployService(keeper.cluster, { name: 'hello', replicas: 6 });
     await keepFor(keeper, MINUTE);
@@ -271,8 +271,8 @@ describe('a recovery that is interrupted', () => {
   });
 });
 
-describe('a manager that is read for a backup', () => {
-  it('is stopped, stays so while it is read, and comes back as the same peer', async () => {
+describe('a manager whose state is being backed up', () => {
+  it('is stopped for the duration of the backup, and rejoins as the same peer', async () => {
     const keeper = await aCluster({ managers: 3, workers: { web: 1 } });
     const { swarm } = await keeper.world();
     const machine = swarm?.members.find((m) => m.manager?.leader === false)?.hostname as MachineId;
@@ -290,7 +290,7 @@ describe('a manager that is read for a backup', () => {
     expect((await recordOf(keeper)).intents).toEqual([]);
   });
 
-  it('is started at once when another manager is lost meanwhile', async () => {
+  it('is started immediately if another manager is lost meanwhile', async () => {
     const keeper = await aCluster({ managers: 3, workers: { web: 1 } });
     const { swarm } = await keeper.world();
     const [machine, other] = (swarm?.members ?? [])

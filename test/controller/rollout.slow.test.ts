@@ -49,7 +49,7 @@ describe('a rollout', () => {
     [5, { web: 4, api: 2 }],
     [3, {}],
   ] as const)(
-    'replaces every node of %i managers and %o, the quorum whole, the pools at strength',
+    'replaces every node of %i managers and %o, keeping quorum and pool capacity',
     async (managers, workers) => {
       const keeper = await living({ managers, workers });
       const before = (await keeper.world()).machines.map((m) => m.id);
@@ -67,7 +67,7 @@ describe('a rollout', () => {
     },
   );
 
-  it('drains first where nodes may lack, and makes none above the count', async () => {
+  it('drains first if nodes may be unavailable, and creates none above the count', async () => {
     const workers = { web: { count: 4, rollout: { maxSurge: 0, maxUnavailable: 2, canary: false } } };
     const keeper = await living({ managers: 1, workers });
     keeper.declare({ managers: 1, workers, spec: NEWER });
@@ -77,7 +77,7 @@ describe('a rollout', () => {
     expect(least(seen.map((s) => s.ready.web ?? 0))).toBe(2);
   });
 
-  it('goes from 1 to 3 to 5 to 3 to 1 managers', async () => {
+  it('scales from 1 to 3 to 5 to 3 to 1 managers', async () => {
     const keeper = await living({ managers: 1 });
     for (const managers of [3, 5, 3, 1] as const) {
       keeper.declare({ managers });
@@ -96,7 +96,7 @@ describe('a rollout', () => {
     expect(keeper.clock.now() - began).toBeGreaterThan(4 * MINUTE);
   });
 
-  it('goes back half-way when the old spec is declared again', async () => {
+  it('reverts halfway through when the old spec is restored', async () => {
     const keeper = await living({ managers: 3, workers: { web: 4 } });
     const before = (await keeper.world()).machines.map((m) => m.id);
     keeper.declare({ managers: 3, workers: { web: 4 }, spec: NEWER });
@@ -120,7 +120,7 @@ describe('a rollout', () => {
     );
   });
 
-  it('demotes a worker that somebody promoted', async () => {
+  it('demotes a manually promoted worker', async () => {
     const keeper = await living({ managers: 3, workers: { web: 1 } });
     const { swarm } = await keeper.world();
     const worker = swarm?.members.find((m) => m.role === 'worker');

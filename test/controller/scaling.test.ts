@@ -24,8 +24,8 @@ async function keepFor(keeper: Keeper, ms: number): Promise<void> {
   }
 }
 
-describe('a pool with a range', () => {
-  it('gets a node for each task that finds no room, and gives them back', async () => {
+describe('an autoscaling pool', () => {
+  it('adds a node for each unschedulable task, and scales back in', async () => {
     const keeper = await aCluster(RANGE);
     expect(await namesOf(keeper, 'web')).toHaveLength(1);
     await deploy(keeper, service('api', 3, 3));
@@ -40,7 +40,7 @@ describe('a pool with a range', () => {
     expect(await namesOf(keeper, 'web')).toHaveLength(1);
   });
 
-  it('is updated while it grows by itself, and not degraded', async () => {
+  it('is Updating, not Degraded, while it scales out', async () => {
     const keeper = await aCluster(RANGE);
     await deploy(keeper, service('api', 3, 3));
     const phases = new Set((await keeper.keep()).map(({ status }) => status.phase));

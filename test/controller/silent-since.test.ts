@@ -5,7 +5,7 @@ import { reconcile } from '../../src/controller/reconcile.ts';
 import { isoTime } from '../../src/model/iso-time.ts';
 import { aCluster } from '../support/planner/healing.ts';
 
-it('a silence from before a controller leads is none that it saw: after a power cut managers have their time to elect', async () => {
+it('downtime before a controller became leader is not counted, so managers have time to elect a leader after a power outage', async () => {
   const { cluster, clock, ports, status } = await aCluster({ managers: 3, workers: { web: 1 } });
   const { status: well, ...file } = status();
   const begun = clock.now() - 3_600_000;

@@ -43,7 +43,7 @@ const machines = (loop: ReturnType<typeof createRunningLoop>, name: string) =>
   loop.worlds.read(name as never)?.machines.length;
 
 describe('a checkout of an older commit', () => {
-  it('changes nothing, deletes nothing, over a fail-over too, and is forgotten once it is current again', async () => {
+  it('changes and deletes nothing, even across a failover, and clears once the checkout is current', async () => {
     const loop = await keptFromGit();
     loop.git('checkout', '-q', loop.first);
     expect(await loop.after(LONG, 'a', 'b')).toEqual(loop.before);
@@ -59,7 +59,7 @@ describe('a checkout of an older commit', () => {
     await next.end();
   });
 
-  it('is followed by what skep tells: to the newest commit, or back on purpose', async () => {
+  it('can be resolved as skep advises: by updating to the newest commit, or by reverting deliberately', async () => {
     const loop = await keptFromGit();
     const type = async (line: string) =>
       execFileSync('sh', ['-c', line], { cwd: loop.specs, env: AS_OPS, stdio: 'ignore' });
@@ -91,7 +91,7 @@ describe('a checkout of an older commit', () => {
     await loop.controller.end();
   });
 
-  it('is still older when a hand changes its file', async () => {
+  it('still counts as older when its file is edited locally', async () => {
     const loop = await keptFromGit();
     loop.git('checkout', '-q', loop.first);
     await loop.write('a.yaml', 'a', 2);
@@ -99,7 +99,7 @@ describe('a checkout of an older commit', () => {
     await loop.controller.end();
   });
 
-  it('gives way to the intent of a person: a confirmed deletion goes', async () => {
+  it('does not block a deletion that an operator confirmed', async () => {
     const loop = await keptFromGit();
     loop.git('checkout', '-q', loop.first);
     await loop.clock.step(MINUTE);
@@ -109,14 +109,14 @@ describe('a checkout of an older commit', () => {
   });
 });
 
-describe('a checkout of another line', () => {
+describe('a checkout of a diverged branch', () => {
   it.each<[string, (loop: Awaited<ReturnType<typeof keptFromGit>>) => void]>([
-    ['a branch that forked before', ({ git, first }) => git('checkout', '-q', '-b', 'side', first)],
-    ['a branch on which it was removed', ({ git }) => git('checkout', '-q', 'lean')],
-    ['a tag of it, detached', ({ git }) => git('checkout', '-q', '--detach', 'lean')],
+    ['a branch that forked earlier', ({ git, first }) => git('checkout', '-q', '-b', 'side', first)],
+    ['a branch on which the spec was removed', ({ git }) => git('checkout', '-q', 'lean')],
+    ['a detached tag of that branch', ({ git }) => git('checkout', '-q', '--detach', 'lean')],
     ['a rebase that stopped there', ({ git }) => git('reset', '-q', '--hard', 'lean')],
-    ['a history that has nothing in common', ({ git }) => git('reset', '-q', '--hard', 'strange')],
-  ])('deletes nothing, over a fail-over too: %s', async (_, move) => {
+    ['an unrelated history', ({ git }) => git('reset', '-q', '--hard', 'strange')],
+  ])('deletes nothing, even across a failover: %s', async (_, move) => {
     const loop = await keptFromGit();
     const { git, before } = loop;
     git('checkout', '-q', '-b', 'lean', loop.first);
@@ -135,8 +135,8 @@ describe('a checkout of another line', () => {
   });
 });
 
-describe('a document that git took away', () => {
-  it('counts once its history was rewritten and then it was removed', async () => {
+describe('a spec removed in Git', () => {
+  it('counts as removed if the history was rewritten before the removal', async () => {
     const loop = await keptFromGit();
     loop.git('commit', '-q', '--amend', '-m', 'in other words');
     await loop.clock.step(15_000);
@@ -146,7 +146,7 @@ describe('a document that git took away', () => {
     await loop.controller.end();
   });
 
-  it('with its whole directory, which git took along, is deleted by an intent', async () => {
+  it('together with its whole directory is deleted on an intent', async () => {
     const loop = createRunningLoop();
     const git = (...args: string[]) =>
       execFileSync('git', [
@@ -175,7 +175,7 @@ describe('a document that git took away', () => {
 });
 
 describe('a commit that is not older', () => {
-  it('is followed when it says what an older one said (git revert)', async () => {
+  it('is applied when it restores the content of an older commit (git revert)', async () => {
     const loop = await keptFromGit();
     loop.git('revert', '--no-edit', loop.second);
     await loop.clock.step(LONG);
@@ -183,7 +183,7 @@ describe('a commit that is not older', () => {
     await loop.controller.end();
   });
 
-  it('is followed after the grace where an older one lacked the same document', async () => {
+  it('is applied after the grace period if an older commit lacked the same spec', async () => {
     const loop = await keptFromGit();
     loop.git('checkout', '-q', loop.first);
     await loop.clock.step(LONG);
@@ -197,7 +197,7 @@ describe('a commit that is not older', () => {
     await loop.controller.end();
   });
 
-  it('is followed from a branch that forked before', async () => {
+  it('is applied from a branch that forked earlier', async () => {
     const loop = await keptFromGit();
     loop.git('checkout', '-q', '-b', 'side', loop.first);
     await loop.write('a.yaml', 'a', 2);
@@ -209,9 +209,9 @@ describe('a commit that is not older', () => {
   });
 
   it.each([
-    ['a history that was written anew', ['init', '-q', '-b', 'main']],
+    ['a rewritten history', ['init', '-q', '-b', 'main']],
     ['no history at all', null],
-  ])('is taken for one: %s', async (_, init) => {
+  ])('is assumed for: %s', async (_, init) => {
     const loop = await keptFromGit();
     await rm(join(loop.specs, '.git'), { recursive: true });
     await loop.write('a.yaml', 'a', 1);
@@ -226,8 +226,8 @@ describe('a commit that is not older', () => {
   });
 });
 
-describe('while git has its index locked', () => {
-  it('no file is believed: nobody knows which commit it is of', async () => {
+describe('while the Git index is locked', () => {
+  it('no file is trusted, because its commit is unknown', async () => {
     const loop = await keptFromGit();
     await put(join(loop.specs, '.git/index.lock'), '');
     await loop.write('a.yaml', 'a', 1);

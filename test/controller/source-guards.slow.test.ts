@@ -21,8 +21,8 @@ const denied = Object.assign(new Error('denied'), { code: 'EACCES' });
 /** Half of a file is a good document too: it lacks the workers. */
 const torn = specText('a').slice(0, specText('a').indexOf('  workers'));
 
-describe('clusters are left as they are', () => {
-  it('but a document that is simply removed is a deletion: these tests would see one', async () => {
+describe('clusters are left unchanged', () => {
+  it('except when a spec is simply removed (control case)', async () => {
     const loop = await kept({ 'a.yaml': 'a', 'b.yaml': 'b' });
     const before = loop.standing('b');
     await loop.remove('a.yaml');
@@ -31,7 +31,7 @@ describe('clusters are left as they are', () => {
     await loop.controller.end();
   });
 
-  it('when the directory vanishes, over a restart too, even if only one cluster lived from it', async () => {
+  it('when the directory vanishes, even across a restart and with only one cluster in it', async () => {
     const loop = await kept({ 'a.yaml': 'a' });
     const before = loop.standing('a');
     await rename(loop.specs, `${loop.specs}.away`);
@@ -46,7 +46,7 @@ describe('clusters are left as they are', () => {
     await next.end();
   });
 
-  it('when the directory was made anew, and nothing is left of what was known', async () => {
+  it('when the directory was recreated and all earlier state is lost', async () => {
     const loop = await kept({ 'a.yaml': 'a' });
     const before = loop.standing('a');
     await loop.controller.end();
@@ -66,7 +66,7 @@ describe('clusters are left as they are', () => {
     await third.end();
   });
 
-  it('when the directory reads empty, over a fail-over too', async () => {
+  it('when the directory appears empty, even across a failover', async () => {
     const loop = await kept({ 'a.yaml': 'a', 'b.yaml': 'b' });
     const before = ['a', 'b'].map(loop.standing);
     for (const file of ['a.yaml', 'b.yaml']) await loop.remove(file);
@@ -78,7 +78,7 @@ describe('clusters are left as they are', () => {
     await next.end();
   });
 
-  it('while a file does not parse: its own cluster, and one whose document is missing elsewhere', async () => {
+  it('while a file does not parse: its own cluster, and one whose spec is missing elsewhere', async () => {
     const loop = await kept({ 'a.yaml': 'a', 'b.yaml': 'b', 'c.yaml': 'c' });
     const before = ['a', 'b'].map(loop.standing);
     await put(loop.path('a.yaml'), '{{{');
@@ -88,7 +88,7 @@ describe('clusters are left as they are', () => {
     await loop.controller.end();
   });
 
-  it('when a document is given another name', async () => {
+  it('when a spec is renamed', async () => {
     const loop = await kept({ 'a.yaml': 'a', 'b.yaml': 'b' });
     const before = loop.standing('a');
     await loop.write('a.yaml', 'renamed');
@@ -97,7 +97,7 @@ describe('clusters are left as they are', () => {
     await loop.controller.end();
   });
 
-  it('when a second document claims the name of one', async () => {
+  it('when a second spec declares the same name', async () => {
     const loop = await kept({ 'a.yaml': 'a', 'b.yaml': 'b' });
     const before = loop.standing('a');
     await loop.write('other.yaml', 'a', 5);
@@ -106,7 +106,7 @@ describe('clusters are left as they are', () => {
     await loop.controller.end();
   });
 
-  it('when its file is emptied, and until it says something again', async () => {
+  it('when a spec file is emptied, until it has content again', async () => {
     const loop = await kept({ 'a.yaml': 'a', 'b.yaml': 'b' });
     const before = loop.standing('a');
     await put(loop.path('a.yaml'), '');
@@ -118,7 +118,7 @@ describe('clusters are left as they are', () => {
     await loop.controller.end();
   });
 
-  it('when a mount is gone from which one cluster lived, over a restart too', async () => {
+  it('when a mount that held one spec is gone, even across a restart', async () => {
     const loop = await kept({ 'a.yaml': 'a' });
     const before = loop.standing('a');
     await rename(loop.specs, `${loop.specs}.mounted`);
@@ -131,7 +131,7 @@ describe('clusters are left as they are', () => {
     await next.end();
   });
 
-  it('while a directory or a file may not be read', async () => {
+  it('while read access to a directory or file is denied', async () => {
     const loop = await kept({ 'a.yaml': 'a', 'sub/b.yaml': 'b', 'c.yaml': 'c' });
     const before = ['a', 'b', 'c'].map(loop.standing);
     loop.files = {
@@ -145,7 +145,7 @@ describe('clusters are left as they are', () => {
     await loop.controller.end();
   });
 
-  it('while a link is swapped in the middle of every listing', async () => {
+  it('while a symlink is swapped during every listing', async () => {
     const loop = createRunningLoop();
     const trees = join(loop.specs, '..');
     await mkdir(loop.specs);
@@ -170,7 +170,7 @@ describe('clusters are left as they are', () => {
     await controller.end();
   });
 
-  it('while a file is written each time it is read', async () => {
+  it('while a file changes on every read', async () => {
     const loop = await kept({ 'a.yaml': 'a', 'b.yaml': 'b' });
     const before = ['a', 'b'].map(loop.standing);
     loop.files = {
@@ -191,12 +191,12 @@ describe('clusters are left as they are', () => {
   });
 });
 
-describe('of many documents that are removed together', () => {
+describe('when many specs are removed together', () => {
   const files = { 'a.yaml': 'a', 'b.yaml': 'b', 'c.yaml': 'c', 'keep.yaml': 'keep' };
   const gone = (loop: ReturnType<typeof createRunningLoop>) =>
     ['a', 'b', 'c'].filter((name) => loop.standing(name).length === 0).length;
 
-  it('one goes in an hour, whoever holds the lease, a controller that stood by from before among them', async () => {
+  it('one cluster is deleted per hour, under any lease holder including a former standby', async () => {
     const loop = await kept(files);
     const standby = loop.start('two');
     await loop.clock.step(LONG);
@@ -219,7 +219,7 @@ describe('of many documents that are removed together', () => {
     }
   });
 
-  it('the others wait for an intent, and go with it', async () => {
+  it('the other clusters wait for an intent, and are then deleted', async () => {
     const loop = await kept(files);
     for (const file of ['a.yaml', 'b.yaml', 'c.yaml']) await loop.remove(file);
     await loop.clock.step(LONG);
@@ -233,8 +233,8 @@ describe('of many documents that are removed together', () => {
   });
 });
 
-describe('a deletion goes on', () => {
-  it('beside files that are something else', async () => {
+describe('a deletion proceeds', () => {
+  it('despite unrelated files', async () => {
     const loop = await kept({ 'a.yaml': 'a', 'b.yaml': 'b' });
     await put(loop.path('compose.yaml'), 'services:\n  web: {image: nginx}\n');
     await loop.remove('a.yaml');
@@ -242,7 +242,7 @@ describe('a deletion goes on', () => {
     await loop.controller.end();
   });
 
-  it('by an intent, whatever speaks against it', async () => {
+  it('on an intent, overriding every guard', async () => {
     const loop = await kept({ 'a.yaml': 'a', 'b.yaml': 'b' });
     await put(loop.path('other.yaml'), '{{{');
     await loop.remove('a.yaml');
@@ -253,7 +253,7 @@ describe('a deletion goes on', () => {
     await loop.controller.end();
   });
 
-  it('and says first when it will begin', async () => {
+  it('after announcing when it will start', async () => {
     const loop = await kept({ 'a.yaml': 'a', 'b.yaml': 'b' });
     await loop.remove('a.yaml');
     await loop.clock.step(15_000);

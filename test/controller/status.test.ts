@@ -52,7 +52,7 @@ const seen = ({ status }: ReturnType<Keeper['status']>) => {
   return { pools, nodes, managers, swarm, servicesBelowStrength, pendingTasks };
 };
 
-describe('a status while a pass lasts', () => {
+describe('the status during a reconciliation', () => {
   /** Goes on with the pass for `ms`, and returns what people read then. The pass goes on. */
   async function readAfter(keeper: Keeper, ms: number, plan = planCluster) {
     const passing = reconcile(keeper.cluster, keeper.ports, { plan, forecast: () => null });
@@ -72,7 +72,7 @@ describe('a status while a pass lasts', () => {
     keeper.ports.providers = perKind(() => ({ ...simulated, infrastructure }));
   }
 
-  it('says what skep does, and not what came before', async () => {
+  it('reports the current step, not the previous state', async () => {
     const keeper = await aReadyCluster();
     slow(keeper, ok(undefined));
     const { because, passing } = await readAfter(keeper, 5_000, upgrading);
@@ -81,7 +81,7 @@ describe('a status while a pass lasts', () => {
     await passing;
   });
 
-  it('is written at the end all the same when the disk was full before', async () => {
+  it('is still written at the end if the disk was full earlier', async () => {
     const keeper = await aReadyCluster();
     slow(keeper, ok(undefined));
     const { write } = keeper.ports.statuses;
@@ -96,7 +96,7 @@ describe('a status while a pass lasts', () => {
     expect(known).toEqual(['everything is as declared.', 'everything is as declared.']);
   });
 
-  it('keeps saying why a step failed while skep tries it again', async () => {
+  it('keeps reporting why a step failed while skep retries it', async () => {
     const keeper = await aReadyCluster();
     slow(keeper, { ok: false, problem: SILENCE });
     const { passing } = await readAfter(keeper, 60_000, upgrading);
@@ -109,7 +109,7 @@ describe('a status while a pass lasts', () => {
     await again.passing;
   });
 
-  it('says since when a look has no answer', async () => {
+  it('reports since when an observation has been waiting for a response', async () => {
     const keeper = await aReadyCluster();
     const { simulated } = keeper.ports.providers;
     const observe: typeof simulated.infrastructure.observe = async (...asked) => {
@@ -129,7 +129,7 @@ describe('a status while a pass lasts', () => {
   });
 });
 
-it('a local cluster without an engine says what to do, also in skep explain', async () => {
+it('a local cluster without an engine shows a remediation, also in skep explain', async () => {
   const keeper = createKeeper();
   keeper.declare({ workers: { web: 1 }, spec: { provider: 'local' } });
   blind(keeper, 'records', SILENCE);
@@ -139,7 +139,7 @@ it('a local cluster without an engine says what to do, also in skep explain', as
   expect(explained).toContain('What you can do:\n  * start Docker; to see what is missing on this host: skep doctor');
 });
 
-it('a status tells what the machines cost, also when a later look fails', async () => {
+it('the status reports the cost of the machines, even when a later observation fails', async () => {
   const keeper = await aReadyCluster();
   expect(keeper.status().status.cost).toBeUndefined();
   const { simulated } = keeper.ports.providers;
@@ -157,8 +157,8 @@ it('a status tells what the machines cost, also when a later look fails', async 
   expect(keeper.status().status.cost).toEqual({ perMonth: 15, currency: 'EUR' });
 });
 
-describe('what a status says when a look failed', () => {
-  it.each(['infrastructure', 'swarm'] as const)('is what was seen before, and since when: %s', async (port) => {
+describe('the status after a failed observation', () => {
+  it.each(['infrastructure', 'swarm'] as const)('shows the last known state and its age: %s', async (port) => {
     const keeper = await aReadyCluster();
     const before = seen(keeper.status());
     expect(before.pools.map(({ ready }) => ready)).toEqual([1, 2]);
@@ -175,7 +175,7 @@ describe('what a status says when a look failed', () => {
     expect(keeper.status().status.staleSince).toBeUndefined();
   });
 
-  it('leaves out how managers stand while there is no leader', async () => {
+  it('omits manager reachability while there is no leader', async () => {
     const keeper = await aReadyCluster();
     blind(keeper, 'swarm', NO_LEADER);
     await keeper.pass();
@@ -188,7 +188,7 @@ describe('what a status says when a look failed', () => {
     ]);
   });
 
-  it('counts no task on a node that is gone, and all others as they were', async () => {
+  it('counts no tasks on a node that is gone, and keeps the other counts', async () => {
     const keeper = await aReadyCluster();
     const { nodes, services } = keeper.status().status;
     expect(services).toMatchObject([{ name: 'hello', running: 2 }]);
@@ -204,7 +204,7 @@ describe('what a status says when a look failed', () => {
     expect(status.nodes.reduce((sum, { tasks }) => sum + tasks, 0)).toBe(left.running);
   });
 
-  it('counts against what is declared now', async () => {
+  it('counts against the current spec', async () => {
     const keeper = await aReadyCluster();
     keeper.declare({ workers: { web: 5 } });
     blind(keeper, 'infrastructure', SILENCE);
@@ -212,7 +212,7 @@ describe('what a status says when a look failed', () => {
     expect(keeper.status().status.pools[1]).toMatchObject({ name: 'web', declared: 5, ready: 2 });
   });
 
-  it('is where the cluster is and came from, also without a document and with a silent record', async () => {
+  it('keeps the provider and source, even without a spec and with an unreachable record', async () => {
     const keeper = await aReadyCluster();
     const { status } = keeper.status();
     keeper.say(GONE);
@@ -224,7 +224,7 @@ describe('what a status says when a look failed', () => {
     expect(seen(after)).toEqual(seen({ ...after, status }));
   });
 
-  it('names the time at which the back-off ends', async () => {
+  it('shows when the backoff ends', async () => {
     const keeper = await aReadyCluster();
     blind(keeper, 'infrastructure', SILENCE);
     expect(await keeper.pass()).toMatchObject({ failed: true, nextMs: null });
@@ -234,7 +234,7 @@ describe('what a status says when a look failed', () => {
   });
 });
 
-it('names what somebody changed by hand though all else is as declared, with a cure that works as pasted', async () => {
+it('the status reports manual changes on an otherwise converged cluster, with a remediation that runs as printed', async () => {
   const keeper = await aReadyCluster();
   const worker = (await keeper.world()).machines.find(({ pool }) => pool === 'web')?.id as MachineId;
   await keeper.acts.drainByHand(keeper.cluster, worker);
@@ -244,7 +244,7 @@ it('names what somebody changed by hand though all else is as declared, with a c
   expect(drift[0]?.answer).toContain(`skep docker ${keeper.cluster} -- node update --availability active ${worker}`);
 });
 
-it('says the same while a machine boots, however often it is looked at', async () => {
+it('the status stays the same across observations while a machine boots', async () => {
   const keeper = createKeeper();
   keeper.declare({ workers: { web: 1 } });
   const said: string[] = [];
@@ -257,7 +257,7 @@ it('says the same while a machine boots, however often it is looked at', async (
 });
 
 describe('metadata.generation', () => {
-  it('never goes back, also when a refused document is taken back', async () => {
+  it('never decreases, even when a rejected spec is reverted', async () => {
     const keeper = await aReadyCluster();
     const seenSoFar: number[] = [];
     for (const options of [

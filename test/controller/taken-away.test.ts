@@ -4,13 +4,13 @@ import { aCluster, expectWhole, namesOf, one, stepsOf } from '../support/planner
 
 const MINUTE = 60_000;
 
-describe('a node whose provider takes it away', () => {
+describe('a node that its provider reclaims', () => {
   it.each([
     ['web', 'terminating'],
     ['web', 'rebalance'],
     ['managers', 'terminating'],
     ['managers', 'rebalance'],
-  ] as const)('is replaced first, then drained and let go: %s, %s', async (pool, cause) => {
+  ] as const)('is replaced first, then drained and released: %s, %s', async (pool, cause) => {
     const keeper = await aCluster();
     await keeper.acts.deployService(keeper.cluster, { name: 'shop', replicas: 4 });
     await keeper.keep();
@@ -28,7 +28,7 @@ describe('a node whose provider takes it away', () => {
   });
 
   it.each(['web', 'managers'])(
-    'as a spot instance: is drained at once if it may be, and is not ours to end: %s',
+    'is drained immediately if it is a spot instance, and is not terminated by skep: %s',
     async (pool) => {
       const keeper = await aCluster();
       const id = await one(keeper, pool);

@@ -24,8 +24,8 @@ async function aSecondPlace() {
 
 const held = (where: string) => [`NewerWriter: another skep keeps it: ${where}`];
 
-describe('two controllers of one owner, each with a lease of its own', () => {
-  it('the one that began last keeps the cluster, and the other one names it', async () => {
+describe('with two controllers of one owner and separate leases', () => {
+  it('the one that started last manages the cluster, and the other names it', async () => {
     const loop = await aSecondPlace();
     expect(await loop.holds('prod')).toEqual(held('process 12 on rack'));
     expect((await loop.statusOf('prod'))?.holds[0]?.release).toContain('skep resume prod');
@@ -34,7 +34,7 @@ describe('two controllers of one owner, each with a lease of its own', () => {
     await loop.there.end();
   });
 
-  it('a restart takes nothing over, however often and on whichever side', async () => {
+  it('restarting either one never takes over the cluster', async () => {
     const loop = await aSecondPlace();
     const before = loop.revision();
     let { here, there } = loop;
@@ -57,7 +57,7 @@ describe('two controllers of one owner, each with a lease of its own', () => {
     await there.end();
   });
 
-  it('a cluster that was taken while its controller was off stays taken', async () => {
+  it('a cluster that was taken over while its controller was down stays taken over', async () => {
     const loop = createRunningLoop();
     await loop.write('prod.yaml', 'prod');
     await loop.start(HERE).end();
@@ -73,7 +73,7 @@ describe('two controllers of one owner, each with a lease of its own', () => {
     await there.end();
   });
 
-  it('a resume takes the cluster over on purpose, with its pauses, and then the other one holds', async () => {
+  it('skep resume takes over the cluster with its pauses, and the other controller then holds', async () => {
     const loop = await aSecondPlace();
     await loop.ask('prod', 'pause', null, 'there');
     await loop.clock.step(MINUTE);

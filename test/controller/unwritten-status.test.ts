@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { createKeeper } from '../support/planner/keeper.ts';
 
-it('a status that a full disk does not take is no fault of the program: the cluster is made, and its status tried again', async () => {
+it('a status write that fails on a full disk is retried, and the cluster is still created', async () => {
   const keeper = createKeeper();
   keeper.declare({ workers: { web: 1 } });
   const { write } = keeper.ports.statuses;

@@ -27,16 +27,16 @@ async function sideBySide(cores: number, ...suites: readonly Suite[]): Promise<r
   return seen;
 }
 
-describe('the queue of suites', () => {
+describe('the suite queue', () => {
   const long = { name: 'long', seconds: 100, cpuSeconds: 50 };
   const busy = { name: 'busy', seconds: 50, cpuSeconds: 100 };
   const short = { name: 'short', seconds: 10, cpuSeconds: 10 };
 
-  it('starts the longest first, and what still fits beside it', async () => {
+  it('starts the longest suite first, and others that fit beside it', async () => {
     expect(await sideBySide(2, short, busy, long)).toEqual(['long', 'long short', 'busy']);
   });
 
-  it('runs alone what needs more than there is', async () => {
+  it('runs a suite alone if it needs more than the available resources', async () => {
     expect(await sideBySide(1, short, busy, long)).toEqual(['long', 'busy', 'short']);
   });
 });

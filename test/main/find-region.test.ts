@@ -29,8 +29,8 @@ async function createPlace() {
   return { directory, open };
 }
 
-describe('the region of a directory', () => {
-  it('is had by one process. Others ask it there, and one takes over when it ends', async () => {
+describe('the local AWS region of a directory', () => {
+  it('is served by one process, used by the others, and taken over when that process exits', async () => {
     const { open } = await createPlace();
     const [first, second] = [await open(), await open()];
     expect([first.isHere, second.isHere, second.url]).toEqual([true, false, first.url]);
@@ -40,13 +40,13 @@ describe('the region of a directory', () => {
     expect(second.isHere).toBe(true);
   });
 
-  it('is not opened where Docker does not answer: what was under way would fail', async () => {
+  it('is not opened while Docker is unreachable, because operations in progress would fail', async () => {
     const { directory, open } = await createPlace();
     await expect(open(0, join(directory, 'none.sock'))).rejects.toThrow('Docker does not answer here');
     expect((await open()).isHere).toBe(true);
   });
 
-  it('is not opened on another engine than that of its stacks', async () => {
+  it('is not opened on an engine other than that of its stacks', async () => {
     const { directory, open } = await createPlace();
     const other = await createPlace();
     const first = await open();
@@ -67,7 +67,7 @@ describe('the region of a directory', () => {
     await expect(open()).rejects.toThrow(`export DOCKER_HOST=unix://${other.directory}/docker.sock`);
   });
 
-  it('answers only those who know its whole address, which stays the same', async () => {
+  it('responds only at its full address, which is stable', async () => {
     const { open } = await createPlace();
     const first = await open();
     const { url } = first;
@@ -78,7 +78,7 @@ describe('the region of a directory', () => {
     expect(new URL((await open()).url).pathname).toBe(new URL(url).pathname);
   });
 
-  it("lets AWS's own clients keep objects there", async () => {
+  it('lets the AWS SDK clients store objects', async () => {
     const { open } = await createPlace();
     const credentials = { accessKeyId: 'skep', secretAccessKey: 'skep' };
     const s3 = new S3Client({ endpoint: (await open()).url, region: 'eu-west-3', credentials });
@@ -87,7 +87,7 @@ describe('the region of a directory', () => {
     expect(await (await s3.send(new GetObjectCommand(at))).Body?.transformToString()).toBe('Resources: {}');
   });
 
-  it('says when its port is taken', async () => {
+  it('reports that its port is in use', async () => {
     const [a, b] = [await createPlace(), await createPlace()];
     const port = Number(new URL((await a.open()).url).port);
     await expect(b.open(port)).rejects.toThrow(`Port ${port} is already in use. Specify another one with --port`);

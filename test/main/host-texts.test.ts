@@ -11,7 +11,7 @@ import { createMemoryTable } from '../support/table/memory-table.ts';
 
 const DEMO = 'demo' as ClusterName;
 
-it('a controller on another host knows from the table how hosts are reached, though no document says it', async () => {
+it('a controller on another host reads from the table how to reach hosts that no spec declares', async () => {
   const table = createMemoryTable();
   const open = () => {
     const places = createSshMachines(SPEC_INVENTORY_MESSAGES);

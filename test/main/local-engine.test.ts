@@ -22,7 +22,7 @@ const RECORD = {
   Labels: labelsOf('me', demo, 'record', { [LABEL.record]: JSON.stringify(aRecord({ cluster: demo })) }),
 };
 
-describe('the engine of local clusters', () => {
+describe('the engine for local clusters', () => {
   let dir = '';
   let env: Record<string, string> = {};
   const servers: Server[] = [];
@@ -64,7 +64,7 @@ describe('the engine of local clusters', () => {
   }
   const use = (name: string) => writeFile(join(dir, 'config.json'), JSON.stringify({ currentContext: name }));
 
-  it('is the one that docker ps asks: DOCKER_HOST before DOCKER_CONTEXT before the context in use', async () => {
+  it('is the one that docker ps uses: DOCKER_HOST, then DOCKER_CONTEXT, then the current context', async () => {
     expect(await found()).toEqual({ host: socket('own'), because: 'default Docker socket' });
     await context('colima', socket('colima'));
     await context('rootless', socket('rootless'));
@@ -79,28 +79,28 @@ describe('the engine of local clusters', () => {
   });
 
   it.each([
-    ['leads to another machine', 'ssh://ops@prod', '', 'the docker context it points to ssh://ops@prod'],
+    ['points to another machine', 'ssh://ops@prod', '', 'the docker context it points to ssh://ops@prod'],
     [
-      'points to a cluster of ours',
+      'points to a managed cluster',
       'unix:///tmp/door',
       CONTEXT_OF_A_CLUSTER,
       'the docker context it points to a cluster',
     ],
-    ['is not there', null, '', 'there is no docker context it'],
-  ])("is Docker's own where the context in use %s", async (_, host, description, why) => {
+    ['does not exist', null, '', 'there is no docker context it'],
+  ])('is the default Docker socket when the current context %s', async (_, host, description, why) => {
     if (host !== null) await context('it', host, description);
     await use('it');
     expect(await found()).toEqual({ host: socket('own'), because: `default Docker socket, since ${why}` });
   });
 
-  it('stays the one that clusters were made on before contexts counted', async () => {
+  it('stays the one on which clusters were created before contexts were supported', async () => {
     await context('colima', socket('colima'));
     await use('colima');
     await engine('own', [RECORD]);
     expect(await found()).toEqual({ host: socket('own'), because: "skep's clusters are on this engine" });
   });
 
-  it('stays where its clusters are when another context is used, until they are gone', async () => {
+  it('stays the one with its clusters after a context switch, until they are deleted', async () => {
     await context('colima', socket('colima'));
     await context('desktop-linux', socket('desktop'));
     await use('colima');
@@ -124,7 +124,7 @@ describe('the engine of local clusters', () => {
     await provider.close();
   });
 
-  it('stays the same for a controller that runs, though another context is used before it has clusters', async () => {
+  it('stays the same for a running controller, even if the context changes before it has clusters', async () => {
     await context('colima', socket('colima'));
     await context('desktop-linux', socket('desktop'));
     await use('colima');
@@ -145,7 +145,7 @@ describe('the engine of local clusters', () => {
     await provider.close();
   });
 
-  it('is what DOCKER_HOST says wherever clusters are, and that is no place to stay', async () => {
+  it('follows DOCKER_HOST regardless of existing clusters, and is not remembered', async () => {
     const note = join(dir, 'docker-engine');
     await writeFile(note, `${socket('colima')}\n`);
     await engine('other', [RECORD]);
@@ -157,7 +157,7 @@ describe('the engine of local clusters', () => {
     await provider.close();
   });
 
-  it('that does not answer is named with what led there', async () => {
+  it('is reported with the reason it was chosen when it is unreachable', async () => {
     await context('colima', socket('colima'));
     await use('colima');
     const provider = createLocal(needs());

@@ -35,7 +35,7 @@ describe('the environment of skep.service', () => {
     await expect(environmentWith({})).rejects.toThrow('cannot read /etc/skep/environment');
   });
 
-  it('comes with a warning, without the value, for each setting that is left out', async () => {
+  it('warns about each omitted setting, without printing its value', async () => {
     const { variables, warnings } = await environmentWith({
       '/etc/skep/environment': '',
       [DROP_IN]: '[Service]\nEnvironment=PROXY=p%40ss\nEnvironmentFile=/etc/skep/other\n',

@@ -3,7 +3,7 @@ import { type Clock, systemClock } from '../../src/base/clock.ts';
 import { systemRandom } from '../../src/base/random.ts';
 import { openTableState } from '../../src/main/table-state.ts';
 
-it('leaves no timer that keeps a command from ending', async () => {
+it('the table state leaves no timer that prevents a command from exiting', async () => {
   const waits: (AbortSignal | undefined)[] = [];
   const clock: Clock = {
     ...systemClock,

@@ -5,7 +5,7 @@ import { REMEDIATION_COMMANDS, SKEP, withName } from '../../src/model/commands.t
 import { createBench } from '../cli/support/cli-context.ts';
 import { sourceStrings } from '../support/docs/source-strings.ts';
 
-it('a cure names its cluster', () => {
+it('a remediation command includes the cluster name', () => {
   const cure = withName(`${REMEDIATION_COMMANDS.activate('demo-web-k5ta')}, or wait`, 'demo');
   expect(cure).toBe('skep docker demo -- node update --availability active demo-web-k5ta, or wait');
 });
@@ -68,7 +68,7 @@ const PRINTED: { readonly [Name in keyof typeof SKEP]: readonly string[] } = {
   waitUntilReady: [SKEP.waitUntilReady('shop')],
 };
 
-describe('a command that skep prints is one that skep has', () => {
+describe('a command that skep prints is accepted by the CLI', () => {
   const argvOf = (line: string): readonly string[] =>
     execFileSync('sh', ['-c', `printf '%s\\0' ${line}`], { encoding: 'utf8' })
       .split('\0')
@@ -85,7 +85,7 @@ describe('a command that skep prints is one that skep has', () => {
     expect(wasUnderstood).toBe(true);
   });
 
-  it('a path is one word in a shell', () =>
+  it('quotes a path as one shell word', () =>
     expect(argvOf(SKEP.validate("/srv/ada's clusters/shop.yaml"))).toEqual([
       'validate',
       "/srv/ada's clusters/shop.yaml",
@@ -121,7 +121,7 @@ const MENTIONS = [
 const NOT_ADVICE =
   /^(simulation|local-aws\/services\/ec2\/(boot-script|cloud-config)|model\/commands|providers\/(aws\/shipped\/legacy-pools|cloud\/renew-key|remote\/(care|engine|ssh\/ssh-args))|web\/sentence)\b/;
 
-it('no source but the list of commands has a command for people', async () => {
+it('commands for users are defined only in model/commands.ts', async () => {
   const { context } = await createBench();
   const ours = buildProgram(context, () => async () => {}).commands.map((command) => command.name());
   const commands = [

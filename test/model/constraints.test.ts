@@ -36,7 +36,7 @@ describe('meetsConstraints', () => {
     expect(meetsConstraints(constraints, NODE)).toBe(expected);
   });
 
-  it('goes by the role that a node has, not by the wanted one', () => {
+  it('uses the actual role of a node, not the desired one', () => {
     expect(meetsConstraints(['node.role==manager'], aMember('m', asManager()))).toBe(true);
     expect(meetsConstraints(['node.role==manager'], aMember('m', { role: 'manager' }))).toBe(false);
   });

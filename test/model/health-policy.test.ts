@@ -4,7 +4,7 @@ import { aDesired, type SpecWish } from '../support/planner/builders.ts';
 const policies = (wish: SpecWish) => Object.fromEntries(aDesired(wish).pools.map((p) => [p.name, p.health]));
 
 describe('the health policy of a pool', () => {
-  it("is the spec's, where the pool has no word of its own", () => {
+  it('is inherited from the spec unless the pool overrides it', () => {
     const workers = { web: { count: 2, health: { unhealthyAfter: '30m', replace: false } }, api: 2 };
     const { managers, web, api } = policies({ workers, spec: { health: { unhealthyAfter: '1m', startupRetries: 0 } } });
     const own = {
@@ -30,7 +30,7 @@ describe('the health policy of a pool', () => {
     ['100%', 4, 4],
     [0, 50, 0],
     [3, 50, 3],
-  ])('lets %s of %i nodes look bad: %i', (maxUnhealthy, count, nodes) => {
+  ])('with maxUnhealthy %s of %i nodes allows %i', (maxUnhealthy, count, nodes) => {
     const { web } = policies({ workers: { web: count }, spec: { health: { maxUnhealthy } } });
     expect(web?.maxUnhealthy).toBe(nodes);
   });

@@ -10,7 +10,7 @@ const w1 = 'w1' as MachineId;
 const blockOf = (lines: readonly string[]): HostsBlock =>
   aHostsSpec({ web: lines.length, lines: [...lines] }).spec.hosts as HostsBlock;
 
-it('a host whose line is gone is known until it has been taken leave of', () => {
+it('a host whose entry was removed stays known until it has been released', () => {
   const places = createSshMachines(SPEC_INVENTORY_MESSAGES);
   places.declare(demo, blockOf(['w1', 'w2']));
   places.declare(demo, blockOf(['w2']));
@@ -18,7 +18,7 @@ it('a host whose line is gone is known until it has been taken leave of', () => 
   expect(places.find(demo, 'w2' as MachineId)?.isDeclared).toBe(true);
 });
 
-it('another skep learns of it where the record is', () => {
+it('another controller learns of a removed host from the stored inventory', () => {
   const [here, there] = [createSshMachines(SPEC_INVENTORY_MESSAGES), createSshMachines(SPEC_INVENTORY_MESSAGES)];
   here.declare(demo, blockOf(['w1', 'w2']));
   here.declare(demo, blockOf(['w2']));
@@ -27,7 +27,7 @@ it('another skep learns of it where the record is', () => {
   expect(there.of(demo)).toEqual(here.of(demo));
 });
 
-it('an excluded host is free again after an operator says so, or another line', () => {
+it('an excluded host becomes eligible again on operator request, or when its entry changes', () => {
   const places = createSshMachines(SPEC_INVENTORY_MESSAGES);
   places.declare(demo, blockOf(['w1']));
   places.exclude(demo, w1, 1_000);
@@ -43,7 +43,7 @@ it('an excluded host is free again after an operator says so, or another line', 
   expect(places.find(demo, w1)?.benchedAt).toBeUndefined();
 });
 
-it('what a newer skep wrote there is nothing that we read', () => {
+it('an inventory in a newer format is ignored', () => {
   expect(parseSshMachines('[{"line": 7}]')).toBeNull();
   expect(parseSshMachines('')).toBeNull();
 });

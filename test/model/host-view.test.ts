@@ -46,9 +46,9 @@ function whose(
 
 const UNSURE = 'skep cannot determine which swarm the server is in while no manager answers';
 
-describe('whose a host is', () => {
-  it('ours: the swarm of the record lists it', () => expect(whose({ engine: inSwarm('id-w1') })).toBe('ours'));
-  it('in another swarm: nothing is ever done to it', () => {
+describe('host ownership', () => {
+  it('is ours if the recorded swarm lists the host', () => expect(whose({ engine: inSwarm('id-w1') })).toBe('ours'));
+  it('is foreign if the host is in another swarm', () => {
     expect(whose({ engine: inSwarm('id-x') })).toContain('it is in another swarm');
     expect(whose({ engine: inSwarm('id-x', { isManager: true }), swarm: 'swarm-x' })).toContain(
       'it is in another swarm',
@@ -57,7 +57,7 @@ describe('whose a host is', () => {
       'it is in a swarm that skep does not manage',
     );
   });
-  it('in a swarm that lives: nobody is told to leave it, whoever keeps it', () => {
+  it('never advises leaving a running swarm, whoever manages it', () => {
     const told = (keeper: ClusterOwnership | null | undefined, swarm: string | null) => {
       const host = { engine: inSwarm('id-x', { isManager: true }), swarm: 'swarm-x', keeper };
       return whose(host, { swarm: swarm as SwarmId | null });
@@ -71,7 +71,7 @@ describe('whose a host is', () => {
       for (const swarm of [null, OURS]) expect(told(keeper, swarm)).not.toContain('swarm leave');
     }
   });
-  it('kept by another skep, as the managers tell also of their workers', () => {
+  it('by another skep extends from its managers to their workers', () => {
     const host = (id: string, managers: readonly string[]) =>
       ({ id, engine: inSwarm(id), managers }) as unknown as Case['host'];
     const keeper = { owner: '4b0f', cluster: 'demo' };
@@ -82,39 +82,39 @@ describe('whose a host is', () => {
       undefined,
     ]);
   });
-  it('ours: it came back after its member was removed, and still asks our managers', () =>
+  it('is ours if the host returned after its node was removed, and still contacts our managers', () =>
     expect(whose({ engine: inSwarm('id-old', { swarm: 'pending' }), managers: ['id-m1'] })).toBe('ours'));
-  it('perhaps in another swarm, and not told to leave it while no manager of ours can say so: it is another member than skep saw there', () => {
+  it('is uncertain if the node ID changed and no manager responds, and does not advise leaving', () => {
     const w1 = (pool: string, node?: string) =>
       whose({ engine: inSwarm('id-x') }, { members: null }, { line: { name: 'w1', pool }, ...(node && { node }) });
     expect(w1('web', 'id-w1')).toBe(UNSURE);
     expect([w1('web', 'id-x'), w1('managers', 'id-w1')]).toEqual(['ours', 'ours']);
   });
-  it('perhaps in another swarm, where skep never saw it in this one: only one that skep took a moment ago is ours', () => {
+  it('is uncertain if skep never saw the host in this swarm, unless skep has just claimed it', () => {
     expect(whose({ engine: inSwarm('id-x') }, { members: null })).toBe(UNSURE);
     expect(whose({ engine: inSwarm('id-x') }, { members: null, claim: CLAIM })).toBe('ours');
   });
-  it('in no swarm: it stands by until somebody claims it', () => {
+  it('is unassigned for a host in no swarm until it is claimed', () => {
     expect(whose({ engine: IN_NONE })).toBe('nobody');
     expect(whose({ engine: IN_NONE }, { claim: CLAIM })).toBe('ours');
     expect(whose({ engine: IN_NONE }, { claim: { ...CLAIM, owner: 'you' } })).toContain(
       'another skep (owner you) manages it as cluster demo',
     );
   });
-  it('silent: the swarm says whether it is a member', () => {
+  it('of an unreachable host follows swarm membership', () => {
     expect(whose({ engine: null })).toBe('ours');
     expect(whose({ engine: null }, { members: [] })).toBe('nobody');
     expect(whose({ engine: null }, { members: null })).toBe('ours');
   });
-  it('made by a cloud, and silent: its tags say whose it is before any swarm lists it', () => {
+  it('of an unreachable cloud machine follows its tags before any swarm lists it', () => {
     expect(whose({ engine: null }, { members: [], swarm: null, claim: CLAIM })).toBe('ours');
     expect(whose({ engine: null }, { members: [], swarm: null, claim: { ...CLAIM, cluster: 'other' } })).toBe('nobody');
   });
-  it('locked: it cannot say which member it is, and its name does', () =>
+  it('of a locked host follows its name, because it cannot report its node ID', () =>
     expect(whose({ engine: { ...IN_NONE, swarm: 'locked' } })).toBe('ours'));
 });
 
-describe('a silent host with another host key', () => {
+describe('an unreachable host with a changed host key', () => {
   const cureOf = (isDeclared: boolean): string => {
     const place = { line: { name: 'w1', ssh: 'ops@w1', pool: 'web' }, isDeclared };
     const host = { place, id: 'w1', engine: null, silence: { kind: 'host-key-changed' }, hostname: null, managers: [] };
@@ -128,7 +128,7 @@ describe('a silent host with another host key', () => {
     return describeUnreachableServers(silent, 'demo').cure;
   };
 
-  it('is trusted by a command only while the document has its line', () => {
+  it('gets the skep trust advice only while the spec has its entry', () => {
     expect(cureOf(true)).toContain('skep trust demo w1');
     expect(cureOf(false)).toContain('add the entry for w1 back to the spec');
     expect(cureOf(false)).not.toContain('skep trust');

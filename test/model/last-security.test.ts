@@ -8,14 +8,14 @@ const saying = (security: object) => ({ ok: true, value: { id: 's', security } }
 
 it.each([
   [
-    'as an older skep saw it',
+    'as an older skep observed them',
     { swarm: saying({ rootExpiresAt: null, autolock: true }), record: { ok: true, value: {} } },
     LOCKED,
   ],
-  ['as it was handed on since', { swarm: silent, record: { ok: true, value: { security: LOCKED } } }, LOCKED],
-  ['nothing, as Docker makes a swarm', { swarm: saying({ autolock: false }), record: { ok: true, value: {} } }, null],
-  ['nothing, when nobody ever heard', { swarm: silent, record: { ok: true, value: null } }, null],
-  ['nothing, in a status without an observation', undefined, null],
-])('a status says of the security of a swarm: %s', (_, observation, expected) => {
+  ['as carried over since', { swarm: silent, record: { ok: true, value: { security: LOCKED } } }, LOCKED],
+  ["none for Docker's defaults", { swarm: saying({ autolock: false }), record: { ok: true, value: {} } }, null],
+  ['none if they were never observed', { swarm: silent, record: { ok: true, value: null } }, null],
+  ['none in a status without an observation', undefined, null],
+])('the status reports the last known security settings of a swarm: %s', (_, observation, expected) => {
   expect(lastSecurity({ status: { observation } } as unknown as StatusFile)).toEqual(expected);
 });

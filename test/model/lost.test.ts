@@ -23,20 +23,21 @@ const lost = (over: Partial<ClusterRecord>, ...words: readonly Recovery[]) =>
     }),
   );
 
-it('a manager is left behind from the moment from which its swarm goes on without it, and not before', () => {
+it('a manager counts as lost once the recovery without it has started, and not before', () => {
   const intent = { how: 'survivor', survivor: M1, ...ABOUT } as const;
   expect(lost({}, intent)).toEqual([]);
   expect(lost({}, { ...intent, isBegun: true })).toEqual(M2_LOST);
   expect(lost({ lost: M2_LOST })).toEqual(M2_LOST);
 });
 
-it('so are those of a swarm that was given up for a new one', () => {
+it('the managers of a swarm that was abandoned for a new one count as lost', () => {
   const intent = { how: 'start-over', ...ABOUT } as const;
   expect(lost({}, intent)).toEqual([]);
   expect(lost({ givenUp: [SWARM] }, intent)).toEqual(M2_LOST);
 });
 
-it('none is that the swarm is to go on with now', () =>
+it('the survivor of the current recovery does not count as lost', () =>
   expect(lost({ lost: M2_LOST }, { how: 'survivor', survivor: M2, ...ABOUT, removes: [M1] })).toEqual([]));
 
-it('elsewhere their machines are removed', () => expect(lost({ spec: aSpec(), lost: M2_LOST })).toEqual([]));
+it('managers are not tracked as lost on providers that remove their machines', () =>
+  expect(lost({ spec: aSpec(), lost: M2_LOST })).toEqual([]));

@@ -9,31 +9,28 @@ const OTHER = { machineHash: machineHashV1({ ...MADE, image: 'docker:29-dind' })
 const EMPTY = { hashInputs: {} };
 
 describe('a machine', () => {
-  it('is outdated when its hash differs from that of its pool in the same version', () => {
+  it("is outdated when its hash differs from its pool's hash of the same version", () => {
     expect(isOutdated({ hash: TODAY.machineHash }, TODAY, EMPTY)).toBe(false);
     expect(isOutdated({ hash: TODAY.machineHash }, OTHER, EMPTY)).toBe(true);
     expect(unknownHash({ hash: TODAY.machineHash }, OTHER, EMPTY)).toBe(false);
   });
 
-  it.each(['v0:older', 'v9:newer'])('whose hash is %s is judged by what it was made of', (hash) => {
+  it.each(['v0:older', 'v9:newer'])('whose hash is %s is evaluated by its recorded inputs', (hash) => {
     const record = { hashInputs: { [hash]: MADE } };
     expect(isOutdated({ hash }, TODAY, record)).toBe(false);
     expect(isOutdated({ hash }, OTHER, record)).toBe(true);
     expect(unknownHash({ hash }, OTHER, record)).toBe(false);
   });
 
-  it.each(['v0:older', 'v9:newer', ''])(
-    'whose hash is %j is not outdated when nobody knows of what it was made',
-    (hash) => {
-      for (const record of [EMPTY, null, { hashInputs: { [TODAY.machineHash]: MADE } }]) {
-        expect(isOutdated({ hash }, OTHER, record)).toBe(false);
-        expect(unknownHash({ hash }, OTHER, record)).toBe(true);
-      }
-    },
-  );
+  it.each(['v0:older', 'v9:newer', ''])('whose hash is %j is not outdated if its inputs are unknown', (hash) => {
+    for (const record of [EMPTY, null, { hashInputs: { [TODAY.machineHash]: MADE } }]) {
+      expect(isOutdated({ hash }, OTHER, record)).toBe(false);
+      expect(unknownHash({ hash }, OTHER, record)).toBe(true);
+    }
+  });
 });
 
-describe('what a machine is made of', () => {
+describe('the machine hash inputs', () => {
   const config = { 'log-level': 'debug' };
   const least = anAwsSpec();
   const { aws: { image, agent } = {}, ...unsaid } = least.spec;
@@ -45,11 +42,7 @@ describe('what a machine is made of', () => {
 
   it.each<[string, ReturnType<typeof aSpec>, object]>([
     ['simulated', aSpec(), { provider: 'simulated' }],
-    [
-      'with a configuration of its engine',
-      aSpec({ spec: { engine: { config } } }),
-      { provider: 'simulated', engineConfig: config },
-    ],
+    ['with engine.config', aSpec({ spec: { engine: { config } } }), { provider: 'simulated', engineConfig: config }],
     [
       'local',
       aSpec({ spec: { provider: 'local', local: { binds: ['/a:/b'] }, engine: { config } } }),
@@ -65,9 +58,9 @@ describe('what a machine is made of', () => {
         ...{ binds: ['/a:/b'], engineConfig: config },
       },
     ],
-    ['on AWS, with the least that can be said', least, ec2],
-    ['on AWS, before that is said', { ...least, spec: unsaid }, { provider: 'aws', ...first }],
-    ['with a version of Docker', anAwsSpec({}, { engine: { version: '28.5.2' } }), { ...ec2, engineVersion: '28.5.2' }],
+    ['on AWS, with a minimal spec', least, ec2],
+    ['on AWS, without those settings', { ...least, spec: unsaid }, { provider: 'aws', ...first }],
+    ['with a Docker version', anAwsSpec({}, { engine: { version: '28.5.2' } }), { ...ec2, engineVersion: '28.5.2' }],
     ['with security groups', anAwsSpec({ network }), { ...ec2, ...network }],
     ['with a script that runs first', anAwsSpec({ userData: before }), { ...ec2, userData: before }],
     ['with a script that runs last', anAwsSpec({ userData: after }), { ...ec2, userData: after }],

@@ -14,7 +14,7 @@ const said = (maintenance: Maintenance, at: string): string => {
   return `${open ? 'open' : 'closed'} until ${changesAt === null ? 'ever' : isoTime(changesAt).slice(0, 16)}`;
 };
 
-describe('maintenance', () => {
+describe('a maintenance window', () => {
   it.each<[string, Maintenance, string, string]>([
     ['no window', { timeZone: 'UTC', windows: [] }, '2026-06-01T00:00Z', 'open until ever'],
     ['just before', paris(['0 2 * * 2,4', 3]), '2026-06-01T23:59:59.999Z', 'closed until 2026-06-02T00:00'],
@@ -48,12 +48,22 @@ describe('maintenance', () => {
     ],
     // Spring: 02:00 → 03:00 local, at 01:00 UTC on 29 March 2026.
     ['a start in the skipped hour', paris(['30 2 * * *', 1]), '2026-03-29T00:59Z', 'closed until 2026-03-29T01:00'],
-    ['a start in the skipped hour, then', paris(['30 2 * * *', 1]), '2026-03-29T01:00Z', 'open until 2026-03-29T02:00'],
-    ['one that spans the jump', paris(['0 1 * * *', 3]), '2026-03-29T02:30Z', 'open until 2026-03-29T03:00'],
+    [
+      'a start in the skipped hour, once open',
+      paris(['30 2 * * *', 1]),
+      '2026-03-29T01:00Z',
+      'open until 2026-03-29T02:00',
+    ],
+    ['one that spans the skipped hour', paris(['0 1 * * *', 3]), '2026-03-29T02:30Z', 'open until 2026-03-29T03:00'],
     // Autumn: 03:00 → 02:00 local, at 01:00 UTC on 25 October 2026.
-    ['the hour that comes twice', paris(['30 2 * * *', 0.5]), '2026-10-25T00:30Z', 'open until 2026-10-25T01:00'],
-    ['its second time', paris(['30 2 * * *', 0.5]), '2026-10-25T01:30Z', 'closed until 2026-10-26T01:30'],
-    ['one that spans it', paris(['0 1 * * *', 3]), '2026-10-25T01:59Z', 'open until 2026-10-25T02:00'],
+    ['the repeated hour', paris(['30 2 * * *', 0.5]), '2026-10-25T00:30Z', 'open until 2026-10-25T01:00'],
+    [
+      'the second pass of the repeated hour',
+      paris(['30 2 * * *', 0.5]),
+      '2026-10-25T01:30Z',
+      'closed until 2026-10-26T01:30',
+    ],
+    ['one that spans the repeated hour', paris(['0 1 * * *', 3]), '2026-10-25T01:59Z', 'open until 2026-10-25T02:00'],
     ['every hour, both times', paris(['30 * * * *', 0.5]), '2026-10-25T01:45Z', 'open until 2026-10-25T02:00'],
     [
       'south of the equator',
@@ -71,13 +81,13 @@ describe('maintenance', () => {
     expect(said(maintenance, at)).toBe(answer);
   });
 
-  it('is asked anew at every other moment', () => {
+  it('is evaluated again for a different time', () => {
     const nightly = paris(['0 2 * * *', 3]);
     expect(said(nightly, '2026-06-02T01:00:00Z')).toBe('open until 2026-06-02T03:00');
     expect(said(nightly, '2026-06-02T04:00:00Z')).toBe('closed until 2026-06-03T00:00');
   });
 
-  it('that is longer than its period is always open, and looked at again now and then', () => {
+  it('that is longer than its period is always open, and is rechecked periodically', () => {
     const now = fromIsoTime('2026-03-28T00:00:00Z');
     for (let at = now; at < now + 48 * HOUR_MS; at += 97 * MINUTE_MS) {
       const { open, changesAt } = windowAt(paris(['0 * * * *', 1.5]), at);
@@ -87,7 +97,7 @@ describe('maintenance', () => {
     expect(said(paris(['0 * * * *', 1.5]), '2026-06-02T00:00Z')).toBe('open until 2026-06-02T11:30');
   });
 
-  it('is asked once of the same moment, however often that is looked at', () => {
+  it('is evaluated only once for the same time', () => {
     const nightly = paris(['0 2 * * *', 3]);
     expect(windowAt(nightly, HOUR_MS)).toBe(windowAt(nightly, HOUR_MS));
   });

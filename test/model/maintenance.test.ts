@@ -36,7 +36,7 @@ function startsBetween(from: number, to: number, timeZone: string, wanted: numbe
   return found;
 }
 
-describe('against a clock that is watched minute by minute', () => {
+describe('maintenance, compared with a minute-by-minute reference', () => {
   /** Nights in which clocks are changed, and one in which they are not. */
   const nights = fc.constantFrom(
     ['Europe/Paris', '2026-03-29T01:00:00Z'],
@@ -48,7 +48,7 @@ describe('against a clock that is watched minute by minute', () => {
   );
   const window = fc.record({ hour: fc.nat(23), minute: fc.nat(59), minutes: fc.integer({ min: 1, max: 600 }) });
 
-  it('is open when one of its windows began less than its duration ago, and says when that changes', () => {
+  it('is open if a window started less than its duration ago, and reports the next change', () => {
     const property = fc.property(
       nights,
       fc.array(window, { minLength: 1, maxLength: 3 }),

@@ -28,14 +28,14 @@ function plan(steps: readonly object[], over: { readonly isCut?: boolean; readon
   return cost && plannedCostText(cost);
 }
 
-it('a plan tells what its machines cost a month', () => {
+it('a plan reports the monthly cost of its machines', () => {
   expect(plan([grow('three', 'web', 'b'), grow('four', 'big', 'a')])).toBe(
     'Costs 36.00 EUR a month, 26.00 more than now.',
   );
   expect(plan([remove('one')])).toBe('Costs 5.00 EUR a month, 5.00 less than now.');
 });
 
-it('a plan is silent where nothing changes, or a price is not known', () => {
+it('a plan omits the cost if nothing changes or a price is unknown', () => {
   expect(plan([])).toBeNull();
   expect(plan([grow('three', 'web', 'a'), remove('one')])).toBeNull();
   expect(plan([grow('three', 'web', 'x')])).toBeNull();
@@ -43,7 +43,7 @@ it('a plan is silent where nothing changes, or a price is not known', () => {
   expect(plan([remove('one')], { prices: undefined })).toBeNull();
 });
 
-it('machines have a cost only when the price of each is known', () => {
+it('machines have a total cost only if every price is known', () => {
   expect(costOf(PRICES, ['one', 'two'])).toEqual({ perMonth: 10, currency: 'EUR' });
   expect(costOf(PRICES, ['one', 'three'])).toBeNull();
   expect(costOf(PRICES, [])).toBeNull();

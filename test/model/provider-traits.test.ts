@@ -10,7 +10,7 @@ const source = fileURLToPath(new URL('../../src', import.meta.url));
 /** Where a provider is chosen and where its part of a spec is written. For Docker `local` is a driver of volumes. */
 const MAY_COMPARE = /^(main|model\/cluster-spec|providers\/swarm)\//;
 
-it('nobody compares names of providers: what differs between them is a trait', () => {
+it('no code compares provider names: differences are expressed as traits', () => {
   const kind = `['"](?:${PROVIDER_KINDS.join('|')})['"]`;
   const compared = new RegExp(`[!=]==? ?${kind}|${kind} ?[!=]==?|\\bcase ${kind}`);
   const files = readdirSync(source, { recursive: true, encoding: 'utf8' }).filter((name) => name.endsWith('.ts'));
@@ -24,7 +24,7 @@ it('nobody compares names of providers: what differs between them is a trait', (
   expect(wrong, 'add a trait to src/model/provider-traits.ts instead').toEqual([]);
 });
 
-it('a provider that only a newer skep knows is taken for a real one', () => {
+it('a provider from a newer skep version is treated as a real provider', () => {
   expect(['simulated', 'local', 'balloons', 'toString', null].map(isSimulated)).toEqual([
     true,
     ...Array(4).fill(false),

@@ -45,16 +45,16 @@ describe('quorum arithmetic', () => {
     Array.from({ length: n + 1 }, (_, r) => [n, r] as const),
   );
 
-  it.each(states)('%i members, %i reachable: begins what the table allows and nothing else', (n, reachable) => {
+  it.each(states)('%i members, %i reachable: allows exactly the changes in the table', (n, reachable) => {
     expect(allowed(n, reachable)).toEqual(ROWS[`${n}/${reachable}`] ?? []);
   });
 
-  it('never demotes the last one, whatever is declared', () => {
+  it('never demotes the last manager, regardless of the spec', () => {
     expect(mayDemote({ n: 1, reachable: 1 }, 0)).toBe(false);
     expect(mayDemote({ n: 2, reachable: 2 }, 0)).toBe(true);
   });
 
-  it('keeps a majority, with one to spare where three or more are declared', () => {
+  it('keeps a majority, with one to spare if three or more managers are declared', () => {
     for (const [n, reachable] of states) {
       for (const declared of DECLARED.filter((d) => mayDemote({ n, reachable }, d))) {
         expect(reachable - 1 - majority(n - 1)).toBeGreaterThanOrEqual(declared >= 3 ? 1 : 0);
@@ -70,7 +70,7 @@ describe('quorum arithmetic', () => {
   });
 });
 
-it('a demoted manager leaves raft when the others that are reachable are a majority without it', () => {
+it('a demoted manager leaves raft when the other reachable managers form a majority without it', () => {
   const peer = (reachability: 'reachable' | 'unreachable') =>
     aMember('one', { role: 'worker', manager: { leader: false, reachability } });
   const leaves = (n: number, reachable: number) => [

@@ -20,18 +20,18 @@ function byOlderSkep(record: ClusterRecord): ClusterRecord {
 }
 
 describe('a record', () => {
-  it('is read as it was written, from text or from what was parsed', () => {
+  it('is read back as written, from text or from a parsed value', () => {
     const record = aRecord({ revision: 3 });
     expect(readRecord(cluster, record)).toEqual({ ok: true, value: record });
     expect(readRecord(cluster, JSON.stringify(record))).toEqual({ ok: true, value: record });
   });
 
-  it('of an older skep gets the defaults of newer fields, and the hash that its document has now', () => {
+  it('from an older skep gets the defaults of newer fields, and the current hash of its spec', () => {
     const read = readRecord(cluster, byOlderSkep(aRecord()));
     expect(read).toMatchObject({ ok: true, value: { spec: aSpec(), specHash: specHashOf(aSpec()) } });
   });
 
-  it('of an older skep is no change of the spec: nothing is written, counted or replaced (S14)', async () => {
+  it('from an older skep is not a spec change: nothing is written, counted or replaced (S14)', async () => {
     const keeper = createKeeper();
     keeper.declare({ workers: { web: 1 } });
     await keeper.keep();
@@ -47,17 +47,21 @@ describe('a record', () => {
   });
 
   it.each([
-    ['text that is no JSON', '{', 'it is no record of skep'],
+    ['invalid JSON', '{', 'it is no record of skep'],
     ['something else', { hello: 1 }, 'it is no record of skep'],
-    ['nothing', null, 'it is no record of skep'],
+    ['empty', null, 'it is no record of skep'],
     [
-      'another format',
+      'in another format',
       { ...aRecord(), format: 2, writer: '0.9' },
       'written by skep 0.9 in format 2, but this version reads format 1',
     ],
-    ['a field of another kind', { ...aRecord(), term: 'x' }, /^written by skep 0.1; term: /],
-    ['a spec that this version does not know', { ...aRecord(), spec: { kind: 'Fleet' } }, /^written by skep 0.1; spec/],
-  ])('that is %s is unreadable, never none', (_, stored, detail) => {
+    ['invalid in a field type', { ...aRecord(), term: 'x' }, /^written by skep 0.1; term: /],
+    [
+      'for a spec that this version does not know',
+      { ...aRecord(), spec: { kind: 'Fleet' } },
+      /^written by skep 0.1; spec/,
+    ],
+  ])('that is %s is reported as unreadable, never as missing', (_, stored, detail) => {
     expect(readRecord(cluster, stored)).toEqual({
       ok: false,
       problem: {
@@ -69,8 +73,8 @@ describe('a record', () => {
   });
 });
 
-describe('a cluster whose record cannot be understood', () => {
-  it('is held and left as it is, with or without its document', async () => {
+describe('a cluster with an unreadable record', () => {
+  it('is held and left unchanged, with or without its spec', async () => {
     const keeper = createKeeper();
     keeper.declare({ workers: { web: 1 } });
     await keeper.keep();

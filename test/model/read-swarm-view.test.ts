@@ -3,7 +3,7 @@ import { readSwarmView } from '../../src/model/swarm/read-swarm-view.ts';
 import type { SwarmView } from '../../src/model/swarm/swarm-view.ts';
 import { aMember, aService, aSwarm, aTask } from '../support/planner/builders.ts';
 
-it('reads what an older skep kept of a swarm, with the defaults of Docker', () => {
+it("a swarm view stored by an older skep is read with Docker's defaults", () => {
   const { resources: _r, engineLabels: _e, platform: _p, ...member } = aMember('n1');
   const { id, name, mode, replicas, labels, localData } = aService('web', { labels: { a: '1' } });
   const { restarts: _, ...task } = aTask('web', 'n1');
@@ -24,7 +24,7 @@ it('reads what an older skep kept of a swarm, with the defaults of Docker', () =
   );
 });
 
-it('changes nothing of what this skep kept', () => {
+it('a swarm view stored by this version is read unchanged', () => {
   const swarm = aSwarm({ members: [aMember('n1')], services: [aService('web', { hostPorts: ['80/tcp'] })] });
   expect(readSwarmView(swarm)).toEqual(swarm);
 });

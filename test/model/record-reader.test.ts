@@ -5,15 +5,15 @@ import { aRecord } from '../support/planner/builders.ts';
 
 const DEMO = 'demo' as ClusterName;
 
-describe('the reader of records', () => {
-  it('checks a record once, and gives the very same for the same text', () => {
+describe('the record reader', () => {
+  it('validates a record once, and returns the same object for the same text', () => {
     const reader = createRecordReader();
     const first = reader.read(DEMO, JSON.stringify(aRecord()));
     expect(first.ok).toBe(true);
     expect(reader.read(DEMO, JSON.stringify(aRecord()))).toBe(first);
   });
 
-  it('checks what changed, however little, and what came after none', () => {
+  it('validates again after any change, and after a missing record', () => {
     const reader = createRecordReader();
     const first = reader.read(DEMO, aRecord());
     expect(reader.read(DEMO, { ...aRecord(), revision: 7 })).toMatchObject({ ok: true, value: { revision: 7 } });

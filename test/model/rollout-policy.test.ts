@@ -4,7 +4,7 @@ import { aDesired, type SpecWish } from '../support/planner/builders.ts';
 const policies = (wish: SpecWish) => Object.fromEntries(aDesired(wish).pools.map((p) => [p.name, p.rollout]));
 
 describe('the rollout policy of a pool', () => {
-  it("is the spec's, where the pool has no word of its own", () => {
+  it('is inherited from the spec unless the pool overrides it', () => {
     const workers = { web: { count: 4, rollout: { maxUnavailable: 1, canary: false, settle: '0s' } }, api: 4 };
     const rollout = { maxSurge: '50%', settle: '1m', drainTimeout: '5m', onDrainTimeout: 'Force' };
     const { web, api } = policies({ workers, spec: { rollout } });
@@ -31,7 +31,7 @@ describe('the rollout policy of a pool', () => {
     expect([web?.maxSurge, web?.maxUnavailable]).toEqual([more, fewer]);
   });
 
-  it('lets managers surge by exactly one, whatever is declared', () => {
+  it('lets managers surge by exactly one, regardless of the spec', () => {
     const { managers } = policies({ managers: 5, spec: { rollout: { maxSurge: 3, maxUnavailable: '60%' } } });
     expect(managers).toMatchObject({ maxSurge: 1, maxUnavailable: 0 });
   });

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { canonicalJson } from '../../src/model/hash.ts';
 import { isSameJson } from '../../src/model/same-json.ts';
 
-describe('two values as JSON', () => {
+describe('two JSON values', () => {
   // Few keys and values, so that equal ones come about by themselves.
   const { value } = fc.letrec((tie) => ({
     value: fc.oneof(
@@ -14,7 +14,7 @@ describe('two values as JSON', () => {
     ),
   }));
 
-  it('are the same when their canonical texts are', () => {
+  it('are equal when their canonical serializations are equal', () => {
     fc.assert(
       fc.property(value, value, (a, b) => {
         expect(isSameJson(a, b)).toBe(canonicalJson(a) === canonicalJson(b));

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { changesOf } from '../../src/model/spec-changes.ts';
 import { aSpec } from '../support/planner/builders.ts';
 
-describe('what a document changed', () => {
+describe('the summary of a spec change', () => {
   const plain = aSpec({ managers: 1, workers: { web: 2 } });
   const engine = (change: object) => ({
     ...plain,
@@ -15,7 +15,7 @@ describe('what a document changed', () => {
     ['a pool', aSpec({ managers: 1, workers: { web: 3, db: 1 } }), ['workers.web.count: 2 → 3', 'workers.db: added']],
     ['a removed pool', aSpec({ managers: 1, workers: {} }), ['workers.web: removed']],
     [
-      'what may be a password, without its value',
+      'a possible password, without its value',
       engine({ config: { proxy: 'ada:secret' } }),
       ['engine.config.proxy: changed'],
     ],

@@ -14,19 +14,19 @@ interface Schema {
 
 describe('the JSON Schema of a status file', () => {
   /** After a change of the format: `npx vitest run --project unit test/model/status-schema --update`. */
-  it.each(STATUS_FILE_KINDS)('is checked in as it is: %s', async (file) => {
+  it.each(STATUS_FILE_KINDS)('matches the checked-in file: %s', async (file) => {
     const text = `${JSON.stringify(statusJsonSchema(file), null, 2)}\n`;
     await expect(text).toMatchFileSnapshot(`../../manifests/schema/${schemaFileOf(file)}`);
   });
 
-  it.each(STATUS_FILE_KINDS)('names what the file calls itself: %s', (file) => {
+  it.each(STATUS_FILE_KINDS)('has the apiVersion and kind of the file: %s', (file) => {
     const schema = statusJsonSchema(file) as { properties: Record<string, { const?: string }>; required: string[] };
     expect(schema.properties.apiVersion?.const).toBe('skep/v1alpha1');
     expect(schemaFileOf(file)).toBe(`${schema.properties.kind?.const?.toLowerCase()}.v1alpha1.json`);
     expect(schema.required).toEqual(expect.arrayContaining(['apiVersion', 'kind']));
   });
 
-  it.each(STATUS_FILE_KINDS)('says of every field what it is: %s', (file) => {
+  it.each(STATUS_FILE_KINDS)('describes every field: %s', (file) => {
     const nameless: string[] = [];
     const walk = (schema: Schema, path: string): void => {
       for (const [name, field] of Object.entries(schema.properties ?? {})) {
@@ -45,7 +45,7 @@ describe('the JSON Schema of a status file', () => {
     expect(JSON.parse(bench.stdout.text())).toEqual(statusJsonSchema(file));
   });
 
-  it('takes every file of a life, as it is read back from disk', async () => {
+  it("accepts every file written during a cluster's lifecycle, as read back from disk", async () => {
     const keeper = createKeeper();
     const seen = [];
     for (const web of [2, 0]) {
@@ -61,7 +61,7 @@ describe('the JSON Schema of a status file', () => {
     }
   });
 
-  it('refuses a field that it does not know, at any depth', () => {
+  it('rejects unknown fields at any depth', () => {
     const index = { apiVersion: 'skep/v1alpha1', kind: 'FleetIndex', clusters: [] };
     expect(indexFileSchema.safeParse(index).success).toBe(true);
     expect(indexFileSchema.safeParse({ ...index, secret: 1 }).success).toBe(false);

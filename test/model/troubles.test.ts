@@ -16,19 +16,19 @@ const reasonsOf = (status: ClusterStatus) => troublesOf(status).map(({ reason })
 const troubles = (wish: Partial<ClusterStatus>) => reasonsOf(aStatus('demo', wish).status);
 
 describe('troublesOf', () => {
-  it('names each reason of a hold once, and a degraded cluster', () => {
+  it('lists each hold reason once, and a degraded cluster', () => {
     const holds = [hold('Braked', 'a'), hold('Braked', 'b'), hold('QuorumLost')];
     expect(troubles({ phase: 'Held', holds })).toEqual(['Braked', 'QuorumLost']);
     expect(troubles({ phase: 'Degraded', holds: [hold('Braked')] })).toEqual(['Braked', 'Degraded']);
   });
 
-  it('finds none in what an operator asked for, or in a cluster that changes', () => {
+  it('finds no problem in operator-requested holds, or in a cluster that is updating', () => {
     expect(troubles({ phase: 'Paused', holds: [hold('Paused')] })).toEqual([]);
     expect(troubles({ phase: 'Held', holds: [hold('OutsideWindow')] })).toEqual([]);
     for (const phase of PHASES.filter((one) => one !== 'Degraded')) expect(troubles({ phase }), phase).toEqual([]);
   });
 
-  it('sees that a cluster which was never ready is refused something', async () => {
+  it('reports a rejected step in a cluster that was never ready', async () => {
     const [ready] = aStatus().status.conditions;
     const stalled = {
       ...ready,
@@ -39,7 +39,7 @@ describe('troublesOf', () => {
     expect(troubles({ phase: 'Creating', conditions: [stalled] })).toEqual(['StepRefused']);
   });
 
-  it('says what is wrong and what ends it, of a stack that only a person can mend too', () => {
+  it('gives the problem and its remediation, also for a stack that needs manual repair', () => {
     const stack = { name: 'web', because: 'docker refused it', running: 0, declared: 2, hash: null, commit: null };
     const stacks = (['Deploying', 'Failed'] as const).map((state) => ({
       ...stack,
@@ -54,7 +54,7 @@ describe('troublesOf', () => {
     expect(troubles({ stacks, simulated: true })).toEqual([]);
   });
 
-  it('sees a lost quorum, for which no margin is known', async () => {
+  it('reports a lost quorum, where the fault tolerance is unknown', async () => {
     const keeper = createKeeper();
     keeper.declare({ managers: 3 });
     await keeper.keep();

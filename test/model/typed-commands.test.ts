@@ -33,11 +33,11 @@ const table = commands.map((command) => {
   return { command, files: [...new Set(files)] };
 });
 
-it.each(table.filter(({ command }) => !(command in EXCEPTIONS)))('$command is typed in $files', ({ files }) =>
+it.each(table.filter(({ command }) => !(command in EXCEPTIONS)))('$command is run by $files', ({ files }) =>
   expect(files).not.toEqual([]),
 );
 
-it('an exception is a command that there is, and that no test types', () =>
+it('every exempted command exists and is run by no test', () =>
   expect(table.filter(({ command, files }) => command in EXCEPTIONS && files.length === 0)).toHaveLength(
     Object.keys(EXCEPTIONS).length,
   ));

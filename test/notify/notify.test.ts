@@ -138,13 +138,13 @@ async function aKnownFleet(line = `slack ${origin()}/services/T0/SECRET`) {
 }
 
 describe('notifications', () => {
-  it('greet a new receiver once, also over a restart', async () => {
+  it('greet a new receiver once, even across a restart', async () => {
     const fleet = await aKnownFleet();
     expect(got[0]?.text).toContain('Managing 1 cluster. Alerts are sent for problems that last 2 minutes.');
     expect(await fleet.lead(10 * MINUTE)).toEqual([]);
   });
 
-  it('count no deleted cluster in their greeting', async () => {
+  it('exclude deleted clusters from the count in the greeting', async () => {
     const fleet = createFleet();
     fleet.rows = [FINE, { ...FINE, name: 'old', phase: 'Deleted' }];
     fleet.tell(`slack ${origin()}/services/T0/SECRET`);
@@ -152,7 +152,7 @@ describe('notifications', () => {
     expect(got[0]?.text).toContain('Managing 1 cluster.');
   });
 
-  it('tell of trouble that lasts, once, and again after a day', async () => {
+  it('alert once on a persistent problem, and again after a day', async () => {
     const fleet = await aKnownFleet();
     fleet.rows = [{ ...FINE, ...DEGRADED }];
     expect(await fleet.lead(110_000), 'skep mends most things in this time').toEqual([]);
@@ -167,7 +167,7 @@ describe('notifications', () => {
     expect(await fleet.lead(10 * MINUTE)).toEqual(['shop is unhealthy']);
   });
 
-  it('ask for a word where a deletion waits for one, instead of telling of trouble', async () => {
+  it('ask for confirmation of a held deletion instead of reporting a problem', async () => {
     const fleet = await aKnownFleet();
     const hold = {
       reason: 'DeletionHeld' as const,
@@ -183,7 +183,7 @@ describe('notifications', () => {
     );
   });
 
-  it('begin with the name of the fleet, and lead to the page of each cluster', async () => {
+  it('start with the fleet name, and link to the page of each cluster', async () => {
     const fleet = await aKnownFleet();
     fleet.fleet = { name: 'production', url: 'https://ops.example.com/skep/' };
     fleet.rows = [{ ...FINE, ...HELD }];
@@ -200,7 +200,7 @@ describe('notifications', () => {
     expect(JSON.parse(got.at(-1)?.text ?? '')).toMatchObject({ data: { lines: expect.arrayContaining([url]) } });
   });
 
-  it('tell of a lost quorum after 30 s, and once when all is well', async () => {
+  it('alert on a lost quorum after 30 s, and once on recovery', async () => {
     const fleet = await aKnownFleet();
     fleet.rows = [{ ...FINE, ...HELD }];
     expect(await fleet.lead(40_000)).toEqual(['shop is unhealthy']);
@@ -210,7 +210,7 @@ describe('notifications', () => {
     expect(await fleet.lead(10 * MINUTE)).toEqual([]);
   });
 
-  it('need one message a minute at most for an outage of a thousand clusters, and one for its end', async () => {
+  it('send at most one message a minute for an outage of a thousand clusters, and one on recovery', async () => {
     const fleet = await aKnownFleet();
     const names = Array.from({ length: 1000 }, (_, index) => `c${String(index).padStart(3, '0')}`);
     fleet.rows = names.map((name) => ({ ...FINE, name, ...(name === 'c500' ? HELD : DEGRADED) }));
@@ -223,7 +223,7 @@ describe('notifications', () => {
     expect(got.at(-1)?.text).toContain('c008, c009 and 990 more.');
   });
 
-  it('say once that most are well again, while one is not, and name all of them for programs', async () => {
+  it('report once that most clusters have recovered, and list all of them in the JSON payload', async () => {
     const fleet = await aKnownFleet(`json ${origin()}/hook`);
     const names = Array.from({ length: 30 }, (_, index) => `c${index}`);
     fleet.rows = names.map((name) => ({ ...FINE, name, ...DEGRADED }));
@@ -240,7 +240,7 @@ describe('notifications', () => {
     expect(await fleet.lead(5 * MINUTE)).toEqual(['3 clusters are no longer unhealthy']);
   });
 
-  it('do not take a fleet that nobody can read for a healthy one', async () => {
+  it('do not treat an unreadable fleet as healthy', async () => {
     const fleet = await aKnownFleet();
     fleet.rows = [{ ...FINE, ...HELD }];
     expect(await fleet.lead(MINUTE)).toHaveLength(1);
@@ -249,7 +249,7 @@ describe('notifications', () => {
   });
 });
 
-describe('a deletion that comes', () => {
+describe('a pending deletion', () => {
   const why =
     'this cluster will be deleted at 10:00 unless its file comes back; to keep it without one: skep pause shop';
   const COMING: Row = {
@@ -258,7 +258,7 @@ describe('a deletion that comes', () => {
   };
   const GONE: Row = { ...FINE, phase: 'Deleted', because: 'deleted; nothing of it is left.' };
 
-  it('is told at once, once, also right after another message and over a restart, and then its end', async () => {
+  it('is notified immediately and once, even right after another message or across a restart, as is its completion', async () => {
     const fleet = await aKnownFleet();
     const blog = { ...FINE, ...HELD, name: 'blog' };
     fleet.rows = [FINE, blog];
@@ -274,7 +274,7 @@ describe('a deletion that comes', () => {
     expect(await fleet.lead(10 * MINUTE)).toEqual([]);
   });
 
-  it('that is called off is told with how the cluster is, and again when it comes again', async () => {
+  it('that is canceled is notified with the cluster state, and again if it is rescheduled', async () => {
     const fleet = await aKnownFleet(`json ${origin()}/hook`);
     fleet.rows = [COMING];
     await fleet.lead(1_000);
@@ -291,7 +291,7 @@ describe('a deletion that comes', () => {
     expect(await fleet.lead(20_000)).toEqual(['shop will be deleted']);
   });
 
-  it('is told again when it comes much later than was said, since no controller ran meanwhile', async () => {
+  it('is notified again if controller downtime postponed it significantly', async () => {
     const fleet = await aKnownFleet();
     fleet.rows = [COMING];
     await fleet.lead(1_000);
@@ -301,7 +301,7 @@ describe('a deletion that comes', () => {
     expect(await fleet.lead(2 * MINUTE)).toEqual(['shop will be deleted']);
   });
 
-  it('is not what became of a swarm that people took back', async () => {
+  it('is not reported for a released swarm', async () => {
     const fleet = await aKnownFleet();
     fleet.rows = [{ ...FINE, ...HELD }];
     await fleet.lead(MINUTE);
@@ -309,14 +309,14 @@ describe('a deletion that comes', () => {
     expect(await fleet.lead(5 * MINUTE)).toEqual(['shop was released']);
   });
 
-  it('is told to a new receiver right after the greeting', async () => {
+  it('is sent to a new receiver right after the greeting', async () => {
     const fleet = createFleet();
     fleet.tell(`slack ${origin()}/a`);
     fleet.rows = [COMING, { ...FINE, ...HELD, name: 'blog' }];
     expect(await fleet.lead(1_000)).toEqual(['skep will send alerts here', 'shop will be deleted']);
   });
 
-  it('wakes skep, which looks only now and then otherwise', async () => {
+  it('wakes the notifier, which otherwise polls', async () => {
     const fleet = await aKnownFleet();
     const told = fleet.lead(5_000);
     await fleet.clock.sleep(1_000, new AbortController().signal);
@@ -325,7 +325,7 @@ describe('a deletion that comes', () => {
     expect(await told).toEqual(['shop will be deleted']);
   });
 
-  it('is told again soon to a receiver that failed, unless that asks for rest', async () => {
+  it('is retried soon for a failed receiver, unless it sent Retry-After', async () => {
     const fleet = await aKnownFleet();
     reply = { status: 503 };
     fleet.rows = [COMING];
@@ -335,8 +335,8 @@ describe('a deletion that comes', () => {
   });
 });
 
-describe('a receiver that fails', () => {
-  it('gets what is true when it answers again, and nothing that is over', async () => {
+describe('a failing receiver', () => {
+  it('gets the current state when it recovers, and no resolved alerts', async () => {
     const fleet = await aKnownFleet();
     reply = { status: 503 };
     fleet.rows = [{ ...FINE, ...DEGRADED }];
@@ -346,7 +346,7 @@ describe('a receiver that fails', () => {
     expect(await fleet.lead(10 * MINUTE)).toEqual(['blog is unhealthy']);
   });
 
-  it('is left alone as long as it asks for', async () => {
+  it('is not contacted until Retry-After has passed', async () => {
     const fleet = await aKnownFleet();
     fleet.rows = [{ ...FINE, ...DEGRADED }];
     reply = { status: 429, headers: { 'retry-after': '1200' } };
@@ -355,7 +355,7 @@ describe('a receiver that fails', () => {
     expect(await fleet.lead(5 * MINUTE)).toHaveLength(1);
   });
 
-  it('knows a message that is tried again by its id, as long as the words and the trouble are the same', async () => {
+  it('gets the same ID for a retried message, as long as the text and the problem are unchanged', async () => {
     const fleet = await aKnownFleet(`json ${origin()}/hook`);
     reply = { status: 503 };
     const begin = fleet.clock.now();
@@ -369,7 +369,7 @@ describe('a receiver that fails', () => {
     expect(ids.map((id) => ids.indexOf(id))).toEqual([0, 0, 2, 3, 3]);
   });
 
-  it('hears nothing more when it is gone, until the file changes', async () => {
+  it('gets no more messages after HTTP 410, until the file changes', async () => {
     const line = `json ${origin()}/hook`;
     const fleet = await aKnownFleet(line);
     fleet.rows = [{ ...FINE, ...HELD }];
@@ -386,7 +386,7 @@ describe('a receiver that fails', () => {
     );
   });
 
-  it('is logged once, by its host alone', async () => {
+  it('is logged once, by host name only', async () => {
     const fleet = await aKnownFleet();
     fleet.rows = [{ ...FINE, ...DEGRADED }];
     reply = { status: 404 };
@@ -397,7 +397,7 @@ describe('a receiver that fails', () => {
     expect(JSON.stringify([fleet.sink.events, fleet.told])).not.toMatch(/SECRET/);
   });
 
-  it('may not send skep elsewhere', async () => {
+  it('cannot redirect skep', async () => {
     const fleet = createFleet();
     fleet.tell(`slack ${origin()}/a`);
     reply = { status: 307, headers: { location: `${origin()}/elsewhere` } };
@@ -406,7 +406,7 @@ describe('a receiver that fails', () => {
     expect(fleet.sink.events[0]?.data.what).toContain('skep does not follow redirects: correct the URL');
   });
 
-  it('keeps no other from its message', async () => {
+  it('does not block other receivers', async () => {
     const fleet = createFleet();
     const closed = createServer().listen(0, '127.0.0.1');
     await once(closed, 'listening');
@@ -420,10 +420,10 @@ describe('a receiver that fails', () => {
   });
 });
 
-describe('what users write', () => {
+describe('user-supplied text', () => {
   const because = 'service "<!channel>" & [a](http://b) **c** \u202edrow';
 
-  it('calls nobody in Slack', async () => {
+  it('cannot mention anyone in Slack', async () => {
     const fleet = await aKnownFleet();
     fleet.rows = [{ ...FINE, ...held(because) }];
     await fleet.lead(MINUTE);
@@ -447,8 +447,8 @@ describe('what users write', () => {
   });
 });
 
-describe('a card in Teams', () => {
-  it('has the details of fewer clusters when it would be too long, and counts the others', async () => {
+describe('a Teams card', () => {
+  it('shows details for fewer clusters if it would be too long, and counts the rest', async () => {
     const fleet = createFleet();
     fleet.tell(`teams ${origin()}/workflow`);
     await fleet.lead(MINUTE);
@@ -471,7 +471,7 @@ describe('a webhook', () => {
   const sign = (id: unknown, timestamp: unknown, text: string): string =>
     `v1,${createHmac('sha256', Buffer.from(key, 'base64')).update(`${id}.${timestamp}.${text}`).digest('base64')}`;
 
-  it('is signed as the example of the standard is', async () => {
+  it('is signed as in the Standard Webhooks example', async () => {
     expect(sign('msg_p5jXN8AQM9LWM0D4loKWxJek', 1614265330, '{"test": 2432232314}')).toBe(
       'v1,g0hM9SsE+OTPJTGt/tmIKtSyZlE3uFJELVlNIOLJ1OE=',
     );
@@ -499,12 +499,12 @@ describe('a webhook', () => {
 });
 
 describe('the notify file', () => {
-  it.each(RECEIVER_KINDS)('has a line for %s in the docs', (kind) => {
+  it.each(RECEIVER_KINDS)('has an example for %s in the docs', (kind) => {
     const page = readFileSync(new URL('../../docs/guides/monitoring.md', import.meta.url), 'utf8');
     expect(page).toMatch(new RegExp(`^${kind} +https://`, 'm'));
   });
 
-  it('may have a key that is longer than the standard allows, and then says so', async () => {
+  it('may have a key longer than the standard allows, with a warning', async () => {
     const fleet = createFleet();
     fleet.tell(`json ${origin()}/hook whsec_${'A'.repeat(88)}`);
     expect(await fleet.lead(MINUTE)).toHaveLength(1);
@@ -513,7 +513,7 @@ describe('the notify file', () => {
     );
   });
 
-  it('is read anew, and its complaints repeat no secret', async () => {
+  it('is reloaded, and its validation errors contain no secret', async () => {
     const fleet = createFleet();
     await fleet.lead(MINUTE);
     fleet.tell(

@@ -21,18 +21,18 @@ describe('the proxy of a receiver', () => {
     [SLACK, { HTTPS_PROXY: 'http://proxy:3128', NO_PROXY: 'localhost, Slack.com' }, null],
     [SLACK, { HTTPS_PROXY: 'http://proxy:3128', NO_PROXY: '.slack.com:443' }, null],
     [SLACK, { HTTPS_PROXY: 'http://proxy:3128', no_proxy: 'slack.com:8443,lack.com,com.' }, PROXY],
-  ])('of %s with %o is %s', (url, env, proxy) => {
+  ])('for %s with %o is %s', (url, env, proxy) => {
     expect(proxyFor(new URL(url), env)?.href ?? null).toBe(proxy);
   });
 });
 
-it('a proxy that is no URL is told', () => {
+it('a proxy that is not a valid URL is reported', () => {
   expect(() => proxyFor(new URL('https://a/'), { HTTPS_PROXY: 'http://:a b' })).toThrow(
     expect.objectContaining({ code: 'the proxy in the environment is not a valid URL' }),
   );
 });
 
-describe('a message', () => {
+describe('a message through a proxy', () => {
   /** Sends one by a proxy of the test, which answers as `onward` does. */
   async function sendTo(
     url: string,
@@ -53,7 +53,7 @@ describe('a message', () => {
   }
   const LOGIN = `Basic ${Buffer.from('ada:p@ss').toString('base64')}`;
 
-  it('goes to a name that only the proxy knows', async () => {
+  it('reaches a host name that only the proxy resolves', async () => {
     const asked: unknown[] = [];
     const answer = await sendTo('http://chat.invalid/T0?a=b', ({ method, url, headers }, socket) => {
       asked.push(method, url, headers.host, headers['proxy-authorization']);
@@ -63,7 +63,7 @@ describe('a message', () => {
     expect(asked).toEqual(['POST', 'http://chat.invalid/T0?a=b', 'chat.invalid', LOGIN]);
   });
 
-  it('is read by nobody on its way to an https address', async () => {
+  it('is not readable by the proxy when sent to an https URL', async () => {
     const asked: unknown[] = [];
     const first = new Promise<Buffer>((resolve) => {
       void sendTo('https://chat.invalid/SECRET', ({ method, url, headers }, socket) => {
@@ -81,7 +81,7 @@ describe('a message', () => {
     expect([hello[0], hello.includes('chat.invalid'), hello.includes('SECRET')]).toEqual([0x16, true, false]);
   });
 
-  it('that the proxy refuses is told as such', async () => {
+  it('is reported as a proxy error when the proxy rejects it', async () => {
     const answer = await sendTo('https://chat.invalid/SECRET', (_, socket) =>
       socket.end('HTTP/1.1 407 Proxy Authentication Required\r\ncontent-length: 0\r\n\r\n'),
     );
@@ -91,7 +91,7 @@ describe('a message', () => {
     });
   });
 
-  it('whose answer breaks off has arrived', async () => {
+  it('counts as delivered when the response is truncated', async () => {
     const answer = await sendTo('http://chat.invalid/', (_, socket) => {
       socket.write('HTTP/1.1 200 OK\r\ncontent-length: 9\r\n\r\n', () => socket.resetAndDestroy());
     });

@@ -25,8 +25,8 @@ async function toldOf(keeper: Keeper, ms: number): Promise<readonly string[]> {
   return [...told];
 }
 
-describe('nobody is told', () => {
-  it('of a rollout that goes well', async () => {
+describe('no alert is sent', () => {
+  it('for a successful rollout', async () => {
     const keeper = await aCluster(FLEET);
     await keeper.acts.deployService(keeper.cluster, { name: 'hello', replicas: 4 });
     keeper.declare({ ...FLEET, spec: NEWER });
@@ -35,7 +35,7 @@ describe('nobody is told', () => {
     expect(keeper.events.filter(({ code }) => code === 'SKP302').length).toBeGreaterThan(30);
   });
 
-  it('of a rollout that somebody aborted, however long it rests', async () => {
+  it('for an aborted rollout, however long it stays aborted', async () => {
     const keeper = await aCluster(FLEET);
     keeper.declare({ ...FLEET, spec: NEWER });
     await keeper.pass();
@@ -45,7 +45,7 @@ describe('nobody is told', () => {
     expect(keeper.status().status).toMatchObject({ phase: 'Held', holds: [{ why: 'the rollout was aborted by ann' }] });
   });
 
-  it.each(['managers', 'web'])('of one lost node of %s, which skep replaces', async (pool) => {
+  it.each(['managers', 'web'])('for one lost node in %s, which skep replaces', async (pool) => {
     const keeper = await aCluster(FLEET);
     await keeper.acts.removeMachine(keeper.cluster, await one(keeper, pool));
     expect(await toldOf(keeper, 10 * 60_000)).toEqual([]);

@@ -29,13 +29,13 @@ function told(...times: readonly (readonly [minutes: number, troubles: Readonly<
 const A = { a: 'Degraded' };
 const B = { b: 'Degraded' };
 
-describe('what a receiver is told', () => {
-  it('is neither trouble nor an end that does not last', () => {
+describe('alert tracking', () => {
+  it('ignores brief problems and brief recoveries', () => {
     expect(told([1.5, A], [1, {}], [1.5, A], [1, {}])).toEqual([]);
     expect(told([3, A], [1, {}], [3, A], [1, {}], [3, A])).toEqual(['a Degraded']);
   });
 
-  it('is the end of a cluster once, whatever was wrong with it', () => {
+  it('resolves a cluster once, however many problems it had', () => {
     expect(told([3, A], [3, { a: 'Degraded Braked' }], [3, { a: 'Braked' }], [9, {}])).toEqual([
       'a Degraded',
       'a Braked',
@@ -43,7 +43,7 @@ describe('what a receiver is told', () => {
     ]);
   });
 
-  it('is one end for what began together, also while something older stands', () => {
+  it('resolves problems that started together in one message, even while an older one persists', () => {
     const old = { old: 'DeletionHeld' };
     expect(told([9, old], [9, { ...old, ...A, ...B }], [9, { ...old, ...B }], [9, old])).toEqual([
       'old DeletionHeld',
@@ -52,7 +52,7 @@ describe('what a receiver is told', () => {
     ]);
   });
 
-  it('is a second outage, though nobody heard that the first one ended', () => {
+  it('reports a second outage even if the first was never reported as resolved', () => {
     expect(told([9, { ...A, ...B }], [9, B], [9, { ...A, ...B }])).toEqual(['a Degraded, b Degraded', 'a Degraded']);
     expect(told([9, { a: 'Degraded Braked' }], [9, { a: 'Braked' }], [9, { a: 'Degraded Braked' }])).toEqual([
       'a Degraded, a Braked',
@@ -60,7 +60,7 @@ describe('what a receiver is told', () => {
     ]);
   });
 
-  it('is once that most are well again, also while the last one comes and goes', () => {
+  it('reports once that most clusters have recovered, even while the last one flaps', () => {
     const all = { ...A, ...B, c: 'Degraded' };
     const flaps = Array.from(
       { length: 9 },
@@ -77,7 +77,7 @@ describe('what a receiver is told', () => {
     ]);
   });
 
-  it('does not come from a wall clock that jumps', () => {
+  it('is not affected by wall clock jumps', () => {
     const [trouble] = updateTroubles(
       [],
       [{ name: 'a', troubles: [{ reason: 'Degraded' }] }] as unknown as IndexFile['clusters'],

@@ -8,7 +8,7 @@ const ASKED = { name: 'prod-web-x1f9', pool: 'web', zone: '', hash: 'v1:a', at: 
 const MADE = { id: '7', hostKey: 'ssh-ed25519 A', againAt: 2, isGoing: true, isFound: true, isMissing: true };
 const NOTED = { account: 'project', orders: [ASKED, { ...ASKED, name: 'prod-web-a2b3', ...MADE }], emptySince: 3 };
 
-it('the machines of a cloud that skep 0.5 noted are read, and written in the same form', async () => {
+it('cloud machines recorded by skep 0.5 are read, and written back in the same format', async () => {
   let text = JSON.stringify(NOTED);
   const write = async (_: ClusterName, next: string) => {
     text = next;

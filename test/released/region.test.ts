@@ -17,7 +17,7 @@ import { engineOfNames } from '../support/aws/region.ts';
 const KEPT = new URL('region-v0.4.sqlite', import.meta.url);
 const MANAGER = 'i-3a8fa469a29e2e41a';
 
-describe('stacks that skep 0.4 made', () => {
+describe('stacks created by skep 0.4', () => {
   let directory: string;
   let store: Store;
   let region: Region;
@@ -59,7 +59,7 @@ describe('stacks that skep 0.4 made', () => {
   const statuses = async () =>
     Object.fromEntries((await ask('DescribeStacks', {})).Stacks.map((each) => [each.StackName, each.StackStatus]));
 
-  it('are as they were, and what was under way goes on', async () => {
+  it('are unchanged, and operations in progress continue', async () => {
     const [shop] = (await ask('DescribeStacks', {})).Stacks.filter(({ StackName }) => StackName === 'shop');
     expect(shop).toMatchObject({
       StackStatus: 'CREATE_COMPLETE',
@@ -72,7 +72,7 @@ describe('stacks that skep 0.4 made', () => {
     await expect.poll(statuses).toMatchObject({ half: 'CREATE_COMPLETE' });
   });
 
-  it('have what was in their tables, beside the parameters', async () => {
+  it('keep the contents of their tables, and their parameters', async () => {
     const send = async (service: string, target: string, body: object): Promise<unknown> => {
       const authorization = `Credential=skep/20260101/us-east-1/${service}/aws4_request`;
       const headers = { authorization, 'x-amz-target': target };
@@ -84,7 +84,7 @@ describe('stacks that skep 0.4 made', () => {
     expect(parameter).toMatchObject({ Parameter: { Value: 'vpc-1' } });
   });
 
-  it('are changed by the change sets that they had, and deleted', async () => {
+  it('can be updated by their existing change sets, and deleted', async () => {
     const { StackResources } = await ask('DescribeStackResources', { StackName: 'shop' });
     await ask('ExecuteChangeSet', { ChangeSetName: changeSet(), DisableRollback: 'false' });
     await expect.poll(statuses).toMatchObject({ shop: 'UPDATE_COMPLETE' });

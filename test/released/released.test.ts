@@ -26,10 +26,10 @@ interface Surface {
 const now = await surface();
 if (process.env.RECORD) writeFileSync(`${HERE}${process.env.RECORD}.json`, `${JSON.stringify(now, null, 1)}\n`);
 
-describe.each(readdirSync(HERE).filter((name) => name.endsWith('.json')))('what %s offered', (file) => {
+describe.each(readdirSync(HERE).filter((name) => name.endsWith('.json')))('the API released in %s', (file) => {
   const then = JSON.parse(readFileSync(HERE + file, 'utf8')) as Surface;
 
-  it.each(Object.entries(then.commands))('is taken still: skep %s', (name, { arguments: args, flags }) => {
+  it.each(Object.entries(then.commands))('still accepts: skep %s', (name, { arguments: args, flags }) => {
     const today = now.commands[name];
     expect(flags.filter((flag) => !today?.flags.includes(flag))).toEqual([]);
     // A required argument may become optional.
@@ -40,11 +40,11 @@ describe.each(readdirSync(HERE).filter((name) => name.endsWith('.json')))('what 
     expect(today?.arguments.slice(args.length).filter((arg) => arg.startsWith('<'))).toEqual([]);
   });
 
-  it.each(Object.entries(then.fields))('has all its fields and values still: %s', (schema, fields) => {
+  it.each(Object.entries(then.fields))('still has all its fields and values: %s', (schema, fields) => {
     expect(fields.filter((field) => !now.fields[schema]?.includes(field))).toEqual([]);
   });
 
-  it('has all its events and exit codes still', () => {
+  it('still has all its events and exit codes', () => {
     expect(then.events.filter((code) => !now.events.includes(code))).toEqual([]);
     expect(now.exitCodes).toMatchObject(then.exitCodes);
   });

@@ -11,7 +11,7 @@ function effects(count: number, machines: number): readonly Entry[] {
   );
 }
 
-it('an endless loop is told from a large cluster that comes', () => {
+it('a busy loop is distinguished from the creation of a large cluster', () => {
   expect(isBusyLooping(effects(1_500, 3), 1_000)).toBe(false);
   expect(isBusyLooping(effects(2_000, 3), 1_000)).toBe(true);
   expect(isBusyLooping(effects(2_000, 3), 9_000)).toBe(false);

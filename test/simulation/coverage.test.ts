@@ -10,21 +10,21 @@ const met = (schedules: number, per: { guard?: number; pair?: number; ready?: nu
   ready: per.ready ?? 90,
 });
 
-describe('what a search has to have met', () => {
-  it('each guard, each fault at each call, and enough that reached Ready', () => {
+describe('the coverage required of a search', () => {
+  it('includes each guard, each fault at each call, and enough runs that reach Ready', () => {
     expect(shortfalls(met(100_000))).toEqual([]);
     expect(shortfalls(met(100_000, { guard: 99 }))).toEqual(['Braked: 99, at least 100 needed']);
     expect(shortfalls(met(100_000, { pair: 19 }))).toHaveLength(PAIRS.length);
     expect(shortfalls(met(100_000, { ready: 89 }))).toEqual(['schedules that reached Ready: 89, at least 90 needed']);
   });
 
-  it('fewer in a shorter search, and nothing can be said of a short one', () => {
+  it('is lower for a shorter search, and is not checked for a very short one', () => {
     expect(shortfalls(met(2_000))).toEqual([]);
     expect(shortfalls(met(2_000, { guard: 50 }))).toEqual(['Braked: 1, at least 2 needed']);
     expect(shortfalls(met(1_999, { guard: 0 }))).toEqual([]);
   });
 
-  it('each kind of call that changes something meets each fault, death on both sides too', () => {
+  it('pairs each mutating call with each fault, including a crash before and after it', () => {
     expect(PAIRS).toContain('twice × swarm.rebalance');
     expect(PAIRS).toContain('death after × infrastructure.destroy');
     expect(PAIRS).toContain('stale × swarm.observe');

@@ -7,8 +7,8 @@ const namesOf = async (tree: ReturnType<typeof createFileTree>) => {
   return walk.kind === 'vanished' ? 'vanished' : [walk.files.map(({ path }) => path), [...walk.troubles.keys()]];
 };
 
-describe('a file system in memory', () => {
-  it('is walked like a real one: links, hidden names, what is gone or denied', async () => {
+describe('the in-memory file system', () => {
+  it('is traversed like a real one: symlinks, hidden names, missing and denied entries', async () => {
     const tree = createFileTree();
     expect(await namesOf(tree)).toBe('vanished');
     tree.put('/checkouts/1/a.yaml', 'a');
@@ -25,7 +25,7 @@ describe('a file system in memory', () => {
     expect(await namesOf(tree)).toBe('vanished');
   });
 
-  it('changes the stamp of what was written, and rejects with a code', async () => {
+  it('updates the stamp of a written file, and rejects with an error code', async () => {
     const { disk, files } = createFileTree();
     await disk.mkdir('/status');
     await disk.write('/status/a.json', '1');

@@ -27,7 +27,7 @@ const document = (isMoved: boolean): string =>
     },
   });
 
-it('a worker takes the place of a manager that is lost, when the document says so', async () => {
+it('a worker replaces a lost manager when the spec reassigns it', async () => {
   const { broken, trace } = await runStory({
     seed: 1,
     files: { 'alpha.yaml': document(false) },

@@ -23,7 +23,7 @@ const DOCUMENT = JSON.stringify({
 });
 const SHOP = { at: 30_000, what: { kind: 'deploy', service: { name: 'shop', replicas: 3 } } } as const;
 
-it(`${HOURS} hours of drains, updates and changes of scale go by without an alarm`, async () => {
+it(`${HOURS} hours of drains, updates and scaling raise no false network alarm`, async () => {
   const rounds = Array.from({ length: 2 * HOURS }, (_, i) => {
     const at = 60_000 + (i * HOUR) / 2;
     const roll = (i % 10) / 10;

@@ -49,8 +49,8 @@ async function lived(care: object, ...deeds: readonly (readonly [at: number, dee
   return { phases, end: said.at(-1), index: index?.kind === 'status' ? JSON.parse(index.text) : null };
 }
 
-describe('a swarm whose networks fail while Docker shows all green', () => {
-  it('is Degraded within 90 seconds, with a sentence that names service, node and minute', async () => {
+describe('a swarm whose networks fail while Docker reports no problem', () => {
+  it('is Degraded within 90 seconds, with a message that names the service, node and time', async () => {
     const {
       phases: [degraded, ...more],
       index,
@@ -69,15 +69,15 @@ describe('a swarm whose networks fail while Docker shows all green', () => {
     ]);
   });
 
-  it('is Ready again when a person has opened the port', async () => {
+  it('is Ready again once an operator opens the port', async () => {
     const { phases } = await lived({}, [100_000, { kind: 'network', how: 'closed', roll: 0.5, ms: 200_000 }]);
     expect(phases.map(({ phase }) => phase)).toEqual(['Degraded', 'Ready']);
     expect(phases[0]?.because).toMatch(/^overlay network packets between w1 and the other servers are dropped/);
   });
 
   it.each([
-    ['a server that says wrong things for 25 seconds', {}, { how: 'lie', roll: 0.5, ms: 25_000 }],
-    ['a fault where skep is not to look', { network: 'Off' }, { how: 'names', roll: 0.1, ms: 0 }],
+    ['a server that reports wrong results for 25 seconds', {}, { how: 'lie', roll: 0.5, ms: 25_000 }],
+    ['a fault while network checks are off', { network: 'Off' }, { how: 'names', roll: 0.1, ms: 0 }],
     ['a network without a free address', {}, { how: 'full', roll: 0.1, ms: 200_000 }],
   ] as const)('stays Ready with %s', async (_, care, fault) => {
     const { phases } = await lived(care, [118_000, { kind: 'network', ...fault }]);
@@ -85,42 +85,45 @@ describe('a swarm whose networks fail while Docker shows all green', () => {
   });
 });
 
-describe('a swarm whose networks skep mends', () => {
+describe('network repair', () => {
   const mends = { network: 'Mend' };
   const fault = (how: 'gone' | 'astray' | 'names', roll = 0.1) =>
     [100_000, { kind: 'network', how, roll, ms: 0 }] as const;
 
-  it.each(['gone', 'astray'] as const)('gets an entry back that is %s, and no task restarts', async (how) => {
-    const { phases } = await lived(mends, fault(how));
-    expect(phases.map(({ phase }) => phase)).toEqual(['Degraded', 'Ready']);
-    expect(phases[0]?.because).toMatch(/^w\d (has lost the way to|sends packets for) shop .*; skep puts that right/);
-    expect(phases[0]?.restarts).toBe(0);
-    expect(phases[1]?.restarts).toBe(0);
-  });
+  it.each(['gone', 'astray'] as const)(
+    'restores a forwarding entry that is %s, without restarting a task',
+    async (how) => {
+      const { phases } = await lived(mends, fault(how));
+      expect(phases.map(({ phase }) => phase)).toEqual(['Degraded', 'Ready']);
+      expect(phases[0]?.because).toMatch(/^w\d (has lost the way to|sends packets for) shop .*; skep puts that right/);
+      expect(phases[0]?.restarts).toBe(0);
+      expect(phases[1]?.restarts).toBe(0);
+    },
+  );
 
-  it('gets a lost name back by one restart of the service', async () => {
+  it('restores a missing DNS record with one service restart', async () => {
     const { phases } = await lived(mends, fault('names'));
     expect(phases.at(-1)).toMatchObject({ phase: 'Ready', restarts: 1 });
   });
 
-  it('is left alone when many services have lost their names at once', async () => {
+  it('does nothing when many services lose their DNS records at once', async () => {
     const more = ['a', 'b', 'c'].map((name) => [90_000, { kind: 'deploy', service: { name, replicas: 3 } }] as const);
     const { phases } = await lived(mends, ...more, [150_000, fault('names')[1]]);
     expect(phases.at(-1)).toMatchObject({ phase: 'Degraded', restarts: 0 });
   });
 
-  it('is left alone where the service has data on a disk', async () => {
+  it('does nothing when the service has local data', async () => {
     const service = { name: 'db', replicas: 3, localData: ['data'] };
     const { end } = await lived(mends, [90_000, { kind: 'deploy', service }], [150_000, fault('names', 0.9)[1]]);
     expect(end).toMatchObject({ phase: 'Degraded', because: expect.stringContaining('--force db') });
   });
 });
 
-describe('a server that restarts, and whose firewall then closes a port', () => {
+describe('a server whose firewall blocks a port after a reboot', () => {
   const needs = [100_000, { kind: 'needs-restart', roll: 0.5, of: 'one', again: false }] as const;
   const closed = (ms: number) => [120_000, { kind: 'network', how: 'closed', roll: 0.5, ms }] as const;
 
-  it('takes no tasks until the port is open, and a person is told after a minute', async () => {
+  it('accepts no tasks until the port is open, and is reported after a minute', async () => {
     const { phases } = await lived({ reboot: 'WhenNeeded' }, needs, closed(180_000));
     expect(phases.slice(-3).map(({ phase }) => phase)).toEqual(['Held', 'Updating', 'Ready']);
     expect(phases.at(-3)?.because).toMatch(

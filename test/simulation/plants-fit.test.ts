@@ -6,10 +6,10 @@ import { PLANTS } from './support/plants.ts';
 const timesIn = (file: string, text: string): number =>
   readFileSync(new URL(`../../src/${file}.ts`, import.meta.url), 'utf8').split(text).length - 1;
 
-describe('planted mistakes', () => {
-  it('are twelve or more', () => expect(PLANTS.length).toBeGreaterThanOrEqual(12));
+describe('planted bugs', () => {
+  it('number at least twelve', () => expect(PLANTS.length).toBeGreaterThanOrEqual(12));
 
-  it.each(PLANTS)('$name: its expression is still there, just once', ({ file, from, to, breaks }) => {
+  it.each(PLANTS)('$name: its expression occurs exactly once in the source', ({ file, from, to, breaks }) => {
     expect(timesIn(file, from), `${from} in src/${file}.ts: change plants.json with it`).toBe(1);
     expect(to).not.toBe(from);
     expect(Object.keys(INVARIANTS)).toEqual(expect.arrayContaining([...breaks]));

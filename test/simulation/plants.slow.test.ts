@@ -14,7 +14,7 @@ beforeAll(() => {
   replayed = JSON.parse(ran.stdout);
 });
 
-it.each(PLANTS)('a planted mistake is found: $what', ({ name, breaks }) => {
+it.each(PLANTS)('the search finds a planted bug: $what', ({ name, breaks }) => {
   const { invariant } = JSON.parse(readFileSync(new URL(`./fixtures/${name}.json`, import.meta.url), 'utf8'));
   expect(breaks).toContain(invariant);
   expect(replayed[name]?.planted).toContain(invariant);

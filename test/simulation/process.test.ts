@@ -13,7 +13,7 @@ function aProcess() {
 }
 
 describe('a simulated process', () => {
-  it('dies before the call that was drawn: it does not happen, and nothing is heard', async () => {
+  it('can crash before the chosen call, which then has no effect and no response', async () => {
     const { clock, process, deaths, heard, ask } = aProcess();
     const done: string[] = [];
     process.doom(2, 'before');
@@ -23,7 +23,7 @@ describe('a simulated process', () => {
     expect(process.state()).toBe('dead');
   });
 
-  it('dies after it: it happened, and nobody heard', async () => {
+  it('can crash after the chosen call, which then takes effect without a response', async () => {
     const { clock, process, deaths, heard, ask } = aProcess();
     const done: string[] = [];
     process.doom(1, 'after');
@@ -32,7 +32,7 @@ describe('a simulated process', () => {
     expect([done, heard, deaths]).toEqual([['first'], [], ['after first']]);
   });
 
-  it('that is suspended hears everything when it goes on: its timers too, at once', async () => {
+  it('receives all pending responses and timers at once when it resumes from suspension', async () => {
     const { clock, process, heard, ask } = aProcess();
     void process.clock.sleep(1_000).then(() => heard.push(`woke at ${clock.now()}`));
     process.pause();

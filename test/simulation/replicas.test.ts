@@ -5,7 +5,7 @@ import { runSchedule, runStory } from './search/replicas/run-schedule.ts';
 const inHand = { isInHand: () => true };
 
 describe('a schedule of replicas that share a lease', () => {
-  it('is the same whenever it is lived through, and changes holders', async () => {
+  it('is deterministic, and changes lease holders', async () => {
     const [first, second] = [await runSchedule(11), await runSchedule(11)];
     expect(second).toEqual(first);
     expect(first.taken).toBeGreaterThan(1);
@@ -13,7 +13,7 @@ describe('a schedule of replicas that share a lease', () => {
     expect(first.broken).toEqual([]);
   });
 
-  it('without a fault has one holder from beginning to end', async () => {
+  it('has a single holder throughout if there are no faults', async () => {
     const quiet = {
       seed: 1,
       store: 'table',
@@ -27,7 +27,7 @@ describe('a schedule of replicas that share a lease', () => {
 });
 
 describe('the referee', () => {
-  it('sees an effect that begins after one of a newer term, or under another one’s term', () => {
+  it("detects an operation that starts after one of a newer term, or under another replica's term", () => {
     const referee = createReferee(() => 0);
     referee.begins({ by: 'a', term: 1, ...inHand })();
     referee.begins({ by: 'b', term: 2, ...inHand })();
@@ -41,7 +41,7 @@ describe('the referee', () => {
     expect(referee.highestTerm()).toBe(2);
   });
 
-  it('sees what is still under way when a newer term begins, unless its sender is dead or suspended', () => {
+  it('detects an operation still running when a newer term starts, unless its sender is dead or suspended', () => {
     const referee = createReferee(() => 0);
     const ended = referee.begins({ by: 'a', term: 1, ...inHand });
     referee.begins({ by: 'd', term: 2, isInHand: () => false });

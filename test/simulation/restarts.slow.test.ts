@@ -50,19 +50,19 @@ async function lived(...deeds: readonly (readonly [at: number, deed: EventKind])
   return { restarted: restarted.map(({ id }) => id), times: restarted.map(({ at }) => at), aside, holds };
 }
 
-it('when all servers need a restart in one second, they restart one after the other, the leader last', async () => {
+it('servers that all need a reboot at once reboot one at a time, the leader last', async () => {
   const { restarted, aside, holds } = await lived(ALL_ASK);
   expect([aside, holds]).toEqual([[], []]);
   expect(restarted.slice(0, 2)).toEqual(['w1', 'w2']);
   expect([...restarted].sort()).toEqual(HOSTS);
 });
 
-it('a server that asks again after its restart does not restart again', async () => {
+it('a server that requests another reboot right after rebooting is not rebooted again', async () => {
   const again = [60_000, { kind: 'needs-restart', roll: 0.7, of: 'one', again: true }] as const;
   expect((await lived(again)).restarted).toHaveLength(1);
 });
 
-it('a server that does not come back stops the others until somebody switches it on', async () => {
+it('a server that does not come back blocks further reboots until it is powered on', async () => {
   const never = [59_000, { kind: 'reboots', roll: 0.7, how: 'never', ms: 400_000 }] as const;
   const { restarted, times, aside, holds } = await lived(never, ALL_ASK);
   expect([[...restarted].sort(), aside, holds]).toEqual([HOSTS, [], []]);
@@ -71,7 +71,7 @@ it('a server that does not come back stops the others until somebody switches it
 });
 
 it.each(['infrastructure.restartMachine', 'records.swap', 'swarm.setNode'] as const)(
-  'skep may die at any %s, and each server restarts once',
+  'each server reboots once even if skep crashes at any %s',
   async (on) => {
     const deaths = [1, 2, 3, 4].flatMap((calls) =>
       (['before', 'after'] as const).map(

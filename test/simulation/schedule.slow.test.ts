@@ -12,7 +12,7 @@ const digest = ({ trace }: ScenarioResult): string =>
   createHash('sha256').update(JSON.stringify(trace.entries)).update(JSON.stringify(trace.end?.worlds)).digest('hex');
 
 describe('a schedule', () => {
-  it('is the same, byte for byte, whenever it is lived through', async () => {
+  it('is deterministic, byte for byte', async () => {
     for (const seed of [3, 29]) {
       const [first, second] = [await runSchedule(seed), await runSchedule(seed)];
       expect(first.trace.entries.length).toBeGreaterThan(100);
@@ -21,7 +21,7 @@ describe('a schedule', () => {
     expect(drawStory(4)).not.toEqual(drawStory(5));
   });
 
-  it('brings forth a whole life of a cluster, and its end', async () => {
+  it('covers the full lifecycle of a cluster, including deletion', async () => {
     const { trace, broken } = await runStory({ ...drawStory(2), events: [] });
     expect(broken).toEqual([]);
     const causes = new Set(trace.entries.flatMap((e) => (e.kind === 'change' ? [e.cause] : [])));
@@ -32,7 +32,7 @@ describe('a schedule', () => {
   });
 });
 
-describe('a planner with a mistake', () => {
+describe('a planner bug', () => {
   /** Takes the whole pool away at once, tasks or not. */
   const hasty: PlannerFunction = (declared, observed, facts) => {
     const plan = planCluster(declared, observed, facts);
@@ -69,7 +69,7 @@ describe('a planner with a mistake', () => {
     ],
   } as const;
 
-  it('is caught, shrunk to what it takes, and told so that one can follow', async () => {
+  it('is caught, shrunk to a minimal schedule, and reported readably', async () => {
     const { broken } = await runStory(story, hasty);
     const [first] = broken;
     expect(broken.map(({ invariant }) => invariant)).toContain('S4');

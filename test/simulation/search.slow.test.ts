@@ -29,8 +29,8 @@ const DATA_SCHEDULES = Number(process.env.SKEP_TEST_DATA_SCHEDULES ?? 12);
 /** In which somebody does what skep says: 0.65 s each. */
 const OPERATOR_SCHEDULES = Number(process.env.SKEP_TEST_OPERATOR_SCHEDULES ?? 20);
 
-describe('a search for a broken invariant', () => {
-  it(`finds none in ${OPERATOR_SCHEDULES} schedules in which somebody does what skep says`, {
+describe('the search for invariant violations', () => {
+  it(`finds none in ${OPERATOR_SCHEDULES} schedules in which an operator follows skep's advice`, {
     timeout: LIMIT_MS,
   }, () => {
     const args = [LONG, '--operator', '--seeds', String(OPERATOR_SCHEDULES)];
@@ -53,21 +53,21 @@ describe('a search for a broken invariant', () => {
     expect(ran.status, ran.stderr.slice(-2_000)).toBe(0);
   });
 
-  it(`finds none in ${CLOUD_SCHEDULES} schedules on machines of a cloud`, { timeout: LIMIT_MS }, () => {
+  it(`finds none in ${CLOUD_SCHEDULES} schedules on cloud machines`, { timeout: LIMIT_MS }, () => {
     const args = [LONG, '--cloud', '--seeds', String(CLOUD_SCHEDULES)];
     const ran = spawnSync(NEWEST_NODE, args, { encoding: 'utf8', timeout: LIMIT_MS });
     expect(ran.stdout.match(/^✗.*$/gm) ?? []).toEqual([]);
     expect(ran.status, ran.stderr.slice(-2_000)).toBe(0);
   });
 
-  it(`finds none in ${HOST_SCHEDULES} schedules on servers that people have`, { timeout: LIMIT_MS }, () => {
+  it(`finds none in ${HOST_SCHEDULES} schedules on existing servers`, { timeout: LIMIT_MS }, () => {
     const args = [LONG, '--hosts', '--seeds', String(HOST_SCHEDULES)];
     const ran = spawnSync(NEWEST_NODE, args, { encoding: 'utf8', timeout: LIMIT_MS });
     expect(ran.stdout.match(/^✗.*$/gm) ?? []).toEqual([]);
     expect(ran.status, ran.stderr.slice(-2_000)).toBe(0);
   });
 
-  it(`finds none in ${REPLICA_SCHEDULES} schedules of time and store faults for the lease`, {
+  it(`finds none in ${REPLICA_SCHEDULES} schedules of clock and store faults for the lease`, {
     timeout: LIMIT_MS,
   }, () => {
     const args = [LONG, '--replicas', '--seeds', String(REPLICA_SCHEDULES)];
@@ -76,7 +76,7 @@ describe('a search for a broken invariant', () => {
     expect(ran.status, ran.stderr.slice(-2_000)).toBe(0);
   });
 
-  it(`finds none in ${SCHEDULES} schedules, and meets what it searches among`, { timeout: LIMIT_MS }, () => {
+  it(`finds none in ${SCHEDULES} schedules, and reaches the required coverage`, { timeout: LIMIT_MS }, () => {
     const ran = spawnSync(NEWEST_NODE, [LONG, '--seeds', String(SCHEDULES)], {
       encoding: 'utf8',
       timeout: LIMIT_MS,

@@ -3,7 +3,7 @@ import { planCluster } from '../../src/controller/plan/plan-cluster.ts';
 import { createSimulatedSpecs } from '../../src/simulation/simulated-specs.ts';
 import { createSimulation, PATHS } from '../../src/simulation/simulation.ts';
 
-describe('a branch without a document is checked out', () => {
+describe('checking out a branch that lacks a spec', () => {
   /** A document is renamed by a commit; then a branch is checked out that forked before it and lacks both files. */
   async function removedAfter(isRenameSeen: boolean): Promise<readonly string[]> {
     const sim = createSimulation(1, planCluster);
@@ -19,11 +19,11 @@ describe('a branch without a document is checked out', () => {
     return last?.kind === 'files' ? last.removed : [];
   }
 
-  it('is no removal when a controller has seen a commit that the branch does not descend from', async () => {
+  it('is not a removal if a controller has seen a commit that the branch does not descend from', async () => {
     expect(await removedAfter(true)).toEqual([]);
   });
 
-  it('is a removal to git when no controller has', async () => {
+  it('is a removal if no controller has seen such a commit', async () => {
     expect(await removedAfter(false)).toEqual(['demo']);
   });
 });

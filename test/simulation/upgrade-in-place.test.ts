@@ -48,16 +48,16 @@ async function upgraded(at: number, deeds: readonly (readonly [at: number, deed:
 
 const REST = { aside: [], holds: ['replace outdated nodes of managers'] };
 
-it('a window that closes while a host is upgraded: that one is finished, and the others wait for the next window', async () => {
+it('a host upgrade finishes when the maintenance window closes, and the other hosts wait for the next window', async () => {
   expect(await upgraded(90_000)).toEqual({ ...REST, done: ['m2', 'm3'] });
 });
 
-it('a window that closes while a host drains: that one is upgraded too', async () => {
+it('a host that is draining when the maintenance window closes is still upgraded', async () => {
   const job = { name: 'nightly', replicas: 6, job: true, jobMs: 30_000 } as const;
   expect(await upgraded(110_000, [[109_000, { kind: 'deploy', service: job }]])).toEqual({ ...REST, done: ['m2'] });
 });
 
-it('a host that reboots in the middle is finished after the window', async () => {
+it('a host that reboots during its upgrade is finished after the maintenance window', async () => {
   const outage = { kind: 'outage', role: 'manager', roll: 0.5, ms: 20_000 } as const;
   expect(await upgraded(115_000, [[118_000, outage]])).toEqual({ ...REST, done: ['m2'] });
 });

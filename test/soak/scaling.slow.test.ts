@@ -14,72 +14,75 @@ const IDLE_MS = 30 * MINUTE;
 /** A simulated engine has 4 GiB, so each such task needs a node of its own. */
 const ONE_NODE = { nanoCpus: 0, memoryBytes: 3 * 2 ** 30 };
 
-describe('a pool with a range, over a long time', () => {
-  it.each(SEEDS)(`${DAYS} days of waves, deploys, jobs, slow boots and new leaders (seed %i)`, async (seed) => {
-    const { pick, chance, between, roll } = diceOf(seededRandom(seed));
-    const keeper = createKeeper(seed);
-    const { clock, cluster, acts } = keeper;
-    const statuses = new Map();
-    keeper.ports.statuses.read = async (name) => statuses.get(name) ?? null;
-    keeper.ports.statuses.write = async (name, file) => void statuses.set(name, file);
-    const declare = (bootTime: string) =>
-      keeper.declare({
-        workers: { web: { count: { min: 1, max: 12 }, idleAfter: '30m' } },
-        spec: { simulated: { bootTime }, health: { startupTimeout: '15m' } },
-      });
-    const deploy = (name: string, replicas: number, job?: number) =>
-      acts.deployService(cluster, {
-        ...{ name, replicas, reservations: ONE_NODE, constraints: ['node.labels.skep.pool==web'] },
-        ...(job !== undefined && { job: true, jobMs: job }),
-      });
+describe('an autoscaling pool in a soak test', () => {
+  it.each(SEEDS)(
+    `survives ${DAYS} days of load waves, deployments, jobs, slow boots and leader changes (seed %i)`,
+    async (seed) => {
+      const { pick, chance, between, roll } = diceOf(seededRandom(seed));
+      const keeper = createKeeper(seed);
+      const { clock, cluster, acts } = keeper;
+      const statuses = new Map();
+      keeper.ports.statuses.read = async (name) => statuses.get(name) ?? null;
+      keeper.ports.statuses.write = async (name, file) => void statuses.set(name, file);
+      const declare = (bootTime: string) =>
+        keeper.declare({
+          workers: { web: { count: { min: 1, max: 12 }, idleAfter: '30m' } },
+          spec: { simulated: { bootTime }, health: { startupTimeout: '15m' } },
+        });
+      const deploy = (name: string, replicas: number, job?: number) =>
+        acts.deployService(cluster, {
+          ...{ name, replicas, reservations: ONE_NODE, constraints: ['node.labels.skep.pool==web'] },
+          ...(job !== undefined && { job: true, jobMs: job }),
+        });
 
-    /** What was really needed at each look, and the size that skep chose then. */
-    const looks: { readonly at: number; readonly need: number; readonly count: number }[] = [];
-    async function live(ms: number): Promise<void> {
-      const end = clock.now() + ms;
-      while (clock.now() < end) {
-        const { nextMs } = await keeper.pass();
-        const world = keeper.worlds.read(cluster);
-        const tasks = world?.swarms[0]?.tasks ?? [];
-        const need = Math.max(1, tasks.filter((t) => t.desired !== 'shutdown' && t.state !== 'complete').length);
-        looks.push({ at: clock.now(), need, count: world?.record?.sizes?.web?.count ?? 1 });
-        // A machine that boots for minutes is looked at each second: that tells nothing new here.
-        const wait = nextMs === 0 ? 0 : Math.max(nextMs ?? 15 * MINUTE, MINUTE / 2);
-        await clock.step(Math.min(wait, end - clock.now()));
+      /** What was really needed at each look, and the size that skep chose then. */
+      const looks: { readonly at: number; readonly need: number; readonly count: number }[] = [];
+      async function live(ms: number): Promise<void> {
+        const end = clock.now() + ms;
+        while (clock.now() < end) {
+          const { nextMs } = await keeper.pass();
+          const world = keeper.worlds.read(cluster);
+          const tasks = world?.swarms[0]?.tasks ?? [];
+          const need = Math.max(1, tasks.filter((t) => t.desired !== 'shutdown' && t.state !== 'complete').length);
+          looks.push({ at: clock.now(), need, count: world?.record?.sizes?.web?.count ?? 1 });
+          // A machine that boots for minutes is looked at each second: that tells nothing new here.
+          const wait = nextMs === 0 ? 0 : Math.max(nextMs ?? 15 * MINUTE, MINUTE / 2);
+          await clock.step(Math.min(wait, end - clock.now()));
+        }
       }
-    }
 
-    declare('2s');
-    await live(5 * MINUTE);
-    const end = clock.now() + DAYS * DAY;
-    for (let n = 0; clock.now() < end; n++) {
-      const wave = 2 + Math.round(3 * (1 - Math.cos((2 * Math.PI * clock.now()) / DAY)));
-      if (chance(0.5)) await deploy('api', wave);
-      if (chance(0.5)) await deploy(`job${n % 3}`, 1, between(1, 20) * MINUTE);
-      if (chance(0.1)) await acts.changeLeader(cluster);
-      if (chance(0.1)) declare(pick(['2s', '1m', '5m', '12m']));
-      await live((2 * roll() * DAY) / EVENTS_A_DAY);
-    }
-    await live(3 * IDLE_MS);
+      declare('2s');
+      await live(5 * MINUTE);
+      const end = clock.now() + DAYS * DAY;
+      for (let n = 0; clock.now() < end; n++) {
+        const wave = 2 + Math.round(3 * (1 - Math.cos((2 * Math.PI * clock.now()) / DAY)));
+        if (chance(0.5)) await deploy('api', wave);
+        if (chance(0.5)) await deploy(`job${n % 3}`, 1, between(1, 20) * MINUTE);
+        if (chance(0.1)) await acts.changeLeader(cluster);
+        if (chance(0.1)) declare(pick(['2s', '1m', '5m', '12m']));
+        await live((2 * roll() * DAY) / EVENTS_A_DAY);
+      }
+      await live(3 * IDLE_MS);
 
-    const changes = looks.flatMap((look, i) => {
-      const before = looks[i - 1]?.count ?? look.count;
-      return look.count === before ? [] : [{ ...look, before }];
-    });
-    const tooSoon = changes.filter(
-      ({ at, count, before }) =>
-        count < before && looks.some((look) => look.at > at - IDLE_MS && look.at <= at && look.need > count),
-    );
-    const tooMany = changes.filter(({ count, before, need }) => count > before && count > need);
-    expect(tooSoon).toEqual([]);
-    expect(tooMany).toEqual([]);
-    const last = looks.at(-1);
-    expect(last?.count).toBe(last?.need);
-    expect(changes.length).toBeGreaterThan(DAYS);
-  });
+      const changes = looks.flatMap((look, i) => {
+        const before = looks[i - 1]?.count ?? look.count;
+        return look.count === before ? [] : [{ ...look, before }];
+      });
+      const tooSoon = changes.filter(
+        ({ at, count, before }) =>
+          count < before && looks.some((look) => look.at > at - IDLE_MS && look.at <= at && look.need > count),
+      );
+      const tooMany = changes.filter(({ count, before, need }) => count > before && count > need);
+      expect(tooSoon).toEqual([]);
+      expect(tooMany).toEqual([]);
+      const last = looks.at(-1);
+      expect(last?.count).toBe(last?.need);
+      expect(changes.length).toBeGreaterThan(DAYS);
+    },
+  );
 
   it.each(Array.from({ length: MIXES }, (_, i) => i + 1))(
-    'comes to rest and stays there under tasks of all sizes (mix %i)',
+    'converges and stays stable with tasks of all sizes (mix %i)',
     async (seed) => {
       const { pick, between } = diceOf(seededRandom(seed));
       const keeper = createKeeper(seed);

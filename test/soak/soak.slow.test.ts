@@ -24,9 +24,9 @@ const QUIET_MS = 2 * HOUR;
 /** Hints make it fast; the resync of 60 s is not what is soaked here. */
 const RESYNC_MS = HOUR;
 
-describe('a fleet in a simulated world, over a long time', () => {
+describe('a simulated fleet in a soak test', () => {
   it(
-    `${CLUSTERS} clusters, ${DAYS} days of deaths, drift and changes: no invariant broken, memory flat, every hold explained`,
+    `runs ${CLUSTERS} clusters through ${DAYS} days of crashes, drift and changes with no violated invariant, flat memory and every hold explained`,
     async () => {
       const loop = createLoopWorld();
       const { clock, files } = loop;

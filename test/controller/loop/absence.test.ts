@@ -74,25 +74,33 @@ const OTHER = { 'b.yaml': ['b'] };
 const BOTH = { 'a.yaml': ['a'], ...OTHER };
 const counts = { settled: true, suspicion: null };
 
-describe('an absence', () => {
+describe('a missing spec', () => {
   it.each<[string, readonly SourceView[], boolean]>([
     ['is not settled by one listing', [listing(0, OTHER)], false],
-    ['is not settled by two listings less than the grace apart', [listing(0, OTHER), listing(29.9, OTHER)], false],
-    ['is settled by two listings the grace apart', [listing(0, OTHER), listing(30, OTHER)], true],
+    [
+      'is not settled by two listings less than the grace period apart',
+      [listing(0, OTHER), listing(29.9, OTHER)],
+      false,
+    ],
+    ['is settled by two listings one grace period apart', [listing(0, OTHER), listing(30, OTHER)], true],
     ['is not settled by a listing that saw changes', [listing(0, OTHER), listing(30, OTHER, { steady: false })], false],
     [
       'outlasts a listing that saw changes',
       [listing(0, OTHER), listing(10, OTHER, { steady: false }), listing(30, OTHER)],
       true,
     ],
-    ['begins anew when the document was back', [listing(0, OTHER), listing(10, BOTH), listing(31, OTHER)], false],
     [
-      'begins anew when its file was broken meanwhile',
+      'restarts the grace period if the spec reappeared',
+      [listing(0, OTHER), listing(10, BOTH), listing(31, OTHER)],
+      false,
+    ],
+    [
+      'restarts the grace period if its file was broken meanwhile',
       [listing(0, OTHER), listing(10, { ...OTHER, 'a.yaml': BROKEN }), listing(31, OTHER)],
       false,
     ],
     [
-      'begins anew when it was suspicious meanwhile',
+      'restarts the grace period if it was suspicious meanwhile',
       [listing(0, OTHER), listing(10, { ...OTHER, 'c.yaml': BROKEN }), listing(31, OTHER)],
       false,
     ],
@@ -100,7 +108,7 @@ describe('an absence', () => {
     expect(await saidAfter(views, [record('a')])).toMatchObject({ settled, suspicion: null });
   });
 
-  it('says when it began and when it may be settled', async () => {
+  it('reports when it went missing and when the grace period ends', async () => {
     expect(await saidAfter([listing(5, OTHER)], [record('a')])).toEqual({
       firstMissedAt: START + 5_000,
       settled: false,
@@ -111,7 +119,7 @@ describe('an absence', () => {
 });
 
 /** In all of these a has lived from `a.yaml`, or what is named, and nobody removed its document. */
-describe('an absence counts only when somebody removed the document, and not when', () => {
+describe('a missing spec counts as a removal only if it was deliberate', () => {
   const inTeam = [record('a', 'team/a.yaml'), record('b', 'team/b.yaml')];
   const team = { 'team/a.yaml': ['a'], 'team/b.yaml': ['b'], 'c.yaml': ['c'] };
   const single = { 'a.yaml': ['a'] };
@@ -120,14 +128,14 @@ describe('an absence counts only when somebody removed the document, and not whe
   it.each<[string, RegExp, Files, Files | 'vanished', More?, (readonly Accepted[])?]>([
     ['the directory is gone', /^the specs directory itself is gone/, single, 'vanished'],
     [
-      'its file may not be read',
+      'read access to its file is denied',
       /^a\.yaml: cannot be read \(EACCES\)/,
       BOTH,
       OTHER,
       { unread: { 'a.yaml': 'cannot be read (EACCES)' } },
     ],
     [
-      'a link above it leads nowhere',
+      'a symlink above it is dangling',
       /^team: is a link that leads nowhere/,
       { 'team/a.yaml': ['a'], ...OTHER },
       OTHER,
@@ -143,106 +151,111 @@ describe('an absence counts only when somebody removed the document, and not whe
       [record('a'), record('b')],
     ],
     [
-      'its folder was emptied',
+      'its subdirectory was emptied',
       /^team is empty, and 2 clusters/,
       team,
       { 'c.yaml': ['c'] },
       { folders: { team: 't' } },
       inTeam,
     ],
-    ['its folder went with others in it', /^team is empty/, team, { 'c.yaml': ['c'] }, {}, inTeam],
+    ['its subdirectory was removed with other specs in it', /^team is empty/, team, { 'c.yaml': ['c'] }, {}, inTeam],
     [
-      'another, empty directory stands where it was',
+      'an empty directory replaced the original',
       /^the specs directory is empty, and is not the directory/,
       single,
       {},
       { folders: { '.': 'mount point' } },
     ],
     [
-      'another, empty directory stands where it was, and git went with the first',
+      'an empty directory replaced the original, and the Git repository is gone too',
       /^the specs directory is empty, and is not the directory/,
       single,
       {},
       { commit: null, folders: { '.': 'mount point' } },
     ],
     [
-      'a directory with nothing at all in it stands where it was, whatever commit is checked out',
+      'a completely empty directory replaced the original, at any commit',
       /^the specs directory is empty, and is not the directory/,
       single,
       {},
       { commit: 'c3', folders: { '.': 'mount point' } },
     ],
-    ['its file has no byte', /^a\.yaml is there and has no document/, BOTH, { ...OTHER, 'a.yaml': '' }],
+    ['its file is empty', /^a\.yaml is there and has no document/, BOTH, { ...OTHER, 'a.yaml': '' }],
     [
       'its file has only comments',
       /^a\.yaml is there and has no document/,
       BOTH,
       { ...OTHER, 'a.yaml': commented('a') },
     ],
-    ['its file is something else now', /^a\.yaml contains something other/, BOTH, { ...OTHER, 'a.yaml': COMPOSE }],
+    ['its file now has other content', /^a\.yaml contains something other/, BOTH, { ...OTHER, 'a.yaml': COMPOSE }],
     [
-      'it was commented out beside another',
+      'it was commented out beside another spec',
       /^a\.yaml still mentions the cluster/,
       shared,
       { 'a.yaml': `${specText('b')}---\n${commented('a')}` },
     ],
     [
-      'its kind was misspelt beside another',
+      'its kind was misspelled beside another spec',
       /^a\.yaml still mentions the cluster/,
       shared,
       {
         'a.yaml': `${specText('b')}---\n${specText('a').replace('skep/v1alpha1', 'v1').replace('ClusterSpec', 'Cluster')}`,
       },
     ],
-    ['it was given another name', /^a document named c appeared at a\.yaml/, BOTH, { ...OTHER, 'a.yaml': ['c'] }],
-    ['it may be in a file with mistakes', /may be in c\.yaml/, BOTH, { ...OTHER, 'c.yaml': BROKEN }],
+    ['it was renamed', /^a document named c appeared at a\.yaml/, BOTH, { ...OTHER, 'a.yaml': ['c'] }],
+    ['it may be in an invalid file', /may be in c\.yaml/, BOTH, { ...OTHER, 'c.yaml': BROKEN }],
     [
-      'it may be in the last file of its folder, which has mistakes',
+      'it may be in the last file of its subdirectory, which is invalid',
       /may be in team\/b\.yaml/,
       team,
       { 'team/b.yaml': BROKEN, 'c.yaml': ['c'] },
       {},
       inTeam,
     ],
-  ])('%s', async (_, why, before, after, more = {}, accepted = [record('a', Object.keys(before)[0])]) => {
-    const commit = 'c2';
-    const views = [0, 1, 40].map((at) =>
-      at === 0 ? listing(at, before, { commit }) : listing(at, after, { commit, ...more }),
-    );
-    const said = await saidAfter(views, accepted);
-    expect(said).toMatchObject({ settled: true, suspicion: { why: expect.stringMatching(why) } });
-    // Released by the document, and by what is found to be right again for the whole grace.
-    expect(await saidAfter([...views, listing(41, before, { commit })], accepted)).toMatchObject({ kind: 'document' });
-  });
+  ])(
+    'is suspicious when %s',
+    async (_, why, before, after, more = {}, accepted = [record('a', Object.keys(before)[0])]) => {
+      const commit = 'c2';
+      const views = [0, 1, 40].map((at) =>
+        at === 0 ? listing(at, before, { commit }) : listing(at, after, { commit, ...more }),
+      );
+      const said = await saidAfter(views, accepted);
+      expect(said).toMatchObject({ settled: true, suspicion: { why: expect.stringMatching(why) } });
+      // Released by the document, and by what is found to be right again for the whole grace.
+      expect(await saidAfter([...views, listing(41, before, { commit })], accepted)).toMatchObject({
+        kind: 'document',
+      });
+    },
+  );
 
   it.each<[string, Files, Files, More?, (readonly Accepted[])?]>([
     ['is removed', BOTH, OTHER],
     ['is the last one and is removed', single, {}],
     ['is removed in a newer commit', BOTH, OTHER, { commit: 'c3' }],
     ['is removed from a file of several', shared, { 'a.yaml': ['b'] }],
-    ['is removed from its folder', team, { 'team/b.yaml': ['b'], 'c.yaml': ['c'] }, {}, inTeam],
-    ['is removed with its folder', { 'team/a.yaml': ['a'], ...OTHER }, OTHER],
+    ['is removed from its subdirectory', team, { 'team/b.yaml': ['b'], 'c.yaml': ['c'] }, {}, inTeam],
+    ['is removed with its subdirectory', { 'team/a.yaml': ['a'], ...OTHER }, OTHER],
     ['is removed beside a compose file', { ...BOTH, 'compose.yaml': COMPOSE }, { ...OTHER, 'compose.yaml': COMPOSE }],
     [
-      'is removed while one that names another cluster is wrong',
+      'is removed while the spec of another cluster is invalid',
       BOTH,
       { 'b.yaml': specText('b').replace('count: 3', 'count: 4') },
     ],
-    ['is the last one, and a commit brought another directory', single, {}, { commit: 'c3', folders: { '.': 'next' } }],
+    ['is the last one, and a commit replaced the directory', single, {}, { commit: 'c3', folders: { '.': 'next' } }],
   ])('counts when it %s', async (_, before, after, more = {}, accepted = [record('a', Object.keys(before)[0])]) => {
     const commit = 'c2';
     const views = [listing(0, before, { commit }), ...[1, 40].map((at) => listing(at, after, { commit, ...more }))];
     expect(await saidAfter(views, accepted)).toMatchObject(counts);
   });
 
-  it('gives the whole grace to a directory that comes back file by file', async () => {
+  it('gives the full grace period to a directory that is restored file by file', async () => {
     const accepted = [record('a'), record('b')];
     const views = [listing(0, BOTH), listing(1, {}), listing(60, OTHER)];
     expect(await saidAfter(views, accepted)).toMatchObject({ settled: false, suspicion: null });
     expect(await saidAfter([...views, listing(90, OTHER)], accepted)).toMatchObject(counts);
   });
 
-  it('stays suspicious when the other cluster of an emptied directory is gone for good', async () => {
+  it('stays suspicious after the other cluster of an emptied directory has been deleted', async () => {
     const before = await trackerAfter([listing(0, {})], [record('a'), record('b')]);
     const said = await saidAfter([listing(9, 'vanished'), listing(41, {})], [record('a')], before);
     expect(said).toMatchObject({ settled: true, suspicion: { why: expect.stringContaining('is empty') } });
@@ -252,13 +265,13 @@ describe('an absence counts only when somebody removed the document, and not whe
     ['.', 'fix that error'],
     ['team', 'fix that error'],
     ['team/a.yaml', 'fix that error, or remove team/a.yaml'],
-  ])('never has anybody remove a directory for it: %s', async (place, cure) => {
+  ])('never advises removing a directory: %s', async (place, cure) => {
     const unread = { [place]: 'cannot be read (EACCES)' };
     const said = await saidAfter([listing(0, OTHER, { unread })], [record('a', 'team/a.yaml')]);
     expect(said).toMatchObject({ suspicion: { cure } });
   });
 
-  it('never settles while nobody can read the directory in peace', async () => {
+  it('never settles without a stable listing of the directory', async () => {
     const locked = { steady: false, unread: { '.': 'git has its index locked' } };
     const said = await saidAfter([listing(0, {}, locked), listing(40, {}, locked)], [record('a')]);
     expect(said).toMatchObject({
@@ -269,22 +282,22 @@ describe('an absence counts only when somebody removed the document, and not whe
   });
 });
 
-describe('a document that was given another name', () => {
+describe('a renamed spec', () => {
   const views = [listing(0, { 'a.yaml': ['a'] }), listing(1, { 'a.yaml': ['c'] }), listing(40, { 'a.yaml': ['c'] })];
   const suspicion = { why: 'a document named c appeared at a.yaml: a cluster cannot be renamed' };
 
-  it('is told by the next holder too, and when the new name was accepted', async () => {
+  it('is detected by the next leader too, and after the new name was accepted', async () => {
     expect(await saidAfter(views, [record('a'), record('c', 'a.yaml')])).toMatchObject({ settled: true, suspicion });
     expect(await saidAfter(views.slice(1), [record('a'), record('c', 'a.yaml')])).toMatchObject({ suspicion });
     expect(await saidAfter(views.slice(1), [record('a')])).toMatchObject({ settled: true, suspicion });
   });
 
-  it('is told by way of a mistake', async () => {
+  it('is detected even if the file was invalid in between', async () => {
     const mistaken = [listing(0, { 'a.yaml': ['a'] }), listing(1, { 'a.yaml': BROKEN }), ...views.slice(2)];
     expect(await saidAfter(mistaken, [record('a')])).toMatchObject({ suspicion });
   });
 
-  it('is none when a new one comes to another file, or the new name goes too', async () => {
+  it('is not assumed if the new spec is in another file, or is removed too', async () => {
     const other = [
       listing(0, { 'a.yaml': ['a', 'b'] }),
       ...[1, 40].map((at) => listing(at, { 'a.yaml': ['b'], 'd.yaml': ['d'] })),
@@ -294,16 +307,16 @@ describe('a document that was given another name', () => {
   });
 });
 
-describe('the next holder of the lease', () => {
+describe('the next lease holder', () => {
   const next = async (views: readonly SourceView[], accepted = [record('a')]) =>
     trackerFrom({ commit: views.at(-1)?.commit ?? null, ...persistedAbsencesOf(await trackerAfter(views, accepted)) });
 
-  it('counts the grace anew', async () => {
+  it('restarts the grace period', async () => {
     const begin = await next([listing(0, BOTH), listing(1, OTHER)]);
     expect(await saidAfter([listing(31, OTHER)], [record('a')], begin)).toMatchObject({ settled: false });
   });
 
-  it('knows which directory it was, and which commit, whether the document was missing before or not', async () => {
+  it('knows the previous directory and commit, whether or not the spec was already missing', async () => {
     const [c1, c2] = [{ commit: 'c1' }, { commit: 'c2' }];
     const moved = { folders: { '.': 'mount point' } };
     for (const before of [
@@ -320,19 +333,19 @@ describe('the next holder of the lease', () => {
   });
 });
 
-describe('what the directory says of a name', () => {
-  it('is broken when the file it was accepted from does not parse and no other declares it', async () => {
+describe('the declaration of a cluster name', () => {
+  it('is broken when its accepted file does not parse and no other file declares it', async () => {
     expect(await saidAfter([listing(0, { 'a.yaml': BROKEN })], [record('a')])).toMatchObject({ kind: 'broken' });
     const elsewhere = await saidAfter([listing(0, { 'a.yaml': BROKEN, 'b.yaml': ['a'] })], [record('a')]);
     expect(elsewhere).toMatchObject({ kind: 'document' });
   });
 
-  it('is broken when the file it moved to meanwhile does not parse', async () => {
+  it('is broken when the file that it moved to does not parse', async () => {
     const moved = [listing(0, { 'b.yaml': ['a'] }), listing(1, { 'b.yaml': BROKEN })];
     expect(await saidAfter(moved, [record('a')])).toMatchObject({ kind: 'broken' });
   });
 
-  it('is a conflict when two documents claim it', async () => {
+  it('is a conflict when two specs declare it', async () => {
     expect(await saidAfter([listing(0, { 'a.yaml': ['a'], 'b.yaml': ['a'] })], [record('a')])).toMatchObject({
       kind: 'conflict',
       places: [{ path: 'a.yaml' }, { path: 'b.yaml' }],

@@ -2,8 +2,8 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { createAlarmHeap } from '../../../src/controller/loop/alarm-heap.ts';
 
-describe('the heap of alarms', () => {
-  it('gives the earliest first, whatever came in between', () => {
+describe('the alarm heap', () => {
+  it('returns the earliest alarm first, after any sequence of operations', () => {
     const moves = fc.array(fc.option(fc.integer({ min: 0, max: 20 }), { freq: 3 }));
     fc.assert(
       fc.property(moves, (times) => {

@@ -9,7 +9,7 @@ describe('backoffMs', () => {
     [5, 16_000],
     [7, BACKOFF_CAP_MS],
     [10_000, BACKOFF_CAP_MS],
-  ])('after %d failures waits %d ms before it is spread', (failures, ms) => {
+  ])('after %d failures waits %d ms before jitter', (failures, ms) => {
     expect(backoffMs(failures, 0.5)).toBe(ms);
   });
 
@@ -28,7 +28,7 @@ describe('backoffMs', () => {
     );
   });
 
-  it('ends within a resync at the latest, so that a hold whose cause is gone is released by then', () => {
+  it('never exceeds the resync period, so that a resolved hold clears by then', () => {
     expect(backoffMs(50, 0.9999)).toBeLessThanOrEqual(60_000);
   });
 });

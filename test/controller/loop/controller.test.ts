@@ -8,7 +8,7 @@ import { createMemoryLease } from './support/memory-lease.ts';
 import { specText } from './support/specs.ts';
 
 describe('runController', () => {
-  it('visits every declared and every recorded cluster at once, and again at each resync', async () => {
+  it('reconciles every declared and recorded cluster at startup, and again at each resync', async () => {
     const world = createLoopWorld();
     world.files.set('a.yaml', specText('a'));
     world.records.set('orphan', aRecord('orphan'));
@@ -20,7 +20,7 @@ describe('runController', () => {
     expect(await run.finish()).toEqual({ kind: 'stopped' });
   });
 
-  it('visits a cluster without a document whose record cannot be understood, again and again', async () => {
+  it('keeps reconciling a cluster that has no spec and an unreadable record', async () => {
     const world = createLoopWorld();
     const unreadable = ['ghost' as ClusterName];
     const run = world.start(async () => RESTS, { records: async () => ({ records: [], unreadable, missing: null }) });
@@ -29,7 +29,7 @@ describe('runController', () => {
     await run.finish();
   });
 
-  it('begins a pass within 150 ms of a change it has a hint of, and within 10 s without a hint', async () => {
+  it('reconciles within 150 ms of a watched change, and within 10 s without a watch event', async () => {
     const world = createLoopWorld();
     world.files.set('a.yaml', specText('a'));
     const run = world.start(async () => RESTS);
@@ -48,7 +48,7 @@ describe('runController', () => {
     await run.finish();
   });
 
-  it('looks again at a cluster when its provider hints, and not at clusters of nobody', async () => {
+  it('reconciles a cluster on a provider hint, and ignores hints for unknown clusters', async () => {
     const world = createLoopWorld();
     world.files.set('a.yaml', specText('a'));
     const run = world.start(async () => RESTS);
@@ -61,7 +61,7 @@ describe('runController', () => {
     await run.finish();
   });
 
-  it('tells a pass that its document is broken, in conflict, absent, and back', async () => {
+  it('tells the reconciliation when the spec is invalid, conflicting, missing, or restored', async () => {
     const world = createLoopWorld();
     const kinds: string[] = [];
     world.records.set('a', aRecord('a'));
@@ -81,7 +81,7 @@ describe('runController', () => {
     await run.finish();
   });
 
-  it('keeps clusters though what runs beside them breaks, and ends it with the term', async () => {
+  it('keeps managing clusters when a background task fails, and stops that task with the term', async () => {
     const world = createLoopWorld();
     world.files.set('a.yaml', specText('a'));
     const run = world.start(async () => RESTS, { whileLeading: () => Promise.reject(new Error('a bug')) });
@@ -91,7 +91,7 @@ describe('runController', () => {
     await run.finish();
   });
 
-  it('lists again right when an absence can settle, and enqueues the cluster', async () => {
+  it('lists again as soon as the grace period of a missing spec ends, and enqueues the cluster', async () => {
     const world = createLoopWorld();
     world.files.set('a.yaml', specText('a'));
     world.records.set('a', aRecord('a'));
@@ -115,7 +115,7 @@ describe('runController', () => {
     await run.finish();
   });
 
-  it('looks every second for a directory that is gone', async () => {
+  it('polls every second for a missing directory', async () => {
     const world = createLoopWorld();
     world.files.set('a.yaml', specText('a'));
     const run = world.start(async () => RESTS);
@@ -131,7 +131,7 @@ describe('runController', () => {
     await run.finish();
   });
 
-  it('hands an intent to the pass of its cluster until it is done', async () => {
+  it('passes an intent to each reconciliation of its cluster until it is done', async () => {
     const world = createLoopWorld();
     world.files.set('a.yaml', specText('a'));
     const seen: number[] = [];
@@ -150,7 +150,7 @@ describe('runController', () => {
     await run.finish();
   });
 
-  it('ends the back-off of a failing cluster when somebody asks for it', async () => {
+  it('resets the backoff of a failing cluster on request', async () => {
     const world = createLoopWorld();
     world.files.set('a.yaml', specText('a'));
     const run = world.start(async () => ({ nextMs: null, failed: true, rest: null }), { relistMs: 600_000 });
@@ -166,7 +166,7 @@ describe('runController', () => {
     await run.finish();
   });
 
-  it('steps down and takes a higher term when a record carries one', async () => {
+  it('steps down and acquires a higher term when a record has one', async () => {
     const world = createLoopWorld();
     world.files.set('a.yaml', specText('a'));
     const run = world.start(async () => RESTS);
@@ -177,7 +177,7 @@ describe('runController', () => {
     await run.finish();
   });
 
-  it('begins a term with what former holders said: the fleet, and the deletions of the last hour', async () => {
+  it("starts a term with the state of previous leaders: the fleet, and the last hour's deletions", async () => {
     const world = createLoopWorld();
     const at = world.clock.now();
     const deletionTimestamp = new Date(at).toISOString();
@@ -193,7 +193,7 @@ describe('runController', () => {
     await run.finish();
   });
 
-  it('keeps the heartbeat and the files of the fleet up', async () => {
+  it('keeps the heartbeat and the fleet files up to date', async () => {
     const world = createLoopWorld();
     world.files.set('a.yaml', 'kind: [');
     const run = world.start(async () => RESTS);
@@ -213,8 +213,8 @@ describe('runController', () => {
   });
 });
 
-describe('the end of runController', () => {
-  it('lets a pass under way end its effect, takes no other, releases the lease', async () => {
+describe('runController shutdown', () => {
+  it('lets a running reconciliation finish its step, starts no other, and releases the lease', async () => {
     const world = createLoopWorld();
     world.files.set('a.yaml', specText('a'));
     const seen: boolean[] = [];
@@ -232,7 +232,7 @@ describe('the end of runController', () => {
     await run.finish();
   });
 
-  it('comes within 5 s even when a pass does not end and the records do not answer', async () => {
+  it('completes within 5 s even if a reconciliation hangs and the records are unreachable', async () => {
     const world = createLoopWorld();
     world.files.set('a.yaml', specText('a'));
     let cutAt = 0;
@@ -255,7 +255,7 @@ describe('the end of runController', () => {
     await run.finish();
   });
 
-  it('of a term breaks off what is under way at once when another holds the lease', async () => {
+  it('aborts running work immediately when another controller holds the lease', async () => {
     const world = createLoopWorld();
     world.files.set('a.yaml', specText('a'));
     const run = world.start(() => new Promise(() => {}));
@@ -266,7 +266,7 @@ describe('the end of runController', () => {
     await run.finish();
   });
 
-  it('is not waited for by the next controller', async () => {
+  it('does not delay the next controller', async () => {
     const clock = createFakeClock();
     const lease = createMemoryLease();
     const [first, second] = [createLoopWorld(clock, lease), createLoopWorld(clock, lease)];
@@ -285,7 +285,7 @@ describe('the end of runController', () => {
 });
 
 describe('runController --once', () => {
-  it('ends when every cluster came to rest twice, and says how', async () => {
+  it('exits once every cluster has settled twice, and reports the outcome', async () => {
     const world = createLoopWorld();
     for (const name of ['a', 'b']) world.files.set(`${name}.yaml`, specText(name));
     let passes = 0;
@@ -311,7 +311,7 @@ describe('runController --once', () => {
     expect(world.clock.sleepers()).toBe(0);
   });
 
-  it('ends at once with nothing to do, with what is wrong with the directory', async () => {
+  it('exits immediately when there is nothing to do, and reports problems with the directory', async () => {
     const world = createLoopWorld();
     world.isVanished = true;
     const run = world.start(async () => RESTS, { once: true });

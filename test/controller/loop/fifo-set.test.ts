@@ -9,8 +9,8 @@ const move = fc.oneof(
   fc.record({ kind: fc.constant('shift' as const) }),
 );
 
-describe('the set that is a queue', () => {
-  it('gives each value once, in order of its coming, without those that left', () => {
+describe('the FIFO set', () => {
+  it('returns each value once, in insertion order, and skips deleted values', () => {
     fc.assert(
       fc.property(fc.array(move), (moves) => {
         const set = createFifoSet<number>();

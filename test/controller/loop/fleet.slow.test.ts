@@ -21,8 +21,8 @@ function aFleet() {
   return { world, run };
 }
 
-describe('a fleet that a sweep of half a minute goes round', () => {
-  it('visits a document that changed while nobody ran before all that are as accepted', async () => {
+describe('a fleet whose full resync takes 30 seconds', () => {
+  it('reconciles a spec that changed during downtime before unchanged specs', async () => {
     const world = createLoopWorld();
     for (const name of CLUSTERS) {
       world.files.set(`${name}.yaml`, specText(name, name === 'c99' ? 5 : 1));
@@ -42,7 +42,7 @@ describe('a fleet that a sweep of half a minute goes round', () => {
     await run.finish();
   });
 
-  it('acts on a fresh commit at once, at its start and in the middle of a sweep', async () => {
+  it('reconciles a new commit immediately, both at startup and during a resync', async () => {
     const { world, run } = aFleet();
     for (const [at, name] of [
       [1_000, 'c90'],
@@ -59,7 +59,7 @@ describe('a fleet that a sweep of half a minute goes round', () => {
     await run.finish();
   });
 
-  it('spreads the next sweep by a tenth of the resync period each way, so that clusters part', async () => {
+  it('adds ±10% jitter to the next resync, so that clusters spread out', async () => {
     const { world, run } = aFleet();
     await world.clock.step(100_000);
     const waits = CLUSTERS.map((name) => {

@@ -30,10 +30,10 @@ function three() {
 /** The program is looked for here only. */
 const onlyIn = (directory: string): void => void vi.stubEnv('PATH', directory);
 
-describe('the age of a commit', () => {
+describe('the ancestry of a commit', () => {
   afterEach(() => vi.unstubAllEnvs());
 
-  it('is told along a branch and between branches, in linked work trees too', async () => {
+  it('is determined along a branch and between branches, including in linked work trees', async () => {
     const { gitDir, git, commit, commits, directory } = three();
     const [first, , third] = commits;
     expect(await gitAncestry(gitDir, first, third)).toEqual({ kind: 'older' });
@@ -46,7 +46,7 @@ describe('the age of a commit', () => {
     expect(await gitAncestry(join(gitDir, 'worktrees/linked'), first, third)).toEqual({ kind: 'older' });
   });
 
-  it('is unknown where a commit is not in the repository: a shallow clone, another history', async () => {
+  it('is unknown if a commit is not in the repository: a shallow clone, or unrelated history', async () => {
     const { directory, commits } = three();
     const [first, second, third] = commits;
     const clone = temporaryDirectory();
@@ -59,7 +59,7 @@ describe('the age of a commit', () => {
     expect(await gitAncestry(gitDir, strange[0], 'f'.repeat(40))).toMatchObject({ kind: 'unknown', isWhole: true });
   });
 
-  it('says of a shallow clone that fetched again that its history is not whole', async () => {
+  it('reports incomplete history for a shallow clone that has fetched again', async () => {
     const { directory, commit, commits } = three();
     const clone = temporaryDirectory();
     const { git } = repository(clone);
@@ -70,7 +70,7 @@ describe('the age of a commit', () => {
     expect(await gitAncestry(shallow, next, commits[2])).toEqual({ kind: 'beside', isWhole: false });
   });
 
-  it('fetches nothing that a partial clone lacks', async () => {
+  it('does not fetch missing objects in a partial clone', async () => {
     const { directory, git, commit, commits } = three();
     git('config', 'uploadpack.allowAnySHA1InWant', 'true');
     git('config', 'uploadpack.allowFilter', 'true');
@@ -80,7 +80,7 @@ describe('the age of a commit', () => {
     expect(await gitAncestry(join(clone, 'partial/.git'), commits[2], later)).toMatchObject({ kind: 'unknown' });
   });
 
-  it('is not asked with what is no hash, nor in the repository that the environment names', async () => {
+  it('is not queried for an invalid hash, or in a repository named by the environment', async () => {
     const { gitDir, commits } = three();
     const [first, , third] = commits;
     expect(await gitAncestry(gitDir, first, 'main')).toMatchObject({ kind: 'unknown' });
@@ -88,7 +88,7 @@ describe('the age of a commit', () => {
     expect(await gitAncestry(gitDir, first, third)).toEqual({ kind: 'older' });
   });
 
-  it('is unknown without a git program, and not told by one that is ended', async () => {
+  it('is unknown if git is not installed or is killed', async () => {
     const { gitDir, commits } = three();
     const bin = temporaryDirectory();
     onlyIn(bin);
@@ -102,7 +102,7 @@ describe('the age of a commit', () => {
     expect(await gitAncestry(gitDir, commits[0], commits[2])).toMatchObject({ kind: 'silent' });
   });
 
-  it('is waited for no longer than 2 s', async () => {
+  it('times out after 2 s', async () => {
     const { gitDir, commits } = three();
     const bin = temporaryDirectory();
     await put(join(bin, 'git'), '#!/bin/sh\nexec /bin/sleep 60\n');

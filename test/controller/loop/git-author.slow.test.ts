@@ -28,19 +28,19 @@ async function repository() {
   return { directory, document, first, author };
 }
 
-describe('the author of a document', () => {
-  it('is who changed that file last, whoever made the commit that is checked out', async () => {
+describe('the author of a spec', () => {
+  it('is the last person to change the file, not the author of the checked-out commit', async () => {
     const { first, author } = await repository();
     expect(await author()).toEqual({ commit: first, author: 'ada', subject: 'More room: 2 → 5 workers' });
   });
 
-  it('is the same where the checkout has line ends of Windows', async () => {
+  it('is the same in a checkout with CRLF line endings', async () => {
     const { document, author } = await repository();
     await put(document, 'kind: a\r\n');
     expect(await author()).toMatchObject({ author: 'ada' });
   });
 
-  it('is nobody for a file that was edited by hand, or never committed', async () => {
+  it('is absent for a locally modified or untracked file', async () => {
     const { directory, document, author } = await repository();
     await put(document, 'kind: b\n');
     expect(await author()).toBe('by hand');
@@ -48,7 +48,7 @@ describe('the author of a document', () => {
     expect(await author(join(directory, 'clusters/new.yaml'))).toBe('by hand');
   });
 
-  it('is not known of a file outside the repository, or one that is gone', async () => {
+  it('is unknown for a file that is outside the repository or missing', async () => {
     const { directory, author } = await repository();
     const outside = join(temporaryDirectory(), 'other.yaml');
     await put(outside, 'kind: a\n');

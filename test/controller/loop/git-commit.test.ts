@@ -10,7 +10,7 @@ const OTHER = 'b'.repeat(40);
 const read = async (directory: string) => (await readCheckout(realFiles, directory))?.commit ?? null;
 
 describe('the commit of a directory', () => {
-  it('is null where there is no git work tree, or one that cannot be understood', async () => {
+  it('is null without a Git work tree, or with an unreadable one', async () => {
     const dir = temporaryDirectory();
     expect(await read(dir)).toBeNull();
     await put(join(dir, '.git'), 'no gitdir line');
@@ -28,17 +28,17 @@ describe('the commit of a directory', () => {
       },
     ],
     [
-      'a loose ref before a packed one',
+      'a loose ref that overrides a packed one',
       { HEAD: 'ref: refs/heads/main', 'refs/heads/main': HASH, 'packed-refs': `${OTHER} refs/heads/main` },
     ],
-  ] as const)('is found by %s, also from below', async (_, files) => {
+  ] as const)('is found via %s, also from a subdirectory', async (_, files) => {
     const dir = temporaryDirectory();
     for (const [name, text] of Object.entries(files)) await put(join(dir, '.git', name), `${text}\n`);
     await put(join(dir, 'clusters/a.yaml'), '');
     expect(await read(join(dir, 'clusters'))).toBe(HASH);
   });
 
-  it('is found in a linked work tree, and stands on every document', async () => {
+  it('is found in a linked work tree, and is set on every spec', async () => {
     const dir = temporaryDirectory();
     await put(join(dir, 'repo/.git/refs/heads/main'), HASH);
     await put(join(dir, 'repo/.git/worktrees/w/HEAD'), 'ref: refs/heads/main\n');

@@ -21,7 +21,7 @@ function guardWith(...answers: readonly Ancestry[]) {
 }
 
 describe('the guard against a lagging checkout', () => {
-  it('asks once for a pair of commits, and only where something would change', async () => {
+  it('queries git once per pair of commits, and only if something would change', async () => {
     const guard = guardWith({ kind: 'older' });
     expect(await guard.heed(same, record, OLD)).toBe(same);
     expect(await guard.heed(changed, record, NEW)).toBe(changed);
@@ -35,7 +35,7 @@ describe('the guard against a lagging checkout', () => {
     expect(guard.asked).toEqual(['a b']);
   });
 
-  it('holds while git does not answer, and asks again', async () => {
+  it('holds while git does not respond, and retries', async () => {
     const guard = guardWith({ kind: 'silent', because: 'git did not answer' }, { kind: 'newer' });
     expect(await guard.heed(changed, record, OLD)).toMatchObject({
       behind: expect.stringContaining('cannot determine whether'),
@@ -43,55 +43,55 @@ describe('the guard against a lagging checkout', () => {
     expect(await guard.heed(changed, record, OLD)).toBe(changed);
   });
 
-  it('lets through what git cannot compare, and says so once', async () => {
+  it('allows commits that git cannot compare, and reports that once', async () => {
     const guard = guardWith({ kind: 'unknown', isWhole: false, because: 'a shallow clone' });
     for (const _ of [1, 2]) expect(await guard.heed(changed, record, OLD)).toBe(changed);
     expect(guard.sink.codes()).toEqual(['SKP111']);
   });
 
-  it('leaves an absence to those who know where the document was last', async () => {
+  it('passes a missing spec through unchanged', async () => {
     const absence = { firstMissedAt: 1, settled: true, settlesAt: null, suspicion: null };
     const guard = guardWith({ kind: 'older' });
     expect(await guard.heed({ kind: 'absent', absence }, record, OLD)).toEqual({ kind: 'absent', absence });
   });
 });
 
-describe('a history that lacks a document', () => {
+describe('a Git history that lacks a spec', () => {
   const [BESIDE, UNKNOWN] = [{ kind: 'beside' }, { kind: 'unknown', because: 'both are not there' }] as const;
   const astray = /which does not descend from bbbbbbbbbb, where the document was last$/;
   it.each<[string, readonly Ancestry[], string | null, RegExp | null]>([
-    ['shows a removal when it descends from the one that had it', [{ kind: 'newer' }], NEW, null],
-    ['does not when it is older', [{ kind: 'older' }], NEW, /which is older than/],
-    ['does not when it lies beside', [{ ...BESIDE, isWhole: true }], NEW, astray],
-    ['does not when it never had that commit', [{ ...UNKNOWN, isWhole: true }], NEW, astray],
-    ['is taken at its word when it is cut off', [{ ...BESIDE, isWhole: false }], NEW, null],
-    ['is taken at its word when nobody can compare', [{ ...UNKNOWN, isWhole: false }], NEW, null],
+    ['shows a removal if it descends from the commit that had the spec', [{ kind: 'newer' }], NEW, null],
+    ['shows no removal if it is older', [{ kind: 'older' }], NEW, /which is older than/],
+    ['shows no removal if it has diverged', [{ ...BESIDE, isWhole: true }], NEW, astray],
+    ['shows no removal if it never contained that commit', [{ ...UNKNOWN, isWhole: true }], NEW, astray],
+    ['is trusted if it is shallow', [{ ...BESIDE, isWhole: false }], NEW, null],
+    ['is trusted if the commits cannot be compared', [{ ...UNKNOWN, isWhole: false }], NEW, null],
     [
-      'does not while git is silent',
+      'shows no removal while git does not respond',
       [{ kind: 'silent', because: 'no answer' }],
       NEW,
       /^cannot determine whether .*: no answer/,
     ],
-    ['shows one when the document was there at the same commit', [BESIDE as Ancestry], OLD, null],
+    ['shows a removal if the spec existed at the same commit', [BESIDE as Ancestry], OLD, null],
   ])('%s', async (_, ages, seen, expected) => {
     const why = await guardWith(...ages).strayed(OLD, seen === OLD ? null : NEW, seen);
     if (expected === null) expect(why).toBeNull();
     else expect(why).toMatch(expected);
   });
 
-  it('is compared with the accepted one first: a checkout that catches up passes commits that lacked the document', async () => {
+  it('is compared with the accepted commit first, because a checkout that catches up passes commits without the spec', async () => {
     const guard = guardWith({ kind: 'older' }, { kind: 'newer' });
     expect(await guard.strayed(OLD, NEW, 'c'.repeat(40))).toMatch(/which is older than bbbbbbbbbb, accepted before$/);
   });
 
-  it('is compared with where the document was last, once it was rewritten', async () => {
+  it('is compared with the last commit that had the spec, once the history was rewritten', async () => {
     const beside = { kind: 'beside', isWhole: true } as const;
     const guard = guardWith(beside, beside, { kind: 'newer' });
     expect(await guard.strayed(OLD, NEW, 'c'.repeat(40))).toBeNull();
     expect(guard.asked).toEqual(['a b', 'b c', 'a c']);
   });
 
-  it('shows no removal while git does not say which of the two is newer', async () => {
+  it('shows no removal while git cannot tell which commit is newer', async () => {
     const guard = guardWith(
       { kind: 'beside', isWhole: true },
       { kind: 'silent', because: 'no answer' },
@@ -100,7 +100,7 @@ describe('a history that lacks a document', () => {
     expect(await guard.strayed(OLD, NEW, 'c'.repeat(40))).toMatch(astray);
   });
 
-  it('is compared with the accepted one when that is newer than where the document was last seen', async () => {
+  it('is compared with the accepted commit if that is newer than the last commit seen with the spec', async () => {
     const guard = guardWith({ kind: 'beside', isWhole: true }, { kind: 'newer' });
     for (const _ of [1, 2]) expect(await guard.strayed(OLD, NEW, 'c'.repeat(40))).toMatch(astray);
     expect(guard.asked).toEqual(['a b', 'b c']);

@@ -64,7 +64,7 @@ function candidate(
 const ghost = (renewals = 0, released = false) => ({ holder: 'ghost', term: 4, renewals, released });
 
 describe('runLeader', () => {
-  it('takes a lease that nobody ever held at once, renews it, and releases it at the end', async () => {
+  it('acquires a never-held lease immediately, renews it, and releases it on exit', async () => {
     const clock = createFakeClock();
     const store = createMemoryLease();
     const me = candidate(clock, store);
@@ -76,7 +76,7 @@ describe('runLeader', () => {
     expect(clock.sleepers()).toBe(0);
   });
 
-  it('holds the lease, renewing it, until its last effect has ended', async () => {
+  it('keeps renewing the lease until its last operation has finished', async () => {
     const clock = createFakeClock();
     const store = createMemoryLease();
     const me = candidate(clock, store, { windDownMs: 3_000 });
@@ -90,7 +90,7 @@ describe('runLeader', () => {
     expect(store.stored).toMatchObject({ released: true });
   });
 
-  it('takes over 12 to 17 s after a crash, wherever in its period the crash fell', async () => {
+  it('takes over 12 to 17 s after a crash, at any point in the renewal period', async () => {
     await fc.assert(
       fc.asyncProperty(fc.integer(), fc.integer({ min: 0, max: 9_000 }), async (seed, livesForMs) => {
         const clock = createFakeClock();
@@ -124,7 +124,7 @@ describe('runLeader', () => {
     await me.finish();
   });
 
-  it('takes a term above every record', async () => {
+  it('acquires a term higher than that of any record', async () => {
     const clock = createFakeClock();
     const me = candidate(clock, createMemoryLease(ghost(0, true)), { highestTerm: async () => 41 });
     await clock.step(1);
@@ -133,7 +133,7 @@ describe('runLeader', () => {
   });
 
   it.each(['error', 'silence'] as const)(
-    'begins nothing after 8 s of %s, and goes on with a new term',
+    'starts nothing after 8 s of %s, and continues with a new term',
     async (trouble) => {
       const clock = createFakeClock();
       const store = createMemoryLease();
@@ -153,7 +153,7 @@ describe('runLeader', () => {
     },
   );
 
-  it('begins nothing after it was suspended, even before it could look at its lease', async () => {
+  it('starts nothing after a suspension, even before it has checked its lease', async () => {
     const clock = createFakeClock();
     let asleepMs = 0;
     const me = candidate({ ...clock, monotonic: () => clock.monotonic() + asleepMs }, createMemoryLease());
@@ -164,7 +164,7 @@ describe('runLeader', () => {
     await me.finish();
   });
 
-  it('breaks off what is under way when others may begin: 12 s after the last renewal', async () => {
+  it('aborts running work 12 s after the last renewal, when other controllers may take over', async () => {
     const clock = createFakeClock();
     const store = createMemoryLease();
     const me = candidate(clock, store, { windDownMs: 60_000 });
@@ -178,7 +178,7 @@ describe('runLeader', () => {
     await me.finish();
   });
 
-  it('breaks it off at once after a suspension of so long, and when another holds the lease', async () => {
+  it('aborts immediately after a suspension of that length, or when another controller holds the lease', async () => {
     const clock = createFakeClock();
     let asleepMs = 0;
     const slept = candidate({ ...clock, monotonic: () => clock.monotonic() + asleepMs }, createMemoryLease());
@@ -197,7 +197,7 @@ describe('runLeader', () => {
     await robbed.finish();
   });
 
-  it('does not take a renewal whose answer was lost for somebody else', async () => {
+  it('does not mistake its own renewal for another holder when the response was lost', async () => {
     const clock = createFakeClock();
     const store = createMemoryLease();
     const me = candidate(clock, store);
@@ -211,7 +211,7 @@ describe('runLeader', () => {
     await me.finish();
   });
 
-  it('stops at once when another holds the lease, and stands by', async () => {
+  it('stops immediately and goes to standby when another controller holds the lease', async () => {
     const clock = createFakeClock();
     const store = createMemoryLease();
     const me = candidate(clock, store);
@@ -224,7 +224,7 @@ describe('runLeader', () => {
     expect(store.stored).toEqual(ghost());
   });
 
-  it('stops before the next effect when the lease file is gone, and waits before it takes another', async () => {
+  it('stops before the next operation when the lease file is deleted, and waits before acquiring a new lease', async () => {
     const clock = createFakeClock();
     const store = createMemoryLease();
     let inPlace = true;
@@ -243,7 +243,7 @@ describe('runLeader', () => {
     await me.finish();
   });
 
-  it('steps down to take a higher term', async () => {
+  it('steps down to acquire a higher term', async () => {
     const clock = createFakeClock();
     let highest = 0;
     const me = candidate(clock, createMemoryLease(), { highestTerm: async () => highest });
@@ -257,10 +257,10 @@ describe('runLeader', () => {
   });
 
   it.each([
-    ['a lease that nobody ever held', null, true],
-    ['one that belongs to nobody', { ...ghost(0, true), holder: `${PLACEHOLDER_HOLDER_PREFIX}ghost` }, true],
+    ['a lease that was never held', null, true],
+    ['one with a placeholder holder', { ...ghost(0, true), holder: `${PLACEHOLDER_HOLDER_PREFIX}ghost` }, true],
     ['one that another controller released', ghost(0, true), false],
-  ])('knows whether it is the first one there, and still after it stepped down: %s', async (_, stored, isFirst) => {
+  ])('knows whether it is the first holder of this lease, even after stepping down: %s', async (_, stored, isFirst) => {
     const clock = createFakeClock();
     const me = candidate(clock, createMemoryLease(stored));
     await clock.step(1_000);
@@ -272,7 +272,7 @@ describe('runLeader', () => {
     await me.finish();
   });
 
-  it('ends when its work is done by itself, and goes on when the work was broken', async () => {
+  it('exits when its work completes, and continues when its work fails', async () => {
     const clock = createFakeClock();
     const store = createMemoryLease();
     let runs = 0;
@@ -291,7 +291,7 @@ describe('runLeader', () => {
 });
 
 describe('several candidates', () => {
-  it('never hold it at once, whatever their stores do, and one holds it soon after the faults stop', async () => {
+  it('never hold the lease simultaneously under any store fault, and one acquires it soon after the faults stop', async () => {
     const fault = fc.record({
       who: fc.nat(2),
       trouble: fc.constantFrom('none', 'error', 'silence', 'lost-reply', 'file-lost'),

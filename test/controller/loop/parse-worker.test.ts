@@ -32,16 +32,16 @@ async function parseWith(share: number, takesMs: number) {
   return { afterS: Math.floor(Number(afterMs) / 1_000), said: complaints.map(({ message }) => message) };
 }
 
-describe('the time that a file may take', () => {
-  it('is that of the processor: a busy machine is no fault of the file', async () => {
+describe('the parse timeout', () => {
+  it('measures CPU time, so that a busy host does not fail a file', async () => {
     expect(await parseWith(0.02, 100)).toEqual({ afterS: 5, said: [] });
   });
 
   it.each([
-    ['a second of the processor', 1, 1],
-    ['a second of the processor, however long that takes', 0.2, 5],
+    ['one second of CPU time', 1, 1],
+    ['one second of CPU time, however long that takes', 0.2, 5],
     ['ten seconds in any case', 0.001, 10],
-  ])('ends after %s', async (_, share, afterS) => {
+  ])('expires after %s', async (_, share, afterS) => {
     const said = ['the file takes longer than 1 s to parse; skep will retry'];
     expect(await parseWith(share, 60_000)).toEqual({ afterS, said });
   });

@@ -12,7 +12,7 @@ const names = (view: SourceView) => [...view.documents.keys()].sort();
 const complaints = (view: SourceView) => [...view.fileComplaints.values()].flat().map((c) => `${c.path}: ${c.message}`);
 
 describe('a listing of the specs directory', () => {
-  it('reads .yaml and .yml, however spelt, in sub-directories, several documents in a file, and no name that begins with a dot', async () => {
+  it('reads .yaml and .yml in any case, subdirectories and multi-document files, and skips dotfiles', async () => {
     const dir = temporaryDirectory();
     await put(join(dir, 'a.yaml'), `${specText('one')}---\n${specText('two')}`);
     await put(join(dir, 'sub/deeper/b.yml'), specText('three'));
@@ -31,7 +31,7 @@ describe('a listing of the specs directory', () => {
     expect(view).toMatchObject({ complete: true, vanished: false });
   });
 
-  it('reads and parses a file until it was the same at two listings, and again once it changed', async () => {
+  it('reads and parses a file until it is unchanged across two listings, and again when it changes', async () => {
     const dir = temporaryDirectory();
     for (const name of ['a', 'b', 'c']) await put(join(dir, `${name}.yaml`), specText(name));
     const read: string[] = [];
@@ -55,7 +55,7 @@ describe('a listing of the specs directory', () => {
     expect(view.complete).toBe(true);
   });
 
-  it('lets neither of two documents with one name win', async () => {
+  it('uses neither of two specs with the same name', async () => {
     const dir = temporaryDirectory();
     await put(join(dir, 'a.yaml'), specText('same'));
     await put(join(dir, 'b.yaml'), specText('same', 4));
@@ -65,7 +65,7 @@ describe('a listing of the specs directory', () => {
     expect(view.conflicts.get('same' as ClusterName)?.map(({ path }) => path)).toEqual(['a.yaml', 'b.yaml']);
   });
 
-  it('keeps the name of a document that is wrong, and calls the listing incomplete', async () => {
+  it('keeps the name of an invalid spec, and marks the listing incomplete', async () => {
     const dir = temporaryDirectory();
     await put(join(dir, 'a.yaml'), specText('good'));
     await put(join(dir, 'b.yaml'), specText('bad').replace('count: 3', 'count: 4'));
@@ -77,7 +77,7 @@ describe('a listing of the specs directory', () => {
     expect(view.complete).toBe(false);
   });
 
-  it('says vanished of a directory that is not there', async () => {
+  it('reports a missing directory as vanished', async () => {
     const dir = temporaryDirectory();
     await put(join(dir, 'notes.yaml'), '# nothing yet\n');
     expect(await sourceOf(dir).list()).toMatchObject({ complete: true, vanished: false });
@@ -88,7 +88,7 @@ describe('a listing of the specs directory', () => {
     expect(await sourceOf(join(dir, 'link')).list()).toMatchObject(gone);
   });
 
-  it('refuses a file above the limit without reading it', async () => {
+  it('rejects a file above the size limit without reading it', async () => {
     const dir = temporaryDirectory();
     await put(join(dir, 'big.yaml'), specText('big'));
     await truncate(join(dir, 'big.yaml'), 200_000_000);
@@ -97,7 +97,7 @@ describe('a listing of the specs directory', () => {
     expect(view.complete).toBe(false);
   });
 
-  it('reports what cannot be read: a link to nowhere, a link to itself, a named pipe in place of a file', async () => {
+  it('reports unreadable entries: a dangling symlink, a symlink loop and a named pipe', async () => {
     // Permissions are not tried with a real file: tests may run as root, whom they do not stop. See the next test.
     const dir = temporaryDirectory();
     await put(join(dir, 'good.yaml'), specText('good'));
@@ -114,7 +114,7 @@ describe('a listing of the specs directory', () => {
     expect([view.steady, view.complete]).toEqual([true, false]);
   });
 
-  it('has no complaint about a compose file that a document names, wherever it is', async () => {
+  it('reports no error for a compose file that a spec references, in any location', async () => {
     const dir = temporaryDirectory();
     const spec = specText('shop').replace(
       '  workers:',
@@ -127,7 +127,7 @@ describe('a listing of the specs directory', () => {
     expect([...view.fileComplaints.keys()]).toEqual(['apps/other.yaml']);
   });
 
-  it('is complete beside files that say they are something else, whatever names stand in them', async () => {
+  it('is complete despite files of another kind, whatever names they contain', async () => {
     const dir = temporaryDirectory();
     await put(join(dir, 'a.yaml'), specText('a'));
     await put(join(dir, 'compose.yaml'), 'services:\n  web: {image: nginx}\n');
@@ -139,7 +139,7 @@ describe('a listing of the specs directory', () => {
     expect(view.fileComplaints.size).toBe(4);
   });
 
-  it('is incomplete while a file or a directory may not be read', async () => {
+  it('is incomplete while read access to a file or directory is denied', async () => {
     const dir = temporaryDirectory();
     await put(join(dir, 'good.yaml'), specText('good'));
     await put(join(dir, 'secret/a.yaml'), specText('secret'));
@@ -154,7 +154,7 @@ describe('a listing of the specs directory', () => {
     expect([noDirectory.complete, noFile.complete]).toEqual([false, false]);
   });
 
-  it('counts a file or directory reached by two ways once, and ends in a tree linked into itself', async () => {
+  it('counts a file or directory with two paths once, and terminates on a symlink cycle', async () => {
     const dir = temporaryDirectory();
     await put(join(dir, 'sub/a.yaml'), specText('one'));
     await symlink('sub/a.yaml', join(dir, 'again.yaml'));
@@ -186,7 +186,7 @@ describe('a listing of the specs directory', () => {
     expect(second.documents.get('two' as ClusterName)?.pools[1]?.count).toBe(5);
   });
 
-  it('keeps what a file said, and tries one again that the parser gave up, ever more rarely', async () => {
+  it('keeps the last result of a file, and retries with backoff when the parser gave up on it', async () => {
     const dir = temporaryDirectory();
     await put(join(dir, 'a.yaml'), specText('one'));
     await put(join(dir, 'wrong.yaml'), '{{{');
@@ -265,7 +265,7 @@ describe('a listing while the directory changes', () => {
     expect([swapped, view.complete]).toEqual([true, true]);
   });
 
-  it('never mixes two versions behind links that lead out of the directory', async () => {
+  it('never mixes two versions behind symlinks that point outside the directory', async () => {
     const base = temporaryDirectory();
     for (const version of [1, 2]) {
       for (const name of ['a', 'b']) await put(join(base, `v${version}`, `${name}.yaml`), specText(name, version));
@@ -286,7 +286,7 @@ describe('a listing while the directory changes', () => {
     expect([swapped, view.complete]).toEqual([true, true]);
   });
 
-  it('looks again when a file is replaced while it is read', async () => {
+  it('lists again when a file is replaced while it is being read', async () => {
     const dir = temporaryDirectory();
     await put(join(dir, 'a.yaml'), specText('a', 1));
     await put(join(dir, 'b.yaml'), specText('b', 1));
@@ -320,7 +320,7 @@ describe('a listing while the directory changes', () => {
     expect([names(view), view.complete]).toEqual([['x'], true]);
   });
 
-  it('is incomplete, ends, and believes no file that never comes to rest', async () => {
+  it('terminates as incomplete, and trusts no file that keeps changing', async () => {
     const dir = temporaryDirectory();
     await put(join(dir, 'a.yaml'), specText('a'));
     let writes = 0;
@@ -339,8 +339,8 @@ describe('a listing while the directory changes', () => {
   });
 });
 
-describe('what a listing wants watched', () => {
-  it('names the directories it read and the links on the way', async () => {
+describe('the watch paths of a listing', () => {
+  it('include the directories that were read and the symlinks that were followed', async () => {
     const base = temporaryDirectory();
     await put(join(base, '.worktrees/1/clusters/sub/a.yaml'), specText('a'));
     await swapLink(join(base, 'current'), '.worktrees/1');

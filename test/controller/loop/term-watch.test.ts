@@ -16,25 +16,25 @@ const looks = (watch: ReturnType<typeof watchIn>, records: readonly (ClusterReco
   records.map((record) => watch.toExceed(demo, record, asked));
 const of = (term: number, keeper?: ClusterRecord['keeper']) => aRecord({ term, ...(keeper && { keeper }) });
 
-describe('a record with a term that is not lower than that of the lease', () => {
-  it('is what a former holder left, when it is found so: a lease of a higher term goes on', () => {
+describe('a record whose term is at least that of the lease', () => {
+  it('is attributed to a previous holder when first seen, and requires a higher term', () => {
     expect(looks(watchIn(5), [of(9)])).toEqual([9]);
     // The records could not be read when this one took its lease.
     expect(looks(watchIn(5), [of(5, HERE)])).toEqual([5]);
     expect(looks(watchIn(5), [of(4)])).toEqual([null]);
   });
 
-  it('is its own on a cluster that it kept or made before', () => {
+  it("is the controller's own on a cluster that it already managed or created", () => {
     expect(looks(watchIn(5), [of(4), of(5), of(6)])).toEqual([null, null, null]);
     expect(looks(watchIn(5), [null, of(5)])).toEqual([null, null]);
   });
 
-  it('is the work of one that may live, when its lease is in another place: nobody outbids it', () => {
+  it('is not superseded if it comes from another lease location, whose controller may be running', () => {
     expect(looks(watchIn(5), [of(6, THERE), of(9, THERE)])).toEqual([null, null]);
     expect(watchIn(5).takesOver(demo)).toBe(false);
   });
 
-  it('is exceeded by a controller in a new place, until it has kept the cluster once', () => {
+  it('is superseded by a controller with a new lease location, until that has managed the cluster once', () => {
     const kept: ManagedClusterLeases = new Map();
     const watch = watchIn(1, true, kept);
     expect([watch.takesOver(demo), ...looks(watch, [of(6, THERE)])]).toEqual([true, 6]);
@@ -45,7 +45,7 @@ describe('a record with a term that is not lower than that of the lease', () => 
     expect(watchIn(9, true, kept).takesOver(demo)).toBe(false);
   });
 
-  it('is exceeded when somebody says so, and the end of a pause is no such word', () => {
+  it('is superseded on an explicit takeover, but not when a pause is merely resumed', () => {
     expect(looks(watchIn(5), [of(6, THERE)], [RESUME])).toEqual([6]);
     expect(looks(watchIn(5), [of(4), of(5, HERE)], [RESUME])).toEqual([null, null]);
   });

@@ -37,7 +37,7 @@ async function watching(directory: string) {
 }
 
 describe('watching the specs directory', () => {
-  it('hints soon of files made, changed, replaced, renamed and removed', async () => {
+  it('promptly signals files that are created, changed, replaced, renamed or removed', async () => {
     const dir = temporaryDirectory();
     await put(join(dir, 'sub/a.yaml'), specText('a'));
     const { isHinted, sink } = await watching(dir);
@@ -54,7 +54,7 @@ describe('watching the specs directory', () => {
     expect(sink.events).toEqual([]);
   });
 
-  it('hints at every swap of a link like those of git-sync, wherever on the way it is', async () => {
+  it('signals every git-sync style symlink swap, anywhere in the path', async () => {
     const base = temporaryDirectory();
     for (const tree of ['1', '2', '3'])
       await put(join(base, '.trees', tree, 'clusters/a.yaml'), specText('a', Number(tree)));
@@ -67,7 +67,7 @@ describe('watching the specs directory', () => {
     }
   });
 
-  it('hints at every swap of a ConfigMap, whether the old version is removed or stays', async () => {
+  it('signals every ConfigMap swap, whether or not the old version is removed', async () => {
     const dir = temporaryDirectory();
     for (const version of ['1', '2', '3'])
       await put(join(dir, `..${version}`, 'a.yaml'), specText('a', Number(version)));
@@ -79,7 +79,7 @@ describe('watching the specs directory', () => {
     }
   });
 
-  it('sees a directory again that was removed and came back', async () => {
+  it('resumes watching a directory that was removed and recreated', async () => {
     const dir = join(temporaryDirectory(), 'clusters');
     await put(join(dir, 'a.yaml'), specText('a'));
     const { isHinted, relist } = await watching(dir);
@@ -90,7 +90,7 @@ describe('watching the specs directory', () => {
     expect(await isHinted(() => writeFile(join(dir, 'a.yaml'), specText('a', 2)))).toBe(true);
   });
 
-  it('sees what happens in another directory that took the place of the first without a word of it, as a mount does', async () => {
+  it('watches a directory that silently replaced the original, as a mount does', async () => {
     const base = temporaryDirectory();
     const dir = join(base, 'above/clusters');
     await put(join(dir, 'a.yaml'), specText('a'));
@@ -102,7 +102,7 @@ describe('watching the specs directory', () => {
     expect(await isHinted(() => writeFile(join(dir, 'a.yaml'), specText('a', 2)))).toBe(true);
   });
 
-  it('does not watch anew what stayed the same, and is silent when nothing happens', async () => {
+  it('does not recreate unchanged watches, and emits nothing when nothing changes', async () => {
     const dir = temporaryDirectory();
     await put(join(dir, 'a.yaml'), specText('a'));
     const { relist, hints } = await watching(dir);

@@ -93,8 +93,8 @@ const commands = fc.commands(
   { maxCommands: 60 },
 );
 
-describe('the work queue against its plain model', () => {
-  it('gives the most urgent due key, never one twice at once, and loses no wish', async () => {
+describe('the work queue compared with a reference model', () => {
+  it('returns the most urgent due key, never one key twice concurrently, and loses no request', async () => {
     await fc.assert(
       fc.asyncProperty(commands, async (run) => {
         const close = new AbortController();

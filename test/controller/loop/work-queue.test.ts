@@ -18,7 +18,7 @@ function setUp() {
 }
 
 describe('the work queue', () => {
-  it('gives a changed spec before an operation before a resync, and the first come first within each', async () => {
+  it('prioritizes spec changes, then operations, then resyncs, in FIFO order within each', async () => {
     const { queue, takeNow } = setUp();
     queue.add('r1', 'resync');
     queue.add('r2', 'resync');
@@ -33,7 +33,7 @@ describe('the work queue', () => {
     expect(await takeNow()).toBeNull();
   });
 
-  it('keeps routine looks back while a changed spec is visited or files are read, for a second at most', async () => {
+  it('delays resyncs by at most a second while a changed spec is reconciled or files are read', async () => {
     const { clock, queue, takeNow } = setUp();
     for (const key of ['r1', 'r2', 'r3']) queue.add(key, 'resync');
     queue.add('s1', 'spec');
@@ -54,7 +54,7 @@ describe('the work queue', () => {
     expect(await takeNow()).toBe('r3');
   });
 
-  it('never gives a key out twice; requests made meanwhile become one more visit', async () => {
+  it('never hands out a key twice, and merges concurrent requests into one more reconciliation', async () => {
     const { queue, takeNow } = setUp();
     queue.add('a', 'resync');
     expect(await takeNow()).toBe('a');
@@ -81,7 +81,7 @@ describe('the work queue', () => {
     expect(await takeNow()).toBeNull();
   });
 
-  it('hands a key to a worker that waits already', async () => {
+  it('hands a key to a worker that is already waiting', async () => {
     const { clock, queue } = setUp();
     const taken = queue.take(new AbortController().signal);
     queue.addAfter('a', 10, 'operation');
@@ -89,7 +89,7 @@ describe('the work queue', () => {
     expect(await taken).toEqual({ key: 'a', priority: 'operation' });
   });
 
-  it('keeps hints away while a key backs off, but not a changed spec', async () => {
+  it('ignores hints while a key backs off, but not a changed spec', async () => {
     const { clock, queue, takeNow } = setUp();
     queue.add('a', 'operation');
     await takeNow();
@@ -110,7 +110,7 @@ describe('the work queue', () => {
     expect(queue.failures('a')).toBe(0);
   });
 
-  it('looks at the keys that are due and at no other, however many wait', async () => {
+  it('examines only the keys that are due, however many are waiting', async () => {
     const { clock, end } = setUp();
     let looks = 0;
     const counting = { ...clock, monotonic: () => ++looks && clock.monotonic() };
@@ -136,7 +136,7 @@ describe('the work queue', () => {
     expect(queue.depth()).toEqual({ waiting: 0, oldestMs: 0, out: 2 });
   });
 
-  it('forgets the later alarm of a key that became due earlier', async () => {
+  it('drops the later alarm of a key that became due earlier', async () => {
     const { clock, queue, takeNow } = setUp();
     queue.addAfter('a', 1_000, 'resync');
     queue.addAfter('a', 100, 'operation');
@@ -162,7 +162,7 @@ describe('the work queue', () => {
     expect(await queue.take(new AbortController().signal)).toBeNull();
   });
 
-  it('sets no timer any more once it has ended: a last visit that ends later would keep the process', async () => {
+  it('sets no timer after shutdown, so that a late reconciliation cannot keep the process alive', async () => {
     const { clock, queue, end, takeNow } = setUp();
     queue.add('a', 'spec');
     expect(await takeNow()).toBe('a');

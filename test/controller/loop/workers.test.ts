@@ -34,7 +34,7 @@ function setUp(visit: (taken: WorkItem<string>) => Promise<Outcome>, count = 2) 
 }
 
 describe('runWorkers', () => {
-  it('looks again when the pass wants it, and at the next resync otherwise', async () => {
+  it('requeues a key when the reconciliation requests it, and otherwise at the next resync', async () => {
     const { clock, queue, end, ended, times } = setUp(async ({ key }) =>
       key === 'busy' ? { ...WELL, nextMs: 25_000 } : WELL,
     );
@@ -50,7 +50,7 @@ describe('runWorkers', () => {
     expect(clock.sleepers()).toBe(0);
   });
 
-  it('backs off, longer each time, and not at all any more once it went well', async () => {
+  it('increases the backoff after each failure, and resets it after a success', async () => {
     let bad = true;
     const { clock, queue, end, ended, times } = setUp(async () => ({ ...WELL, failed: bad, nextMs: bad ? null : 500 }));
     queue.add('a', 'spec');
@@ -67,7 +67,7 @@ describe('runWorkers', () => {
     await ended;
   });
 
-  it('waits at least as long as it was told to when that is longer than its back-off', async () => {
+  it('waits for the requested delay if that is longer than the backoff', async () => {
     const { clock, queue, end, ended, times } = setUp(async () => ({ nextMs: 30_000, failed: true, rest: null }));
     queue.add('a', 'spec');
     await clock.step(29_999);
@@ -78,7 +78,7 @@ describe('runWorkers', () => {
     await ended;
   });
 
-  it('outlives a pass that throws: says so with its code, backs off, tries again', async () => {
+  it('survives a reconciliation that throws: emits its event code, backs off and retries', async () => {
     const { clock, queue, end, ended, sink, times } = setUp(async ({ key }) => {
       if (key === 'bad') throw new Error('impossible case');
       return WELL;
@@ -93,7 +93,7 @@ describe('runWorkers', () => {
     await ended;
   });
 
-  it('visits as many keys at once as it has workers, each key once', async () => {
+  it('reconciles one key per worker concurrently, each key once', async () => {
     let running = 0;
     let most = 0;
     const { clock, queue, end, ended } = setUp(async () => {
@@ -109,7 +109,7 @@ describe('runWorkers', () => {
     await ended;
   });
 
-  it('takes no further key after the end, and waits for the pass under way', async () => {
+  it('takes no new key after shutdown, and waits for the running reconciliation', async () => {
     let finished = false;
     const { clock, queue, end, ended, times } = setUp(async () => {
       await clock.sleep(2_000);

@@ -15,22 +15,22 @@ async function noticed(service: object, spec: Readonly<Record<string, unknown>> 
   return (keeper.status().status.notices ?? []).filter(({ kind }) => kind === 'NotBackedUp');
 }
 
-describe('the notice NotBackedUp', () => {
-  it('names services with volumes when the document has no store', async () => {
+describe('the NotBackedUp notice', () => {
+  it('lists services with volumes when the spec has no backup repository', async () => {
     expect(await noticed({})).toMatchObject([
       { what: 'skep does not back up the volumes of db', cure: expect.stringContaining('spec.backups') },
     ]);
   });
 
-  it('asks for a label when it has one', async () => {
+  it('suggests a label when the spec has a repository', async () => {
     expect(await noticed({}, { backups: BACKUPS })).toMatchObject([
       { cure: expect.stringContaining('freeze for other databases') },
     ]);
   });
 
   it.each<[string, object]>([
-    ['needs none', { labels: { 'skep.backup': 'none' } }],
-    ['gave its data up', { labels: { 'skep.data': 'discard' } }],
+    ['opted out of backups', { labels: { 'skep.backup': 'none' } }],
+    ['has discardable data', { labels: { 'skep.data': 'discard' } }],
     ['has no volume', { localData: [] }],
-  ])('is not about a service that %s', async (_, service) => expect(await noticed(service)).toEqual([]));
+  ])('omits a service that %s', async (_, service) => expect(await noticed(service)).toEqual([]));
 });

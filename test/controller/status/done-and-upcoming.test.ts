@@ -24,8 +24,8 @@ function toldAfter(...passes: readonly (readonly [now: number, ...done: readonly
   return known.done;
 }
 
-describe('what skep did last', () => {
-  it('names the last three things, latest first', () => {
+describe('the list of recent actions', () => {
+  it('shows the last three, newest first', () => {
     const told = toldAfter(
       [0, removed('w1', 'one')],
       [HOUR, removed('w2', 'two'), removed('w3', 'three')],
@@ -38,7 +38,7 @@ describe('what skep did last', () => {
     ]);
   });
 
-  it('counts a rollout as one', () => {
+  it('counts a rollout as one action', () => {
     const told = toldAfter(
       [0, removed('w1', 'outdated')],
       [1_000, removed('w2', 'outdated')],
@@ -47,7 +47,7 @@ describe('what skep did last', () => {
     expect(told).toEqual([{ at: '1970-01-01T01:00:00.000Z', what: 'removed machine w3', why: 'outdated', others: 2 }]);
   });
 
-  it('has what is taken again before its effect is seen only once, and a machine that is gone too', () => {
+  it('lists a repeated step once, and a removed machine once', () => {
     expect(toldAfter([0, removed('w1', 'sick')], [1_000, removed('w1', 'sick'), forgot('w1')])).toHaveLength(1);
     expect(toldAfter([0, forgot('w1')])).toMatchObject([{ what: 'removed member w1' }]);
   });
@@ -69,7 +69,7 @@ describe('what skep did last', () => {
     expect(doneOf(input as unknown as StatusInput).done).toHaveLength(count);
   });
 
-  it('has what people asked for, also when skep died before it could tell', () => {
+  it('includes operator requests, even if skep crashed before reporting them', () => {
     const result = {
       id: 'i',
       kind: 'Restore',
@@ -90,7 +90,7 @@ describe('what skep did last', () => {
     expect(doneAfter({ kind: 'Backup' })).toBeUndefined();
   });
 
-  it('stays while nothing happens, and tells nothing of steps on the way', async () => {
+  it('is unchanged while nothing happens, and omits intermediate steps', async () => {
     const keeper = createKeeper();
     keeper.declare({ workers: { web: 1 } });
     await keeper.keep();
@@ -103,10 +103,10 @@ describe('what skep did last', () => {
   });
 });
 
-describe('what comes next', () => {
+describe('the list of upcoming actions', () => {
   const backups = { to: 'rest:https://backup.example.com/', env: 'backup.env', at: '0 4 * * *' };
 
-  it('names the next window and the next backups, soonest first', async () => {
+  it('shows the next maintenance window and the next backups, soonest first', async () => {
     const keeper = createKeeper();
     const maintenance = { timeZone: 'UTC', windows: [{ start: '0 2 1 1 *', duration: '3h' }] };
     keeper.declare({ workers: { web: 1 }, spec: { maintenance, backups } });
@@ -118,7 +118,7 @@ describe('what comes next', () => {
     ]);
   });
 
-  it('is left out where nothing comes by the clock', async () => {
+  it('is omitted when nothing is scheduled', async () => {
     const keeper = createKeeper();
     keeper.declare({ workers: { web: 1 } });
     await keeper.keep();

@@ -29,28 +29,28 @@ function observed(services: readonly ServiceView[], tasks: readonly Partial<Task
   });
 }
 
-describe('where people reach services', () => {
+describe('service endpoints', () => {
   const web = aService('web', { ports: ['80/tcp'] });
 
-  it('is on localhost for a local cluster, declared ports first', () => {
+  it('are on localhost for a local cluster, declared ports first', () => {
     const all = endpointsOf(aDesired({ spec: LOCAL }), observed([web]));
     expect(all).toEqual(['0.0.0.0:8443 -> 443', '127.0.0.1:80 -> 80 (web)']);
   });
 
-  it('is at every server of their own, by the address that ssh takes or else that of the swarm', () => {
+  it('are on every host, at its SSH address or else its swarm address', () => {
     const here = { ...observed([web]), infrastructure: { ok: true, value: anInfrastructure([]) } } as const;
     const desired = aDesired({ spec: HOSTS });
     expect(endpointsOf(desired, here)).toEqual(['80 (web) on 10.0.0.b, 203.0.113.5, c.example.org']);
   });
 
-  it('is only where a task runs when the port is published in host mode', () => {
+  it('are only on nodes that run a task when the port is published in host mode', () => {
     const dns = aService('dns', { ports: ['53/udp'], hostPorts: ['53/udp'] });
     const tasks = [{ serviceId: dns.id, nodeId: 'c', state: 'running' }] as unknown as readonly TaskView[];
     const here = { ...observed([dns], tasks), infrastructure: { ok: true, value: anInfrastructure([]) } } as const;
     expect(endpointsOf(aDesired({ spec: HOSTS }), here)).toEqual(['53/udp (dns) on c.example.org']);
   });
 
-  it('is said of no port that is taken or cannot be forwarded: a notice names both', () => {
+  it('omit ports that are in use or cannot be forwarded, and a notice lists both', () => {
     const api = aService('api', { ports: ['81/tcp', '53/udp', '8443/tcp'] });
     const said = noticesOf(observed([api]), aDesired({ spec: LOCAL }), null).filter(
       ({ kind }) => kind === 'PortClosed',

@@ -11,16 +11,16 @@ const toldAtFirst = (founder: string | null, before: object | null = null) =>
   historyOf(READY, { before, observed: { now: 2 * HOUR }, record: { founder, firstReadyAt: HOUR } } as StatusInput);
 
 describe('the history of a cluster that a controller sees for the first time', () => {
-  it('begins when skep took over the swarm of others', () => {
+  it('starts when skep adopted the swarm', () => {
     expect(toldAtFirst(null)).toEqual([{ ...first, change: 'adopted' }]);
   });
 
-  it('begins so also after a look that failed', () => {
+  it('starts at adoption even after a failed observation', () => {
     const conditions = [{ type: 'Ready', status: 'False', lastTransitionTime: '1970-01-01T01:59:00.000Z' }];
     expect(toldAtFirst(null, { status: { history: [], conditions } })).toEqual([{ ...first, change: 'adopted' }]);
   });
 
-  it('begins when another controller had made it', () => {
+  it('starts when another controller created the cluster', () => {
     expect(toldAtFirst('m1')).toEqual([{ ...first, change: 'created' }]);
   });
 });

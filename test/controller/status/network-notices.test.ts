@@ -4,7 +4,7 @@ import { aFault, planWith, seenWith, threeServers, W1, YOUNG } from '../../suppo
 
 const at = threeServers();
 
-it('few addresses and large packets that get lost are notices, and leave nothing unreached', () => {
+it('low address space and an MTU mismatch are notices, and mark nothing as unreached', () => {
   const network = { low: [{ name: 'shop', size: 253, isFull: false }], faults: [aFault('PacketsTooLarge', [W1])] };
   expect(networkNotices(seenWith(at, network))).toMatchObject([
     { kind: 'AddressesLow', what: expect.stringContaining('shop is nearly full') },
@@ -13,6 +13,6 @@ it('few addresses and large packets that get lost are notices, and leave nothing
   expect(planWith(at, network).unreached).toBeUndefined();
 });
 
-it('a single look is worth no notice', () => {
+it('a single network probe raises no notice', () => {
   expect(networkNotices(seenWith(at, { faults: [aFault('PacketsTooLarge', [W1], YOUNG)] }))).toEqual([]);
 });

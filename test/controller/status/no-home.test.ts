@@ -54,8 +54,8 @@ describe('the notices about a service that runs on w1, while w2 has a volume of 
   });
 });
 
-describe('the notice NoHome', () => {
-  it('names a service that may start without its volume, with the command that binds it to its node', () => {
+describe('the NoHome notice', () => {
+  it('names a service that may start without its volume, with the command that pins it to its node', () => {
     expect(noticed()).toEqual([
       {
         kind: 'NoHome',
@@ -65,7 +65,7 @@ describe('the notice NoHome', () => {
     ]);
   });
 
-  it('says for a service of a stack what to write into its file', () => {
+  it('shows the compose file change for a stack service', () => {
     const deployment = { specHash: '', monitorMs: 0, startedAt: null };
     const cureFor = (labels: ServiceView['labels']) => noticed({ deployment, labels })[0]?.cure;
     expect(cureFor({})).toContain(`in the compose file of db, add node.hostname==${W1} to its`);
@@ -75,10 +75,10 @@ describe('the notice NoHome', () => {
   });
 
   it.each<[string, Parameters<typeof noticed>]>([
-    ['is bound to its node', [{ constraints: [`node.hostname==${W1}`] }]],
-    ['has only folders of the host', [{ localData: ['/srv/db'] }]],
+    ['is pinned to its node', [{ constraints: [`node.hostname==${W1}`] }]],
+    ['has only bind mounts', [{ localData: ['/srv/db'] }]],
     ['has its volume on a file server', [{}, {}, [{ kind: 'free', name: 'db-data' }]]],
-    ['gave its data up', [{ labels: { 'skep.data': 'discard' } }]],
-    ['runs in a pool whose data may go', [{}, { localData: 'Discard' }]],
-  ])('is not about a service that %s', (_, change) => expect(noticed(...change)).toEqual([]));
+    ['has discardable data', [{ labels: { 'skep.data': 'discard' } }]],
+    ['runs in a pool whose data is discardable', [{}, { localData: 'Discard' }]],
+  ])('omits a service that %s', (_, change) => expect(noticed(...change)).toEqual([]));
 });

@@ -49,7 +49,7 @@ function kinds({ swarm = {}, host = null, images = {}, record = {}, declared = 3
 }
 
 describe('notices', () => {
-  it('are none for a healthy cluster', () => {
+  it('are empty for a healthy cluster', () => {
     const security = { rootExpiresAt: START + 91 * DAY_MS, autolock: false };
     const host = { disk: { free: 50e9, total: 100e9 }, inotify: { instances: 128, watches: 8_192 } };
     const images = { 'a:1': 'sha256:a' };
@@ -58,14 +58,10 @@ describe('notices', () => {
 
   it.each<[string, Options, boolean]>([
     ['one of three managers is lost', { swarm: { members: managers(2) } }, true],
-    ['one of three is out of raft already', { swarm: { members: managers(2, 2) } }, true],
-    ['the quorum is lost: that is no notice any more', { swarm: { members: managers(1) } }, false],
-    ['a single manager is all that is declared', { swarm: { members: managers(1, 1) }, declared: 1 }, false],
-    [
-      'the cluster is on its way to be Ready for the first time',
-      { swarm: { members: managers(2) }, record: { firstReadyAt: null } },
-      false,
-    ],
+    ['one of three has already left raft', { swarm: { members: managers(2, 2) } }, true],
+    ['quorum is lost, which is a hold instead', { swarm: { members: managers(1) } }, false],
+    ['only one manager is declared', { swarm: { members: managers(1, 1) }, declared: 1 }, false],
+    ['the cluster has never been Ready', { swarm: { members: managers(2) }, record: { firstReadyAt: null } }, false],
   ])('NoMargin when %s: %s', (_, options, is) => {
     expect(kinds(options)).toEqual(is ? ['NoMargin'] : []);
   });
@@ -75,12 +71,12 @@ describe('notices', () => {
     [91 * DAY_MS, false],
     [-DAY_MS, true],
     [null, false],
-  ])('RootCertificate that ends in %s ms: %s', (left, is) => {
+  ])('RootCertificate when it expires in %s ms: %s', (left, is) => {
     const rootExpiresAt = left === null ? null : START + left;
     expect(kinds({ swarm: { security: { rootExpiresAt, autolock: false } } })).toEqual(is ? ['RootCertificate'] : []);
   });
 
-  it('Autolock while it is on', () => {
+  it('Autolock while autolock is enabled', () => {
     expect(kinds({ swarm: { security: { rootExpiresAt: null, autolock: true } } })).toEqual(['Autolock']);
   });
 
@@ -89,11 +85,11 @@ describe('notices', () => {
     [{ 'a:1': 'sha256:old' }, false],
     [{ 'b:1': 'sha256:new' }, false],
     [{}, false],
-  ])('NewerImage where a name that was taken up as sha256:old now gives %j: %s', (images, is) => {
+  ])('NewerImage when a reference recorded as sha256:old now resolves to %j: %s', (images, is) => {
     expect(kinds({ images, record: { images: { 'a:1': 'sha256:old' } } })).toEqual(is ? ['NewerImage'] : []);
   });
 
-  it('NewerImage advises a digest for the node image, and none for what is copied into nodes: copies have no digest', () => {
+  it('NewerImage suggests a digest for the node image, but not for images copied into nodes, which have none', () => {
     const shared = { ...anInfrastructure([]).shared, images: { 'docker:28': 'new', 'shop:1': 'new' } };
     const observed = anObserved({ infrastructure: { ok: true, value: { ...anInfrastructure([]), shared } } });
     const { spec } = aDesired({
@@ -103,7 +99,7 @@ describe('notices', () => {
     expect(notices.map(({ cure }) => cure.includes('sha256'))).toEqual([true, false]);
   });
 
-  it('NewerImage on AWS too, where nodes stay as they are made and the newer one is named', () => {
+  it('NewerImage on AWS names the newer image, while nodes keep the recorded one', () => {
     const shared = { ...anInfrastructure([]).shared, images: { '/aws/x': 'ami-2' } };
     const observed = anObserved({ infrastructure: { ok: true, value: { ...anInfrastructure([]), shared } } });
     const { spec } = aDesired({});
@@ -132,7 +128,7 @@ describe('notices', () => {
     expect(kinds({ host: { disk: null, inotify: { instances, watches } } })).toEqual(is ? ['InotifyLow'] : []);
   });
 
-  it('OtherEngine where the image of local nodes decides, and another version is declared', () => {
+  it('OtherEngine when local nodes run the version in their image and the spec declares another', () => {
     const told = (provider: 'local' | 'simulated', version: string | null): string[] => {
       const observed = anObserved({ swarm: { ok: true, value: aSwarm({ members: managers(3) }) } });
       return noticesOf(observed, aDesired({ spec: { provider, engine: { version } } }), null).map(({ what }) => what);
@@ -149,7 +145,7 @@ describe('notices', () => {
     ['29.5.3', 'hosts', []],
     ['28.0.4', 'hosts', []],
   ])(
-    'HarmfulEngine where nodes run %s (%s), which names only managers when workers do no harm with it',
+    'HarmfulEngine when nodes run %s (%s), listing only managers if workers are unaffected',
     (version, provider, told) => {
       const members = [...managers(3), aMember('w1')].map((m) => ({ ...m, engineVersion: version }));
       const observed = anObserved({ swarm: { ok: true, value: aSwarm({ members }) } });
@@ -162,7 +158,7 @@ describe('notices', () => {
   it.each([
     ['local', REMEDIATION_COMMANDS.restartNode('m1')],
     ['hosts', `on m1: ${ON_SERVER.restartEngine()}`],
-  ] as const)('NetworksLost where a node takes no part in them (%s)', (provider, cure) => {
+  ] as const)('NetworksLost when a node is not attached to the overlay networks (%s)', (provider, cure) => {
     const members = managers(3);
     const swarm = aSwarm({ members, withoutNetworks: [(members[1] as Member).id] });
     const told = (value: SwarmView) =>
@@ -171,7 +167,7 @@ describe('notices', () => {
     expect(told(aSwarm({ members }))).toEqual([]);
   });
 
-  it('OlderAgent where an engine answers and its agent does not say what is on its disk', () => {
+  it('OlderAgent when an engine responds but its agent does not report local data', () => {
     const told = (machine: Partial<Machine>): string[] => {
       const value = anInfrastructure([aMachine('i-1', { things: [] }), aMachine('i-2', machine)]);
       const observed = anObserved({ infrastructure: { ok: true, value } });
@@ -182,14 +178,14 @@ describe('notices', () => {
     expect(told({ engine: null })).toEqual([]);
   });
 
-  it('say the same at the next look though numbers moved: a status is not written again for them', () => {
+  it('stay the same when only measurements change, so that the status is not rewritten', () => {
     const at = (free: number) =>
       noticesOf(anObserved({ now: START + free, host: { disk: { free, total: 1e9 }, inotify: null } }), null, null);
     expect(at(1)).toEqual(at(2));
     expect(at(1)).toHaveLength(1);
   });
 
-  it('know nothing of what could not be looked at', () => {
+  it('omit anything that could not be observed', () => {
     const failed = { ok: false, problem: { kind: 'unreachable', what: 'x', detail: 'y' } } as const;
     const observed = anObserved({ swarm: failed, infrastructure: failed });
     expect(
@@ -197,7 +193,7 @@ describe('notices', () => {
     ).toEqual([]);
   });
 
-  it('come from a pass into the status, and go with their cause', async () => {
+  it('are added to the status by a reconciliation, and clear with their cause', async () => {
     const keeper = createKeeper();
     let free = 1;
     const hostRoom = async () => ({ disk: { free, total: 1e9 }, inotify: null });
@@ -214,7 +210,7 @@ describe('notices', () => {
     ['v1:other', {}, false],
     ['v9:other', { 'v9:other': { provider: 'simulated' } }, false],
     ['v9:other', {}, true],
-  ])('MachineHashUnknown of a machine with hash %s when the record has the inputs %j: %s', (hash, hashInputs, is) => {
+  ])('MachineHashUnknown for a machine with hash %s when the record has the inputs %j: %s', (hash, hashInputs, is) => {
     expect(kinds({ hash, record: { hashInputs } })).toEqual(is ? ['MachineHashUnknown'] : []);
   });
 });

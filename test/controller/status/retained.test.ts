@@ -25,7 +25,7 @@ function said(spec: ClusterSpec, machines: readonly Machine[] | null) {
   return evaluateCluster({ declared, observed, plan, record, failed: [] }, null);
 }
 
-describe('a cluster that is kept without a document', () => {
+describe('an orphaned cluster', () => {
   const aws = {
     provider: 'aws',
     deletionPolicy: 'Retain',
@@ -37,7 +37,7 @@ describe('a cluster that is kept without a document', () => {
   };
   const machines = [...['a', 'b', 'c'].map((id) => aMachine(id, { pool: 'managers' })), aMachine('d', { pool: 'web' })];
 
-  it('says what is paid for, that nobody looks after it, and how it ends', () => {
+  it('reports what is still billed, that it is unmanaged, and how to delete it', () => {
     const workers = { web: { count: 1, machine: { instanceType: 't3.large' } } };
     const { phase, message } = said(aSpec({ managers: 3, workers, spec: aws }), machines);
     expect(phase).toBe('Orphaned');
@@ -47,18 +47,18 @@ describe('a cluster that is kept without a document', () => {
     expect(message).toContain('to delete the cluster, restore its spec with deletionPolicy Delete');
   });
 
-  it('does not say that nothing runs where nobody could look', () => {
+  it('does not claim that nothing is running when the observation failed', () => {
     expect(said(aSpec({ spec: aws }), null).message).toContain(
       'skep cannot currently tell which resources are still running',
     );
   });
 
-  it('says of one that nobody is paid for how many machines it takes', () => {
+  it('reports the number of machines when they are not billed', () => {
     const { message } = said(aSpec({ spec: { deletionPolicy: 'Retain' } }), machines.slice(0, 1));
     expect(message).toMatch(/Still there: 1 machine\(s\), which/);
   });
 
-  it("is given back by its own command on people's servers, and never by a deletion", () => {
+  it('on existing servers suggests skep release, never a deletion', () => {
     const { phase, message } = said(aHostsSpec({ more: '  deletionPolicy: Retain' }), machines.slice(0, 2));
     expect(phase).toBe('Orphaned');
     expect(message).toMatch(/Still there: 2 server\(s\).*; to release the swarm unchanged: skep release demo$/);
@@ -66,7 +66,7 @@ describe('a cluster that is kept without a document', () => {
   });
 });
 
-describe('a cluster that skep keeps no more', () => {
+describe('a cluster that skep no longer manages', () => {
   const gone = (before: Parameters<typeof evaluateCluster>[1], last: ClusterRecord | null = null) =>
     evaluateCluster(
       {
@@ -84,18 +84,26 @@ describe('a cluster that skep keeps no more', () => {
   const GIVEN_BACK = 'given back: the swarm keeps running, and skep no longer manages it';
 
   it.each([
-    ['was given back', gone({ ...before, phase: 'Paused' }), GIVEN_BACK],
-    ['was given back while its deletion came', gone({ ...before, phase: 'Deleting', deletesAt: 'soon' }), GIVEN_BACK],
+    ['was released', gone({ ...before, phase: 'Paused' }), GIVEN_BACK],
     [
-      'ended',
+      'was released while its deletion was pending',
+      gone({ ...before, phase: 'Deleting', deletesAt: 'soon' }),
+      GIVEN_BACK,
+    ],
+    [
+      'was deleted',
       gone({ ...before, phase: 'Deleting' }),
       /^deleted: the swarm ended with its services, secrets and configs/,
     ],
-    ['ended in the first look', gone(null, marked), /^deleted: the swarm ended/],
-    ['was made by skep', gone({ ...before, provider: 'local', phase: 'Deleting' }), 'deleted; no resources remain'],
-  ])('says that it %s', (_, message, expected) => expect(message).toMatch(expected));
+    ['was deleted in the first reconciliation', gone(null, marked), /^deleted: the swarm ended/],
+    [
+      'was created and deleted by skep',
+      gone({ ...before, provider: 'local', phase: 'Deleting' }),
+      'deleted; no resources remain',
+    ],
+  ])('reports that it %s', (_, message, expected) => expect(message).toMatch(expected));
 
-  it('says the same at each later look, which knows no provider', () => {
+  it('keeps its message in later reconciliations, when the provider is unknown', () => {
     const ready = { type: 'Ready', status: 'True', reason: 'Deleted', lastTransitionTime: '' } as const;
     const later = { phase: 'Deleted', observedGeneration: 1, provider: null } as const;
     expect(gone({ ...later, conditions: [{ ...ready, message: GIVEN_BACK }] })).toBe(GIVEN_BACK);

@@ -7,8 +7,8 @@ import { createKeeper } from '../../support/planner/keeper.ts';
 
 const wish = { managers: 1, workers: { web: 3 } } as const;
 
-describe('the status of a rollout that goes well', () => {
-  it('counts nodes that wait to be replaced as ready, and says how far it is, how long it takes and what changed', async () => {
+describe('the status of a successful rollout', () => {
+  it('counts nodes awaiting replacement as ready, and reports progress, duration and what changed', async () => {
     const keeper = createKeeper(1, { withForecasts: true });
     keeper.declare(wish);
     await keeper.keep();
@@ -38,7 +38,7 @@ describe('the status of a rollout that goes well', () => {
     expect(rolloutOf(keeper.status().status)).toBeNull();
   });
 
-  it('does not call it trouble when something else writes first', async () => {
+  it('does not report a write conflict as a problem', async () => {
     let isLate = false;
     const CONFLICT = { kind: 'refuse', problem: { kind: 'conflict', what: 'node' } } as const;
     const faults = { before: ({ method }: Call) => (isLate && method === 'setNode' ? CONFLICT : null) };
@@ -58,7 +58,7 @@ describe('the status of a rollout that goes well', () => {
     expect(said.join('\n')).not.toMatch(/could not|something else/);
   });
 
-  it('forgets what an earlier cluster of that name changed', async () => {
+  it('ignores the changes of an earlier cluster with the same name', async () => {
     const keeper = await aCluster({ managers: 1, workers: { web: 1 } });
     keeper.declare({ managers: 1, workers: { web: 2 } });
     await keeper.keep();

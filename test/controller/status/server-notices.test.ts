@@ -29,13 +29,13 @@ const restarts = (what: string): HostCondition => ({ sign: 'RebootsByItself', wh
 const needed: HostCondition = { sign: 'RebootNeeded', what: 'linux-image-6.1.0-31-amd64', since: SINCE };
 const ahead = (aheadS: number): readonly HostCondition[] => [{ sign: 'ClockOff', what: '', aheadS }];
 
-describe('what servers show', () => {
-  it('is nothing when all are well', () => {
+describe('host condition notices', () => {
+  it('are empty when all servers are healthy', () => {
     const { notices, nodes } = prod({ m1: [], m2: [], w1: [] });
     expect([notices, nodes.filter((node) => 'signs' in node)]).toEqual([[], []]);
   });
 
-  it('is one sentence about managers that restart by themselves, with what that does to the quorum', () => {
+  it('combine managers that reboot automatically into one notice, with the effect on quorum', () => {
     const two = prod({ m1: [restarts('02:00')], m2: [restarts('02:00')], m3: [] }).notices;
     expect(two).toHaveLength(1);
     expect(two[0]).toContain(
@@ -46,7 +46,7 @@ describe('what servers show', () => {
     );
   });
 
-  it('names at most five servers that need a restart, and how one is restarted', () => {
+  it('list at most five servers that need a reboot, and how to reboot one', () => {
     const six = Object.fromEntries(['w1', 'w2', 'w3', 'w4', 'w5', 'w6'].map((name) => [name, [needed]]));
     const [said, ...more] = prod(six).notices;
     expect(more).toEqual([]);
@@ -55,14 +55,14 @@ describe('what servers show', () => {
     expect(said).toContain('skep docker demo -- node update --availability drain w1');
   });
 
-  it('is a wrong clock only where it differs from most: else it is the one of skep', () => {
+  it("report clock skew only for a server that differs from the majority, since skep's own clock may be wrong", () => {
     expect(prod({ m1: ahead(300), m2: [], w1: [] }).notices).toEqual([
       expect.stringContaining('HostSick: m1: clock skew'),
     ]);
     expect(prod({ m1: ahead(300), m2: ahead(300), w1: ahead(310) }).notices).toEqual([]);
   });
 
-  it('stands at its node too', () => {
+  it('also appear on the node', () => {
     const { nodes } = prod({ m1: [needed, { sign: 'DiskFull', what: '' }], w1: [] });
     expect(nodes.map(({ signs }) => signs)).toEqual([['RebootNeeded', 'DiskFull'], undefined]);
   });

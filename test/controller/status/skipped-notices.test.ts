@@ -3,7 +3,7 @@ import { noticesOf } from '../../../src/controller/status/notices.ts';
 import { skipAll } from '../../../src/model/hosts/skipped-check.ts';
 import { aMachine, anInfrastructure, anObserved } from '../../support/planner/builders.ts';
 
-it('reports skipped host and network checks in one notice for each reason', () => {
+it('skipped host and network checks are reported in one notice per reason', () => {
   const skippedChecks = skipAll(['certificate'], 'not-root');
   const machines = [aMachine('w1', { skippedChecks }), aMachine('w2', { skippedChecks }), aMachine('w3')];
   const dns = skipAll(['names'], 'not-root');

@@ -24,7 +24,7 @@ const told = (stacks: Stacks, state: StackState): Stacks =>
     observed: { cluster: 'demo', now: START },
   } as unknown as StatusInput);
 
-it('a stack stays as it was last seen while the swarm is silent, unless its files have changed', () => {
+it('a stack keeps its last known state while the swarm is unreachable, unless its files have changed', () => {
   const { recheckMs: _, isUnseen: __, ...seen } = SILENT;
   const before = { ...seen, state: 'Healthy', because: '2 of 2 tasks run', running: 2, since: 'then' } as const;
   const once = told([before], SILENT);

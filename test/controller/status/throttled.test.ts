@@ -22,8 +22,8 @@ async function aReadyCluster(problem = THROTTLED) {
   return { keeper, putOff };
 }
 
-describe('a look that is only told to wait', () => {
-  it.each(['infrastructure', 'swarm', 'records'] as const)('leaves a Ready cluster as it was: %s', async (port) => {
+describe('a rate-limited observation', () => {
+  it.each(['infrastructure', 'swarm', 'records'] as const)('leaves a Ready cluster unchanged: %s', async (port) => {
     const { keeper, putOff } = await aReadyCluster();
     const { phase, conditions } = keeper.status().status;
     expect(phase).toBe('Ready');
@@ -49,19 +49,22 @@ describe('a look that is only told to wait', () => {
   });
 
   it.each([
-    ['a cloud that says until when', { what: 'plover is busy: too many requests' }, 15_000, 15_000],
-    ['a cloud that says no time at all', { what: 'plover is busy: too many requests' }, 0, 50_000],
-    ['somebody who does not say it', {}, 15_000, 50_000],
-  ])('names who is busy, and comes again when that ends, however often: %s', async (_, who, retryAfterMs, delayMs) => {
-    const { keeper, putOff } = await aReadyCluster({ kind: 'throttled', retryAfterMs, ...who });
-    putOff((call) => call.port === 'infrastructure');
-    expect(delayOf(await keeper.pass(), 50_000)).toBe(delayMs);
-    expect(keeper.status().status.because).toContain(
-      `waiting because ${'what' in who ? who.what : 'skep is being rate limited'}`,
-    );
-  });
+    ['a cloud that gives a retry time', { what: 'plover is busy: too many requests' }, 15_000, 15_000],
+    ['a cloud that gives no retry time', { what: 'plover is busy: too many requests' }, 0, 50_000],
+    ['an unnamed source', {}, 15_000, 50_000],
+  ])(
+    'names the source of the limit, and retries when it expires, however often: %s',
+    async (_, who, retryAfterMs, delayMs) => {
+      const { keeper, putOff } = await aReadyCluster({ kind: 'throttled', retryAfterMs, ...who });
+      putOff((call) => call.port === 'infrastructure');
+      expect(delayOf(await keeper.pass(), 50_000)).toBe(delayMs);
+      expect(keeper.status().status.because).toContain(
+        `waiting because ${'what' in who ? who.what : 'skep is being rate limited'}`,
+      );
+    },
+  );
 
-  it('leaves a held cluster held, and by what', async () => {
+  it('leaves a held cluster held, with the same holds', async () => {
     const { keeper, putOff } = await aReadyCluster();
     keeper.declare({ workers: { web: 1 }, spec: { paused: true } });
     for (let i = 0; i < 3; i++) await keeper.pass();
@@ -72,7 +75,7 @@ describe('a look that is only told to wait', () => {
     expect(keeper.status().status).toMatchObject({ phase: 'Paused', holds, conditions });
   });
 
-  it('does not hide that another document waits', async () => {
+  it('does not hide a pending spec change', async () => {
     const { keeper, putOff } = await aReadyCluster();
     putOff((call) => call.port === 'infrastructure');
     keeper.declare({ workers: { web: 2 } });
@@ -81,7 +84,7 @@ describe('a look that is only told to wait', () => {
   });
 });
 
-it('a note that is put off takes nothing from a Ready cluster, and is said', async () => {
+it('a rate-limited record write is reported, and leaves the cluster Ready', async () => {
   const { keeper, putOff } = await aReadyCluster();
   keeper.declare({ workers: { web: 1 }, spec: { rollout: { settle: '31s' } } });
   putOff((call) => call.port === 'records' && call.method !== 'read');

@@ -8,7 +8,7 @@ const WAITS: Plan = {
   waits: [{ what: 'm1 settles', recheckMs: 1_000 }],
 };
 
-it('an upgrade in place that was held is a change when it goes on, and no trouble', () => {
+it('a held in-place upgrade is reported as an update, not a problem, when it resumes', () => {
   const rollout = { startedAt: START, state: 'well', since: START, weak: [] } as const;
   const phaseWith = (over: Parameters<typeof aRecord>[0]) => {
     const record = aRecord({ firstReadyAt: START, ...over });

@@ -3,7 +3,7 @@ import { withoutSecrets } from '../../../src/controller/status/without-secrets.t
 import { aDesired, aRecord } from '../../support/planner/builders.ts';
 
 describe('the record in a status', () => {
-  it('tells of engine.config only the keys, in the spec and beside the hashes', () => {
+  it('shows only the keys of engine.config, in the spec and in the hash inputs', () => {
     const config = {
       proxies: { 'http-proxy': 'http://me:hunter2@proxy' },
       'registry-mirrors': ['hunter2'],

@@ -3,7 +3,7 @@ import { servicesOf } from '../../../src/controller/status/workloads.ts';
 import { aService, aTask } from '../../support/planner/builders.ts';
 import { aSituation } from '../../support/planner/worlds.ts';
 
-it('a service that has done its work lacks no task', () => {
+it('a service that has completed is not reported as missing tasks', () => {
   const { swarm } = aSituation({ managers: 1 }, {});
   if (!swarm) throw new Error('there is one');
   const facts = { specHash: '', monitorMs: 0, startedAt: null };

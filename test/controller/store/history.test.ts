@@ -24,8 +24,8 @@ function setUp(file = 'state/history.sqlite') {
 
 const texts = (path: string, query = {}) => readEvents(path, { limit: 100, ...query }).map(({ text }) => text);
 
-describe('the history', () => {
-  it('keeps events and changes for a reader beside it', async () => {
+describe('the history store', () => {
+  it('stores events and changes for a concurrent reader', async () => {
     const { path, clock, history } = setUp();
     expect(readEvents(path, { limit: 10 })).toEqual([]);
     history.emit('SKP401', { term: 3 });
@@ -61,7 +61,7 @@ describe('the history', () => {
       (path: string) => Promise.all(['', '-wal', '-shm'].map((end) => rm(path + end, { force: true }))),
     ],
     ['the whole state directory', (path: string) => rm(join(path, '..'), { recursive: true })],
-  ])('begins anew when somebody deletes %s while it is open', async (_, remove) => {
+  ])('starts over when %s is deleted while it is open', async (_, remove) => {
     const { path, trouble, history } = setUp();
     history.emit('SKP407');
     await remove(path);
@@ -71,7 +71,7 @@ describe('the history', () => {
     expect(trouble.events).toEqual([]);
   });
 
-  it('moves a damaged file aside, says so and begins anew', async () => {
+  it('moves a corrupt file aside, reports that, and starts over', async () => {
     const { directory, path, trouble, history } = setUp('history.sqlite');
     history.emit('SKP407');
     history.close();
@@ -83,7 +83,7 @@ describe('the history', () => {
     expect(await readdir(directory)).toContain('history.sqlite.damaged');
   });
 
-  it('never throws where it cannot write, and says so once', async () => {
+  it('never throws when it cannot write, and reports the failure once', async () => {
     const { directory, path, trouble, history } = setUp('file/history.sqlite');
     await writeFile(join(directory, 'file'), 'in the way');
     history.emit('SKP407');
@@ -94,7 +94,7 @@ describe('the history', () => {
     expect(texts(path)).toEqual(['lease taken']);
   });
 
-  it('is bounded by number per cluster and by age', async () => {
+  it('is bounded by count per cluster and by age', async () => {
     const { path, clock, history } = setUp();
     history.emit('SKP407', { what: 'old' });
     history.emit('SKP301', { cluster: 'quiet' });

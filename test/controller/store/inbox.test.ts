@@ -20,7 +20,7 @@ function setUp() {
 }
 
 describe('the inbox', () => {
-  it('holds what a command left, oldest first, until it is removed', async () => {
+  it('holds submitted intents, oldest first, until they are removed', async () => {
     const { state, inbox } = setUp();
     expect(await inbox.list()).toEqual([]);
     await enqueueIntent(state, { cluster: DEMO, intent: intent('second', 2) });
@@ -34,7 +34,7 @@ describe('the inbox', () => {
     expect(await readdir(inbox.directory)).toEqual(['second.json']);
   });
 
-  it('moves aside what it cannot read, says so once, and goes on', async () => {
+  it('moves an unreadable intent aside, reports it once, and continues', async () => {
     const { sink, state, inbox } = setUp();
     await enqueueIntent(state, { cluster: DEMO, intent: intent('good') });
     const file = { id: 'x', cluster: 'demo', intent: intent('x') };
@@ -53,7 +53,7 @@ describe('the inbox', () => {
     expect((await readdir(join(inbox.directory, 'unreadable'))).sort()).toEqual(Object.keys(bad).sort());
   });
 
-  it('takes no intent that the other side could not read', async () => {
+  it('rejects an intent that the controller could not read', async () => {
     const { state } = setUp();
     await expect(enqueueIntent(state, { cluster: DEMO, intent: intent('../../etc/x') })).rejects.toThrow();
     await expect(enqueueIntent(state, { cluster: 'NO' as ClusterName, intent: intent('x') })).rejects.toThrow();

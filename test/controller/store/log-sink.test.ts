@@ -11,8 +11,8 @@ function lines(format: 'json' | 'pretty', level: 'debug' | 'warn' = 'debug') {
   return { sink, written };
 }
 
-describe('the log', () => {
-  it('is one JSON line per event, with its code, time and facts', () => {
+describe('the log sink', () => {
+  it('writes one JSON line per event, with its code, time and data', () => {
     const { sink, written } = lines('json');
     sink.emit('SKP303', { cluster: 'demo', pass: 'p', term: 2, what: 'no room' });
     expect(written).toHaveLength(1);
@@ -29,13 +29,13 @@ describe('the log', () => {
     });
   });
 
-  it('is a line for people when asked', () => {
+  it('writes human-readable lines on request', () => {
     const { sink, written } = lines('pretty');
     sink.emit('SKP303', { cluster: 'demo', what: 'no room' });
     expect(written).toEqual(['03:04:05 warn  demo step encountered an error: no room SKP303\n']);
   });
 
-  it.each(['json', 'pretty'] as const)('leaves out what is below the level (%s)', (format) => {
+  it.each(['json', 'pretty'] as const)('omits events below the log level (%s)', (format) => {
     const { sink, written } = lines(format, 'warn');
     sink.emit('SKP407');
     sink.emit('SKP403');
@@ -43,8 +43,8 @@ describe('the log', () => {
   });
 });
 
-describe('sinks together', () => {
-  it('all hear of an event, also after one that throws, with the facts put on it', () => {
+describe('combined sinks', () => {
+  it('all receive an event with its added data, even after one sink throws', () => {
     const [a, b] = [collectEvents(), collectEvents()];
     const broken = {
       emit: () => {

@@ -26,8 +26,8 @@ function setUp() {
   return { directory, path, open };
 }
 
-describe('the lease in a SQLite file', () => {
-  it('is read by all as the last one wrote it, also after everything was closed', async () => {
+describe('the SQLite lease', () => {
+  it('returns the last write to every reader, even after all connections were closed', async () => {
     const { open } = setUp();
     const [one, two] = [open(), open()];
     expect(await one.read(signal)).toBeNull();
@@ -39,10 +39,10 @@ describe('the lease in a SQLite file', () => {
   });
 
   it.each([
-    ['none is there, and one was', null, lease('one')],
+    ['the expected lease no longer exists', null, lease('one')],
     ['the holder changed', lease('two'), lease('one')],
     ['it was renewed', lease('one', 1, 1), lease('one', 1, 0)],
-    ['the term rose', lease('one', 2), lease('one', 1)],
+    ['the term increased', lease('one', 2), lease('one', 1)],
     ['it was released', { ...lease('one'), released: true }, lease('one')],
   ])('is not swapped when %s', async (_, stored, seen) => {
     const { open } = setUp();
@@ -52,14 +52,14 @@ describe('the lease in a SQLite file', () => {
     expect(await store.read(signal)).toEqual(stored);
   });
 
-  it('is taken by exactly one of ten connections', async () => {
+  it('is acquired by exactly one of ten connections', async () => {
     const { open } = setUp();
     const stores = Array.from({ length: 10 }, open);
     const won = await Promise.all(stores.map((store, i) => store.swap(null, lease(`c${i}`), signal)));
     expect(won.filter(Boolean)).toHaveLength(1);
   });
 
-  it('is seen to be gone when its file was removed, and begins anew', async () => {
+  it('detects that its file was removed, and starts over', async () => {
     const { path, open } = setUp();
     const [holder, other] = [open(), open()];
     await holder.swap(null, lease('holder'), signal);
@@ -71,7 +71,7 @@ describe('the lease in a SQLite file', () => {
     expect(await holder.read(signal)).toEqual(lease('other'));
   });
 
-  it('is seen to be another when its file was replaced', async () => {
+  it('detects that its file was replaced', async () => {
     const { path, open } = setUp();
     const holder = open();
     await holder.swap(null, lease('holder'), signal);
@@ -84,7 +84,7 @@ describe('the lease in a SQLite file', () => {
     expect(holder.isInPlace()).toBe(false);
   });
 
-  it('has a place, which a restart, a renamed folder and other holders leave as it is', async () => {
+  it('has a location ID that survives restarts, a renamed directory and other holders', async () => {
     const { directory, path, open } = setUp();
     const [one, two] = [open(), open()];
     await one.swap(null, lease('one'), signal);
@@ -100,7 +100,7 @@ describe('the lease in a SQLite file', () => {
   });
 
   it.each([true, false])(
-    'is nobody’s in a copy of its file, which is another place; released: %s',
+    'is unheld in a copy of its file, which gets a new location ID; released: %s',
     async (released) => {
       const { path, open } = setUp();
       const store = open();
@@ -116,7 +116,7 @@ describe('the lease in a SQLite file', () => {
     },
   );
 
-  it('is new to an owner who comes to the place of another one, and not when he comes back', async () => {
+  it('gives a second owner its own location ID, and restores that of the first owner when it returns', async () => {
     const { path, open } = setUp();
     await open().swap(null, { ...lease('one'), released: true }, signal);
     const other = createSqliteLease(path, 'another');
@@ -131,7 +131,7 @@ describe('the lease in a SQLite file', () => {
     other.close();
   });
 
-  it('of a skep that knew no places goes on', async () => {
+  it('from a skep version without location IDs remains valid', async () => {
     const { path, open } = setUp();
     const store = open();
     await store.swap(null, lease('one'), signal);
@@ -144,7 +144,7 @@ describe('the lease in a SQLite file', () => {
     expect(store.place()).toBe('two');
   });
 
-  it('moves a damaged file aside, with one error, and goes on', async () => {
+  it('moves a corrupt file aside, emits one error, and continues', async () => {
     const { directory, path, open } = setUp();
     const store = open();
     await store.read(signal);

@@ -22,7 +22,7 @@ function setUp() {
 }
 
 describe('status files', () => {
-  it('are replaced whole, mode 0644, and read back', async () => {
+  it('are replaced atomically with mode 0644, and read back', async () => {
     const { directory, store } = setUp();
     const before = process.umask(0o077);
     onTestFinished(() => void process.umask(before));
@@ -34,7 +34,7 @@ describe('status files', () => {
     expect(await readdir(directory)).toEqual(['demo.json']);
   });
 
-  it('are read anew each time: what another hand wrote counts, a file that was removed is gone', async () => {
+  it('are read from disk each time, so external writes and removals are seen', async () => {
     const { directory, store } = setUp();
     await store.write(DEMO, aStatus('demo', { because: 'ours' }));
     expect(await store.read(DEMO)).toEqual(aStatus('demo', { because: 'ours' }));
@@ -46,7 +46,7 @@ describe('status files', () => {
     expect(await store.read(DEMO)).toBeNull();
   });
 
-  it('that lack what readers rely on count as none, whoever wrote them, and hold up no other', async () => {
+  it('that lack required fields count as missing, and do not block others', async () => {
     const { directory, store } = setUp();
     const spoiled = (status: object) => ({ ...aStatus('other'), status: { ...aStatus('other').status, ...status } });
     await store.write(DEMO, aStatus('demo'));
@@ -59,7 +59,7 @@ describe('status files', () => {
     expect(await store.read(OTHER)).toEqual(aStatus('other'));
   });
 
-  it('tell the highest term under which any of them was written', async () => {
+  it('report the highest term under which any was written', async () => {
     const { directory, store } = setUp();
     expect(await store.highestTerm()).toBe(0);
     await store.write(DEMO, aStatus('demo', { controller: { owner: 'us', id: 'one', term: 4 } }));
@@ -68,7 +68,7 @@ describe('status files', () => {
     expect(await store.highestTerm()).toBe(6);
   });
 
-  it('are not written again when only the times of looks differ, and are when anything else does', async () => {
+  it('are not rewritten when only observation times differ, but are on any other change', async () => {
     const { directory, store } = setUp();
     await store.prepare(1);
     const told: (StatusFile | null)[] = [];
@@ -85,7 +85,7 @@ describe('status files', () => {
     expect(told).toHaveLength(2);
   });
 
-  it('are read once in a pass: what was read is what the new one is held against', async () => {
+  it('are read once per reconciliation, and the new status is compared with that read', async () => {
     const { directory } = setUp();
     const read: string[] = [];
     const disk = {
@@ -104,7 +104,7 @@ describe('status files', () => {
     expect(read).toEqual(['demo.json']);
   });
 
-  it('are listed once for tombstones: afterwards only those are read that say Deleted', async () => {
+  it('are listed once for tombstones, after which only Deleted ones are read', async () => {
     const { directory } = setUp();
     let reads = 0;
     const disk = {
@@ -135,7 +135,7 @@ describe('status files', () => {
     expect(await store.removeTombstones(NOW + 400 * 24 * 3_600_000)).toEqual([]);
   });
 
-  it('come back when somebody deleted or spoiled them, or the whole directory', async () => {
+  it('are recreated when they or their directory are deleted or corrupted', async () => {
     const { directory, store } = setUp();
     await store.prepare(1);
     await store.write(DEMO, aStatus('demo'));
@@ -148,7 +148,7 @@ describe('status files', () => {
     expect(await store.write(DEMO, aStatus('demo'))).toBe(true);
   });
 
-  it('leave no temporary behind, not even those of a killed writer', async () => {
+  it('leave no temporary files behind, even from a killed writer', async () => {
     const { directory, store } = setUp();
     await writeFile(join(directory, '.demo.json.123.4.tmp'), 'half');
     await writeFile(join(directory, 'other.txt'), "somebody's");
@@ -166,7 +166,7 @@ describe('status files', () => {
     expect(await store.list((file) => file.metadata.name)).toEqual(['a', 'b']);
   });
 
-  it('know what notifications told, and take no other file for that', async () => {
+  it('store which alerts were sent, and mistake no other file for that', async () => {
     const { directory, store } = setUp();
     const told = { r1: [{ cluster: 'a', reason: 'QuorumLost', toldAt: 5 }] };
     expect(await store.readTold()).toBeNull();
@@ -176,7 +176,7 @@ describe('status files', () => {
     expect(await store.readTold()).toBeNull();
   });
 
-  it('of deleted clusters stay for a day', async () => {
+  it('of deleted clusters are retained for a day', async () => {
     const { store } = setUp();
     const gone = (name: string, ago: number) =>
       store.write(
@@ -190,7 +190,7 @@ describe('status files', () => {
     expect(await store.list((file) => file.metadata.name)).toEqual(['demo', 'young']);
   });
 
-  it('refuse names that are no cluster names, or the index', async () => {
+  it('reject invalid cluster names and the name of the index', async () => {
     const { store } = setUp();
     for (const name of ['index', '../x', '_source', '']) {
       await expect(async () => store.write(name as ClusterName, aStatus(name))).rejects.toThrow('no status file');

@@ -5,8 +5,8 @@ import { AMP_BYTES, ampTemplate, DOCKER_BYTES, dockerTemplate, POOLS } from '../
 
 const wish = { pools: POOLS, parameters: {}, bucket: null };
 
-describe('a template of one’s own', () => {
-  it('is sent without white space and comments: what is too long for a request fits', () => {
+describe('a custom template', () => {
+  it('is sent without white space and comments, so that a long template fits in a request', () => {
     expect(Buffer.byteLength(dockerTemplate())).toBe(DOCKER_BYTES.whole);
     const docker = validateCustomTemplate(dockerTemplate(), wish);
     expect([docker.wrong, Buffer.byteLength(docker.body)]).toEqual([[], DOCKER_BYTES.minified]);
@@ -17,7 +17,7 @@ describe('a template of one’s own', () => {
     expect(Buffer.byteLength(amp.body)).toBeLessThan(2_000);
   });
 
-  it('that is too long all the same is refused with the way out', () => {
+  it('is rejected with a remediation if it is still too long', () => {
     const long = dockerTemplate().replace('"Description": "', `"Description": "${'y'.repeat(8_846)}`);
     expect(validateCustomTemplate(long, wish).wrong).toEqual([
       '51201 bytes without white space and comments (allowed: 51200; 1000000 with spec.aws.template.bucket)',
@@ -25,7 +25,7 @@ describe('a template of one’s own', () => {
     expect(validateCustomTemplate(long.replace('yy', 'y'), wish)).toMatchObject({ wrong: [], isStored: false });
   });
 
-  it('that is longer is stored where there is a bucket, up to what CloudFormation fetches', () => {
+  it('is uploaded to the bucket if it is longer, up to the CloudFormation limit', () => {
     const of = (more: number) => dockerTemplate().replace('"Description": "', `"Description": "${'y'.repeat(more)}`);
     const judged = (more: number) => validateCustomTemplate(of(more), { ...wish, bucket: 'ours' });
     expect(judged(0)).toMatchObject({ wrong: [], isStored: false });
@@ -35,11 +35,11 @@ describe('a template of one’s own', () => {
     ]);
   });
 
-  it('may have a key twice, of which the last one counts', () => {
+  it('may have duplicate keys, and the last one wins', () => {
     expect(readTemplate('Resources: {A: {Type: T}, A: {Type: U}}')).toEqual({ Resources: { A: { Type: 'U' } } });
   });
 
-  it('may go on at any column with what is in quotes or brackets, as other readers of YAML let it', () => {
+  it('may continue quoted or bracketed values at any column, as other YAML parsers allow', () => {
     const yaml = `Resources:
   R:
     Type: T
@@ -65,7 +65,7 @@ y''z'},
     expect(() => readTemplate('Resources:\n  A: "b\n c"\n  A: !Nothing e')).toThrow('at line 4, column 6');
   });
 
-  it('means the same with short forms, and keeps scalars as they are written', () => {
+  it('has the same meaning with short-form functions, and keeps scalars as written', () => {
     const yaml = `Resources:
   R:
     Type: X
@@ -83,7 +83,7 @@ y''z'},
     });
   });
 
-  it('is read as CloudFormation does where a comma is too many, a mark comes first, or Rules have functions of theirs', () => {
+  it('is parsed like CloudFormation does with a trailing comma, a byte order mark, or rule functions', () => {
     const json = '\uFEFF{"Resources": {"A": {"Type": "X", "Properties": {"B": ["c,]", ], },}, }}\n';
     expect(readTemplate(json)).toEqual({ Resources: { A: { Type: 'X', Properties: { B: ['c,]'] } } } });
     const rules = 'Rules: {A: {Assertions: [{Assert: !Contains [[a], !Ref B]}, {Assert: !EachMemberIn [[a], [b]]}]}}';
@@ -97,13 +97,13 @@ y''z'},
     ['A: !Nothing x\nResources: {}', 'not YAML'],
     ['- a', 'Resources is missing'],
     [`| | a\n${'b: c\n'.repeat(1_000)}`, 'not YAML'],
-  ])('that is none is refused: %s', (text, why) => {
+  ])('is rejected if it is not a template: %s', (text, why) => {
     const [wrong = ''] = validateCustomTemplate(text, wish).wrong;
     expect(wrong).toContain(why);
     expect(wrong.length).toBeLessThan(200);
   });
 
-  it('that lacks what it is bound by is refused', () => {
+  it('is rejected if it lacks a parameter or group that the spec refers to', () => {
     const pools = { managers: { group: 'Vpc', countParameter: 'Size' } };
     expect(validateCustomTemplate(dockerTemplate(), { pools, parameters: { Typo: 1 }, bucket: null }).wrong).toEqual([
       expect.stringContaining('the template has no parameter Typo (allowed: ManagerSize,'),
@@ -112,7 +112,7 @@ y''z'},
     ]);
   });
 
-  it('says what of it works against skep', () => {
+  it('gets warnings for settings that conflict with skep', () => {
     const { odd } = validateCustomTemplate(dockerTemplate(), { ...wish, pools: { managers: POOLS.managers } });
     expect(odd).toEqual([expect.stringContaining('UpdatePolicy'), expect.stringContaining('load balancer')]);
     const other = JSON.parse(dockerTemplate());

@@ -23,8 +23,8 @@ spec:
 const many = (count: number, name: string) =>
   Object.fromEntries(Array.from({ length: count }, (_, i) => [name + i, 'x']));
 
-describe('tags', () => {
-  it('are what AWS takes, beside labels', () => {
+describe('AWS tags', () => {
+  it('accept what AWS accepts, alongside labels', () => {
     const tags = {
       'cost-centre': '42',
       'team:mail': 'ops@example.com',
@@ -38,43 +38,43 @@ describe('tags', () => {
   });
 
   it.each([
-    ['of a name that is Amazon’s', { 'aws:x': '1' }, /"aws:x": is not a valid tag key(?! in instance)/],
-    ['in whatever case', { 'AWS:x': '1' }, /"AWS:x": is not a valid tag key(?! in instance)/],
+    ['with the reserved aws: prefix', { 'aws:x': '1' }, /"aws:x": is not a valid tag key(?! in instance)/],
+    ['with the reserved prefix in upper case', { 'AWS:x': '1' }, /"AWS:x": is not a valid tag key(?! in instance)/],
     [
-      'of a name that is skep’s',
+      'with the reserved skep: prefix',
       { 'skep:owner': 'somebody' },
       /"skep:owner": is not a valid tag key \(.*not beginning with aws: or skep:/,
     ],
-    ['of no name', { '': '1' }, /is not a valid tag key(?! in instance)/],
-    ['of too long a name', { ['k'.repeat(128)]: '1' }, /1 to 127/],
-    ['of a name with other characters', { 'a*b': '1' }, /"a\*b": is not a valid tag key(?! in instance)/],
+    ['with an empty key', { '': '1' }, /is not a valid tag key(?! in instance)/],
+    ['with too long a key', { ['k'.repeat(128)]: '1' }, /1 to 127/],
+    ['with invalid characters in the key', { 'a*b': '1' }, /"a\*b": is not a valid tag key(?! in instance)/],
     ['without a value', { a: '' }, /tags\.a: "" is not allowed \(allowed: 1 to 256/],
     ['with too long a value', { a: 'v'.repeat(257) }, /1 to 256/],
-    ['with a value of other characters', { a: 'x<y' }, /tags\.a: "x<y" is not allowed/],
-    ['with a value that is Amazon’s', { a: 'Aws:x' }, /not beginning with aws:/],
+    ['with invalid characters in the value', { a: 'x<y' }, /tags\.a: "x<y" is not allowed/],
+    ['with a reserved value', { a: 'Aws:x' }, /not beginning with aws:/],
     [
       'that machines cannot read in their metadata',
       { 'Cost Centre': '42' },
       /"Cost Centre": is not a valid tag key in instance metadata/,
     ],
-    ['of a path', { 'a/b': '42' }, /"a\/b": is not a valid tag key in instance metadata/],
-    ['of the name of an index', { _index: '42' }, /_index: is not a valid tag key in instance metadata/],
-  ])('%s are refused', (_, tags, why) => {
+    ['with a slash in the key', { 'a/b': '42' }, /"a\/b": is not a valid tag key in instance metadata/],
+    ['with the key _index', { _index: '42' }, /_index: is not a valid tag key in instance metadata/],
+  ])('%s are rejected', (_, tags, why) => {
     expect(parse(tags).said).toMatch(why);
   });
 
-  it('have other names with a template of one’s own, whose machines do not read them', () => {
+  it('allow more keys with a custom template, whose machines do not read them', () => {
     expect(parse({ 'Cost Centre': '42', 'a/b': 'c' }, {}, { made: OWN }).said).toBe('');
   });
 
-  it('are 45 with the digests of parameters that come from elsewhere', () => {
+  it('are limited to 45, including the digests of fromEnv and fromFile parameters', () => {
     const sourced = Object.fromEntries(Array.from({ length: 5 }, (_, i) => [`Key${i}`, { fromEnv: 'A_KEY' }]));
     const made = `${OWN}\n    parameters: ${JSON.stringify({ ...sourced, KeyName: 'ops' })}`;
     expect(parse(many(40, 't'), {}, { made }).said).toBe('');
     expect(parse(many(41, 't'), {}, { made }).said).toMatch(/tags: 46 tags, including labels and .* parameters/);
   });
 
-  it('are said once, as a tag or as a label, and are 45 together', () => {
+  it('must not duplicate a label, and are limited to 45 together with labels', () => {
     expect(parse({ env: 'prod' }, { env: 'prod' }).said).toMatch(/tags\.env: is set as both a tag and a label/);
     expect(parse(many(41, 't'), many(5, 'l')).said).toMatch(
       /tags: 46 tags, including labels and fromEnv or fromFile parameters \(allowed: 45\)/,
@@ -82,7 +82,7 @@ describe('tags', () => {
     expect(parse({}, many(46, 'l')).said).toMatch(/tags: 46 tags/);
   });
 
-  it('are labels too, on aws alone', () => {
+  it('include the labels, only on aws', () => {
     const labels = { 'a*b': '1', c: '', 'd/e': '2' };
     const { said } = parse({}, labels);
     for (const why of [

@@ -21,8 +21,8 @@ ${aws}`;
 const own = (source = 'file: Docker.tmpl', pools = POOLS, more = '') =>
   `    template:\n      ${source}\n      ${pools}\n${more}`;
 
-describe('a document with a template of its own', () => {
-  it('binds each pool to a group, and gives parameters by name', () => {
+describe('a spec with a custom template', () => {
+  it('maps each pool to a group, and sets parameters by name', () => {
     const { aws, said } = parse(
       own('file: Docker.tmpl', POOLS, '    parameters: {KeyName: ops, Size: 20, On: true}\n'),
     );
@@ -41,17 +41,22 @@ describe('a document with a template of its own', () => {
 
   it.each([
     ['without a source', own(''), '', /neither file nor url/],
-    ['with two', own('file: a\n      url: https://b/c'), '', /both file and url/],
+    ['with two sources', own('file: a\n      url: https://b/c'), '', /both file and url/],
+    ['with an unused bucket', own('url: https://b/c\n      bucket: ours'), '', /bucket.*cannot be combined with url/],
     [
-      'with a bucket that nothing is put into',
-      own('url: https://b/c\n      bucket: ours'),
+      'that maps too few pools',
+      own('file: a', 'pools: {managers: {group: A, countParameter: B}}'),
       '',
-      /bucket.*cannot be combined with url/,
+      /web is missing/,
     ],
-    ['that binds too little', own('file: a', 'pools: {managers: {group: A, countParameter: B}}'), '', /web is missing/],
-    ['that binds too much', own('file: a', `${POOLS}\n        big: {group: C, countParameter: D}`), '', /no pool big/],
     [
-      'that binds a group twice',
+      'that maps too many pools',
+      own('file: a', `${POOLS}\n        big: {group: C, countParameter: D}`),
+      '',
+      /no pool big/,
+    ],
+    [
+      'that maps a group twice',
       own('file: a', POOLS.replace('NodeAsg', 'ManagerAsg')),
       '',
       /ManagerAsg is bound twice/,
@@ -64,7 +69,7 @@ describe('a document with a template of its own', () => {
       /cannot be set with a custom template/,
     ],
     [
-      'that names a version of skep’s',
+      'that sets templateVersion',
       own('file: a', POOLS, '    templateVersion: 1\n'),
       '',
       /cannot be set with a custom template/,
@@ -75,15 +80,15 @@ describe('a document with a template of its own', () => {
       '',
       /cannot be set with a custom template/,
     ],
-    ['that configures engines', own(), '  engine: {config: {debug: true}}\n', /cannot be set with a custom template/],
-  ])('%s is refused', (_, aws, spec, why) => {
+    ['that sets engine.config', own(), '  engine: {config: {debug: true}}\n', /cannot be set with a custom template/],
+  ])('%s is rejected', (_, aws, spec, why) => {
     expect(parse(aws, spec).said).toMatch(why);
   });
 
   it.each([
     ['{fromEnv: DB_PASSWORD}', { fromEnv: 'DB_PASSWORD' }],
     ['{fromFile: ../a secret}', { fromFile: '../a secret' }],
-  ])('may take a parameter from %s', (source, Secret) => {
+  ])('may read a parameter from %s', (source, Secret) => {
     const { aws, said } = parse(own('file: a', POOLS, `    parameters: {Secret: ${source}}\n`));
     expect([said, aws?.parameters]).toEqual(['', { Secret }]);
   });
@@ -95,11 +100,11 @@ describe('a document with a template of its own', () => {
     ['{fromEnv: A B}', /fromEnv: "A B" is not allowed \(allowed: a variable name\)/],
     ['{fromFile: ""}', /fromFile: "" is not allowed/],
     ['[fromEnv]', /Secret: a list is not allowed/],
-  ])('takes none from %s', (source, why) => {
+  ])('cannot read a parameter from %s', (source, why) => {
     expect(parse(own('file: a', POOLS, `    parameters: {Secret: ${source}}\n`)).said).toMatch(why);
   });
 
-  it('needs image and agent where there is none, and has no parameters then', () => {
+  it('without the template requires image and agent, and allows no parameters', () => {
     const { said } = parse('    parameters: {A: b}\n');
     expect(said).toMatch(/image is missing/);
     expect(said).toMatch(/agent is missing/);

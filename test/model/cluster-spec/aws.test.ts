@@ -30,15 +30,15 @@ function good(more = POOLS, aws = AWS) {
   return expand(spec, SOURCE);
 }
 
-describe('a document for aws', () => {
-  it('is deleted only when somebody confirms it, unless it says otherwise', () => {
+describe('an AWS spec', () => {
+  it('requires confirmation for deletion by default', () => {
     expect(good().spec.spec.deletionPolicy).toBe('Confirm');
     expect(good(`${POOLS}\n  deletionPolicy: Delete`).spec.spec.deletionPolicy).toBe('Delete');
     expect(aDesired().spec.spec.deletionPolicy).toBe('Delete');
   });
 
   it.each([
-    ['without its block', POOLS, '', /spec\.aws/],
+    ['without spec.aws', POOLS, '', /spec\.aws/],
     ['with zones of another region', '  managers: {count: 1, zones: [a]}', AWS, /not a zone in eu-west-3/],
     [
       'whose machines share addresses with its overlays',
@@ -54,28 +54,33 @@ describe('a document for aws', () => {
     ],
     ['with a VPC and no subnets', POOLS, inNetwork('vpcId: vpc-0a1b2c3d'), /no subnetIds/],
     ['with subnets and no VPC', POOLS, inNetwork('subnetIds: [subnet-0a1b2c3d]'), /subnetIds: .*with vpcId/],
-    ['with groups and no VPC', POOLS, inNetwork('securityGroupIds: [sg-0a1b2c3d]'), /securityGroupIds: .*with vpcId/],
+    [
+      'with security groups and no VPC',
+      POOLS,
+      inNetwork('securityGroupIds: [sg-0a1b2c3d]'),
+      /securityGroupIds: .*with vpcId/,
+    ],
     ['with a VPC and a network of its own', POOLS, inNetwork(`${GIVEN}, cidr: 172.21.0.0/16`), /vpcId or cidr/],
     ['with a VPC and zones', '  managers: {count: 1, zones: [eu-west-3a]}', inNetwork(GIVEN), /across all subnetIds/],
     [
-      'with the port of raft open',
+      'with the raft port open',
       POOLS,
       inNetwork('allow: [{port: 2377, from: [0.0.0.0/0]}]'),
       /2377 is reserved for swarm traffic/,
     ],
     [
-      'with the port of gossip open',
+      'with the gossip port open',
       POOLS,
       inNetwork('allow: [{port: 7946, from: [0.0.0.0/0]}]'),
       /7946 is reserved for swarm traffic/,
     ],
     [
-      'with the port of overlays open',
+      'with the VXLAN port open',
       POOLS,
       inNetwork('allow: [{port: 4789, protocol: udp, from: [0.0.0.0/0]}]'),
       /4789 is reserved for swarm traffic/,
     ],
-    ['with a port open for nobody', POOLS, inNetwork('allow: [{port: 443, from: []}]'), /from/],
+    ['with a port open to no source', POOLS, inNetwork('allow: [{port: 443, from: []}]'), /from/],
     [
       'with a port open for an address with host bits',
       POOLS,
@@ -83,7 +88,7 @@ describe('a document for aws', () => {
       /did you mean 10\.0\.0\.0\/8/,
     ],
     [
-      'with more ways in than there is room for',
+      'with too many ingress rules',
       POOLS,
       inNetwork(`allow: [{port: 443, from: [${Array.from({ length: 21 }, (_, i) => `10.${i}.0.0/16`)}]}]`),
       /21 ingress rules/,
@@ -95,7 +100,7 @@ describe('a document for aws', () => {
       /443 is there twice/,
     ],
     [
-      'whose balancer leads to the port of raft',
+      'whose balancer targets the raft port',
       POOLS,
       `${AWS}\n    balancer: {listeners: [{port: 443, to: 2377}]}`,
       /2377 is reserved for swarm traffic/,
@@ -107,44 +112,44 @@ describe('a document for aws', () => {
       /subnetIds: .*with network\.vpcId/,
     ],
     [
-      'whose balancer leads to no pool',
+      'whose balancer targets an unknown pool',
       POOLS,
       `${AWS}\n    balancer: {pools: [edge]}`,
       /"edge" is not a pool of this cluster/,
     ],
     [
-      'with policies of templates that have none',
+      'with policies on a template version that does not support them',
       POOLS,
       `${AWS}\n    nodePolicies: [arn:aws:iam::aws:policy/a]`,
       /version 2/,
     ],
-    ['with a policy that is none', POOLS, `${AWS}\n    nodePolicies: [admin]`, /the ARN of a policy/],
-    ['with a role that is none', POOLS, `${AWS}\n    roleArn: skep`, /the ARN of a role/],
-    ['with a table that is none', POOLS, `${AWS}\n    tableName: a/b`, /a table name/],
+    ['with an invalid policy', POOLS, `${AWS}\n    nodePolicies: [admin]`, /the ARN of a policy/],
+    ['with an invalid role', POOLS, `${AWS}\n    roleArn: skep`, /the ARN of a role/],
+    ['with an invalid table name', POOLS, `${AWS}\n    tableName: a/b`, /a table name/],
     ['with an external id and no role', POOLS, `${AWS}\n    externalId: ours`, /with roleArn/],
     ['with no image', POOLS, AWS.replace('id: ami-0123456789abcdef0', 'rootDevice: /dev/sda1'), /neither id nor ssm/],
     ['with two images', POOLS, AWS.replace('{id:', '{ssm: /aws/service/x, id:'), /both id and ssm/],
-    ['with a script of no program', POOLS, `${AWS}\n    userData: {before: "echo hi"}`, /begins with #!/],
+    ['with a script that names no interpreter', POOLS, `${AWS}\n    userData: {before: "echo hi"}`, /begins with #!/],
     [
-      'with a script that user data has no room for',
+      'with a script too large for user data',
       POOLS,
       `${AWS}\n    userData: {after: "#!/bin/sh ${'ä'.repeat(1_020)}"}`,
       /2050 bytes \(allowed: 2048\)/,
     ],
     [
-      'with a daemon.json that a parameter has no room for',
+      'with a daemon.json too large for a parameter',
       `${POOLS}\n  engine: {config: {registry-mirrors: [${'x'.repeat(2_900)}]}}`,
       AWS,
       /engine\.config: .*allowed on aws/,
     ],
     [
-      'with two loggers',
+      'with two log drivers',
       `${POOLS}\n  engine: {config: {log-driver: local}}`,
       `${AWS}\n    enableCloudWatchLogs: true`,
       /log-driver: is set by/,
     ],
     [
-      'with options of two loggers',
+      'with options for two log drivers',
       `${POOLS}\n  engine: {config: {log-opts: {max-size: 1m}}}`,
       `${AWS}\n    enableCloudWatchLogs: true`,
       /log-opts: is set by/,
@@ -163,7 +168,7 @@ describe('a document for aws', () => {
       /workers\[0\]\.count: .*252 machines \(allowed: 251/,
     ],
     [
-      'whose agent has an address that user data has no room for',
+      'whose agent URL is too long for user data',
       POOLS,
       `${AWS.replace('a.tgz', `a.tgz?${'x'.repeat(1_000)}`)}
     userData: {before: "#!/bin/sh ${'x'.repeat(2_000)}", after: "#!/bin/sh ${'x'.repeat(2_000)}"}
@@ -171,8 +176,8 @@ describe('a document for aws', () => {
       /agent\.source: 10\d\d characters \(allowed with this userData and engine\.config: \d+/,
     ],
     ['with spot managers', '  managers: {count: 1, machine: {spot: true}}', AWS, /spot/],
-    ['whose agent is fetched by what a shell would read', POOLS, AWS.replace('a.tgz', "a'$(x)"), /URL/],
-  ])('is refused %s', (_, more, aws, why) => {
+    ['whose agent URL contains shell metacharacters', POOLS, AWS.replace('a.tgz', "a'$(x)"), /URL/],
+  ])('is rejected %s', (_, more, aws, why) => {
     expect(parse(more, aws).said).toMatch(why);
   });
 
@@ -181,7 +186,7 @@ describe('a document for aws', () => {
     ['ssh: {user: ubuntu}', 'id: ami-0123456789abcdef0, rootDevice: /dev/sda1', 0],
     ['ssh: {}', 'ssm: /aws/service/canonical/ubuntu/server/24.04/stable/current/amd64/hvm/ebs-gp3/ami-id', 1],
     ['ssh: {user: admin}', 'ssm: /aws/service/debian/release/12/latest/amd64', 0],
-  ])('is warned that Ubuntu boots from another disk, where it seems to be Ubuntu: %s, %s', (access, image, count) => {
+  ])('gets a warning about the root device if the image looks like Ubuntu: %s, %s', (access, image, count) => {
     const aws = AWS.replace('id: ami-0123456789abcdef0', image);
     const { warnings } = good('  managers: {count: 3}', `${aws}\n    access: {${access}}`);
     expect(warnings.filter((text) => /rootDevice/.test(text))).toHaveLength(count);
@@ -192,18 +197,18 @@ describe('a document for aws', () => {
     [['m5.large', 'im4gn.large'], 1],
     [['t4g.medium', 'a1.large', 'x2gd.large', 'c7gn.large', 'is4gen.large'], 0],
     [['t3.medium', 'g4dn.xlarge', 'g6.xlarge', 'hpc6id.32xlarge', 'u-6tb1.56xlarge', 'p5en.48xlarge'], 0],
-  ])('is warned that one image is not for two kinds of processors: %s', ([managers, ...workers], count) => {
+  ])('gets a warning if one image is used for two CPU architectures: %s', ([managers, ...workers], count) => {
     const machine = (type = '') => `machine: {instanceType: ${type}}`;
     const pools = workers.map((type, i) => `{name: w${i}, count: 1, ${machine(type)}}`);
     const { warnings } = good(`  managers: {count: 3, ${machine(managers)}}\n  workers: [${pools}]`);
     expect(warnings.filter((text) => /Arm/.test(text))).toHaveLength(count);
   });
 
-  it.each(['eu-west-3', 'us-gov-west-1', 'cn-northwest-1', 'eusc-de-east-1'])('may be for %s', (region) => {
+  it.each(['eu-west-3', 'us-gov-west-1', 'cn-northwest-1', 'eusc-de-east-1'])('may target %s', (region) => {
     expect(good('  managers: {count: 3}', AWS.replace('eu-west-3', region)).spec.spec.aws?.region).toBe(region);
   });
 
-  it('has its machines named by EC2, made of what each pool says', () => {
+  it('lets EC2 name the machines, and creates them from the settings of each pool', () => {
     const { namedBy, pools } = good();
     expect(namedBy).toBe('provider');
     expect(aDesired().namedBy).toBe('skep');
@@ -247,7 +252,7 @@ describe('a document for aws', () => {
     expect(parse(backups, `${AWS}\n    access: {ssh: {user: admin}}`).said).toBe('');
   });
 
-  it('tells the swarm which nodes are spot instances', () => {
+  it('labels the nodes that are spot instances', () => {
     const [, web, big] = good().pools;
     if (!web || !big) throw new Error('no pools');
     const labels = (pool: typeof web) => ownLabels(pool, aMachine('i-0a'), aMember('n'))['skep.lifecycle'];

@@ -20,7 +20,7 @@ const complaints = (text: string): readonly string[] =>
     document.complaints.map(({ line, column, message }) => `${line}:${column} ${message}`),
   );
 
-it('a cluster on a cloud names a program and what it makes machines from', () => {
+it('a cloud spec names a plugin and its machine settings', () => {
   expect(complaints(GOOD)).toEqual([]);
 });
 
@@ -37,11 +37,11 @@ it.each([
     'machine: applies only to machines on aws (allowed: spec.cloud.pools)',
   ],
   ['size: 2', 'size: {a: 1}', 'spec.cloud.pools.web.size'],
-])('%s → %s is a complaint', (from, to, told) => {
+])('%s → %s is a validation error', (from, to, told) => {
   expect(complaints(GOOD.replace(from, to)).join('\n')).toContain(told);
 });
 
-it('servers are cared for where skep reaches them, and restarted only where they are not replaced', () => {
+it('host maintenance requires SSH access, and reboots apply only to servers that are not replaced', () => {
   const withCare = (care: string, provider = 'cloud') =>
     complaints(GOOD.replace('provider: cloud', `provider: ${provider}\n  care: ${care}`)).join('\n');
   expect(withCare('{reboot: Report, images: {above: 80%}}')).toBe('');
@@ -51,7 +51,7 @@ it('servers are cared for where skep reaches them, and restarted only where they
   );
 });
 
-it('further types for the day when the first is sold out replace no machine', () => {
+it('adding fallback machine types replaces no machine', () => {
   const hashWith = (type: string): string => {
     const [document] = parseFile('prod.yaml', GOOD.replace('{image:', `{type: ${type}, image:`)).documents;
     if (!document?.spec) throw new Error('it cannot be read');

@@ -8,7 +8,7 @@ const LOCAL_KEYS =
 const CRON = 'allowed: minute, hour, day of month, month and day of week, such as 0 2 * * 2,4; @daily; @every 6h';
 const DNS = 'a DNS label: a-z, 0-9 and -, beginning and ending with a letter or digit';
 
-describe('each complaint stands where the mistake is and says what is allowed', () => {
+describe('a validation error has the position of the mistake and the allowed values', () => {
   it.each([
     // names of fields
     [
@@ -311,7 +311,7 @@ describe('each complaint stands where the mistake is and says what is allowed', 
     else expect(lines).toEqual(expected);
   });
 
-  it('a block of another provider is checked and not used', () => {
+  it('validates the block of another provider without using it', () => {
     const text = GOOD.replace('provider: local', 'provider: simulated').replace(
       'zones: [a, b]',
       'subnet: 10.200.7.0/24',
@@ -320,7 +320,7 @@ describe('each complaint stands where the mistake is and says what is allowed', 
     expect(parseFile('edge.yaml', `${text}    cgroup: x\n`).documents[0]?.complaints).toHaveLength(1);
   });
 
-  it('lets managers be drained where a worker can run tasks, and only there', () => {
+  it('allows drained managers only if a worker can run tasks', () => {
     const drained = (workers: string) => {
       const text = GOOD.replace('count: 3', 'count: 3\n    availability: Drain').replace(
         / {2}workers:[\s\S]*(?= {2}rollout: \{drainTimeout: 5m\})/,

@@ -87,7 +87,7 @@ describe('a cron expression', () => {
     ['15 2,3 * * *', ['01:00', '01:15']],
     ['0 1,3 * * *', ['00:00', '01:00']],
     ['30 */6 * * *', ['04:30', '10:30']],
-  ])('%s comes once in the night in which its hour is skipped', (text, times) => {
+  ])('%s fires once on the night when daylight saving time skips its hour', (text, times) => {
     expect(startsFrom('2026-03-29T00:00:00Z', text)).toEqual(times);
   });
 
@@ -96,12 +96,12 @@ describe('a cron expression', () => {
     ['*/30 2 * * *', ['00:00', '00:30']],
     ['15 2,3 * * *', ['00:15', '02:15']],
     ['30 * * * *', ['00:30', '01:30', '02:30']],
-  ])('%s comes once in the hour that comes twice, unless it comes each hour', (text, times) => {
+  ])('%s fires once in a repeated hour, unless it is hourly', (text, times) => {
     expect(startsFrom('2026-10-25T00:00:00Z', text).slice(0, times.length)).toEqual(times);
     expect(startsFrom('2026-10-25T00:00:00Z', text).length).toBe(text.includes(' * * * *') ? 12 : times.length);
   });
 
-  it('was last when it is next, seen from before', () => {
+  it('has consistent previous and next start times', () => {
     const text = fc.constantFrom('30 2 * * *', '*/20 1-3 * * *', '0 * * * *', '0 3 * * 0', '10 0 29 3 *');
     const zone = fc.constantFrom('UTC', 'Europe/Paris', 'America/New_York', 'Australia/Lord_Howe', 'Asia/Kolkata');
     const at = fc.integer({ min: Date.parse('2026-01-01'), max: Date.parse('2027-01-01') });

@@ -7,20 +7,20 @@ import { PROVIDER_KINDS } from '../../../src/model/ids.ts';
 const EXAMPLES = new URL('../../../manifests/examples/', import.meta.url);
 const files = readdirSync(EXAMPLES).filter((name) => /\.ya?ml$/.test(name));
 
-it('there are examples', () => expect(files.length).toBeGreaterThanOrEqual(4));
+it('example specs exist', () => expect(files.length).toBeGreaterThanOrEqual(4));
 
-it.each(files)('%s is good', (name) => {
+it.each(files)('example %s is valid', (name) => {
   const { documents, complaints } = parseFile(name, readFileSync(new URL(name, EXAMPLES)));
   expect([...complaints, ...documents.flatMap((d) => d.complaints)]).toEqual([]);
   expect(documents.length).toBeGreaterThan(0);
 });
 
-it.each(PROVIDER_KINDS)('there is one on %s', (kind) => {
+it.each(PROVIDER_KINDS)('there is an example for %s', (kind) => {
   const texts = files.map((name) => readFileSync(new URL(name, EXAMPLES), 'utf8'));
   expect(texts.filter((text) => new RegExp(`^  provider: ${kind}\\b`, 'm').test(text))).not.toEqual([]);
 });
 
-it('no two examples claim one name', () => {
+it('example names are unique', () => {
   const names = files.flatMap((name) =>
     parseFile(name, readFileSync(new URL(name, EXAMPLES))).documents.map((d) => d.name),
   );
@@ -28,7 +28,7 @@ it('no two examples claim one name', () => {
 });
 
 /** After a change of the schema: `npx vitest run --project unit test/model/cluster-spec/examples --update`. */
-it('the checked-in JSON Schema is the one that the parser works by', async () => {
+it("the checked-in JSON Schema matches the parser's schema", async () => {
   const text = `${JSON.stringify(clusterSpecJsonSchema(), null, 2)}\n`;
   await expect(text).toMatchFileSnapshot('../../../manifests/schema/clusterspec.v1alpha1.json');
 });

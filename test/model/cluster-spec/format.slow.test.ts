@@ -88,7 +88,7 @@ const spec: fc.Arbitrary<ClusterSpec> = fc
     }),
   );
 
-it('what is printed with every default parses to the same spec', () => {
+it('a spec printed with all defaults parses to the same spec', () => {
   fc.assert(
     fc.property(spec, (wanted) => {
       const { documents, complaints } = parseFile('edge.yaml', formatSpec(wanted));

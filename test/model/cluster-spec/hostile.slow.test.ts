@@ -40,7 +40,7 @@ function timed(work: () => unknown): number {
 
 afterEach(() => expect(Object.keys(Object.prototype)).toEqual([]));
 
-describe('no input breaks the parser', () => {
+describe('the parser survives', () => {
   it('arbitrary bytes', () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 400 }), (bytes) => void check(bytes)),
@@ -48,7 +48,7 @@ describe('no input breaks the parser', () => {
     );
   });
 
-  it('arbitrary texts of the characters that YAML is made of', () => {
+  it('arbitrary strings of YAML syntax characters', () => {
     const unit = fc.constantFrom(
       ...'ab1 \n\t:-?[]{},#&*!|>\'"%@`~<\\.=\r\uFEFF\u2028é',
       '---\n',
@@ -63,7 +63,7 @@ describe('no input breaks the parser', () => {
     );
   });
 
-  it('a good file with a piece cut out, put in, or put elsewhere', () => {
+  it('a valid file with a fragment removed, inserted or moved', () => {
     const at = fc.nat(GOOD.length);
     const piece = fc.oneof(
       fc.constantFrom(
@@ -101,7 +101,7 @@ describe('no input breaks the parser', () => {
     );
   });
 
-  it('values of any type at any field', () => {
+  it('values of any type in any field', () => {
     const fields = [...GOOD.matchAll(/: ([^\n{]+)\n/g)].map((match) => match[1] ?? '');
     fc.assert(
       fc.property(
@@ -114,11 +114,11 @@ describe('no input breaks the parser', () => {
   });
 });
 
-describe('files made to hurt', () => {
+describe('the parser on malicious files', () => {
   it.each([
     ['NUL', `${GOOD}# \0`, /NUL/],
-    ['UTF-16 without its mark', Buffer.from(GOOD, 'utf16le'), /NUL/],
-    ['half a character of UTF-16', Buffer.from(`\uFEFF${GOOD}`, 'utf16le').subarray(0, -1), /not UTF-8/],
+    ['UTF-16 without a byte order mark', Buffer.from(GOOD, 'utf16le'), /NUL/],
+    ['a truncated UTF-16 character', Buffer.from(`\uFEFF${GOOD}`, 'utf16le').subarray(0, -1), /not UTF-8/],
     ['Latin 1', Buffer.from('name: caf\xe9', 'latin1'), /not UTF-8/],
     ['10 MB', Buffer.alloc(10_000_000, 'a'), /10000000 bytes \(allowed: at most 1048576\)/],
     ['10 million characters', 'a'.repeat(10_000_000), /10000000 bytes/],
@@ -139,24 +139,24 @@ describe('files made to hurt', () => {
     expect(took).toBeLessThan(LIMIT_MS);
   });
 
-  it('says where the wrong byte is', () => {
+  it('reports the position of an invalid byte', () => {
     const bytes = Buffer.concat([Buffer.from('a: é\nb: '), Buffer.from([0xff]), Buffer.from('\n')]);
     expect(parseFile('x.yaml', bytes).complaints[0]).toMatchObject({ line: 2, column: 4 });
   });
 
-  it('too many aliases are refused once', () => {
+  it('reports too many aliases once', () => {
     const text = `${GOOD}a: &a x\nb: [${'*a, '.repeat(150)}]\n`;
     const messages = check(text).documents[0]?.complaints.map((c) => c.message);
     expect(messages?.filter((m) => m.startsWith('too many aliases'))).toHaveLength(1);
   });
 
-  it('a file of the largest size is parsed, one byte more is not', () => {
+  it('parses a file of the maximum size, and rejects one more byte', () => {
     const fill = (bytes: number) => Buffer.from(`${GOOD}#${'x'.repeat(bytes - GOOD.length - 1)}`);
     expect(check(fill(MAX_FILE_BYTES)).documents[0]?.name).toBe('edge');
     expect(check(fill(MAX_FILE_BYTES + 1)).complaints).toHaveLength(1);
   });
 
-  it('as many keys as the largest file can have, different or the same, take seconds', () => {
+  it('handles the maximum number of keys, distinct or identical, within seconds', () => {
     const different = Array.from({ length: 80_000 }, (_, i) => `key${i}: 1\n`).join('');
     const same = 'key: 1\n'.repeat(140_000);
     for (const text of [different, same]) {
@@ -165,7 +165,7 @@ describe('files made to hurt', () => {
     }
   });
 
-  it('a key named __proto__ or constructor pollutes nothing', () => {
+  it('is not polluted by a key named __proto__ or constructor', () => {
     for (const key of ['__proto__', 'constructor', 'toString', '"__proto__"', 'hasOwnProperty']) {
       const parsed = check(
         GOOD.replace('{tier: web}', `{${key}: {polluted: "yes"}}`).replace('{env: prod}', `{${key}: x}`),

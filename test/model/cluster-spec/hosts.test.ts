@@ -21,7 +21,7 @@ const complaints = (text: string): readonly string[] =>
     document.complaints.map(({ line, column, message }) => `${line}:${column} ${message}`),
   );
 
-it('servers of people are declared with a line each; a pool may count on spares', () => {
+it('a hosts spec has one entry per server, and a pool may rely on spares', () => {
   expect(complaints(GOOD)).toEqual([]);
 });
 
@@ -66,18 +66,18 @@ it.each([
   expect(complaints(GOOD.replace(from, to)).join('\n')).toContain(expected);
 });
 
-it.each(['b', 'ops@b,c:22', '[ops@b, c]'])('skep goes by way of %s', (jump) =>
+it.each(['b', 'ops@b,c:22', '[ops@b, c]'])('a hosts spec accepts the bastion %s', (jump) =>
   expect(
     complaints(GOOD.replace('  hosts:', `  hosts:\n    ssh: {jump: ${jump.startsWith('[') ? jump : `"${jump}"`}}`)),
   ).toEqual([]),
 );
 
-it('a document with every default filled in is good too', () => {
+it('a hosts spec with all defaults filled in is valid', () => {
   const [document] = parseFile('prod.yaml', GOOD).documents;
   expect(complaints(JSON.stringify(document?.spec))).toEqual([]);
 });
 
-it('without the block it is said what lacks', () => {
+it('a missing spec.hosts block is reported', () => {
   expect(complaints(GOOD.slice(0, GOOD.indexOf('  hosts:')))).toEqual([
     '5:13 spec.provider: is hosts, but there is no spec.hosts (allowed: with spec.hosts)',
   ]);

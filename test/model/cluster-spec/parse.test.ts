@@ -14,8 +14,8 @@ function change(from: string, to: string): string {
   return GOOD.replace(from, to);
 }
 
-describe('a folder named stacks', () => {
-  it('has compose files, about which nothing is complained, and clusters that were always there', () => {
+describe('a directory named stacks', () => {
+  it('may hold compose files without errors, and existing cluster specs', () => {
     const nothing = { documents: [], complaints: [] };
     expect(parseFile('stacks/shop/compose.yaml', 'services: {web: {image: [')).toEqual(nothing);
     expect(parseFile('old/stacks/edge.yaml', GOOD).documents[0]?.name).toBe('edge');
@@ -23,8 +23,8 @@ describe('a folder named stacks', () => {
   });
 });
 
-describe('a good file', () => {
-  it('is a spec with every default filled in', () => {
+describe('a valid file', () => {
+  it('yields a spec with all defaults filled in', () => {
     const [document, ...more] = parseFile('edge.yaml', GOOD).documents;
     expect(more).toEqual([]);
     expect(document).toMatchObject({ name: 'edge', line: 1, complaints: [], warnings: [] });
@@ -36,24 +36,21 @@ describe('a good file', () => {
     });
   });
 
-  it("leaves a pool's own rollout as it is, so that it inherits what it does not say", () => {
+  it("leaves a pool's rollout settings as written, so that unset fields are inherited", () => {
     const workers = parseFile('edge.yaml', GOOD).documents[0]?.spec?.spec.workers;
     expect(workers?.map((pool) => pool.rollout)).toEqual([{}, { drainTimeout: '30m' }]);
   });
 
   it.each(['{maxSurge: 0, maxUnavailable: 1}', '{maxSurge: 10%}', '{maxUnavailable: 50%}'])(
-    'may roll by %s',
+    'accepts the rollout settings %s',
     (rollout) => expect(complaintsOf(change('rollout: {drainTimeout: 5m}', `rollout: ${rollout}`))).toEqual([]),
   );
 
-  it.each(['', '# nothing\n', '---\n---\n# nothing\n', '\uFEFF'])(
-    'has no documents when it says nothing: %j',
-    (text) => {
-      expect(parseFile('edge.yaml', text)).toEqual({ documents: [], complaints: [] });
-    },
-  );
+  it.each(['', '# nothing\n', '---\n---\n# nothing\n', '\uFEFF'])('has no specs when it is empty: %j', (text) => {
+    expect(parseFile('edge.yaml', text)).toEqual({ documents: [], complaints: [] });
+  });
 
-  it('has each document with its own line, good beside wrong', () => {
+  it('gives each document its own line number, and keeps valid ones beside invalid ones', () => {
     const { documents } = parseFile('edge.yaml', `# first\n${GOOD}---\n${change('count: 3', 'count: 4')}`);
     expect(documents.map((d) => [d.line, d.spec !== null, d.complaints.map((c) => c.line)])).toEqual([
       [2, true, []],
@@ -61,11 +58,11 @@ describe('a good file', () => {
     ]);
   });
 
-  it('warns of one manager', () => {
+  it('warns about a single manager', () => {
     expect(parseFile('edge.yaml', change('count: 3', 'count: 1')).documents[0]?.warnings[0]).toMatch(/no loss/);
   });
 
-  it('knows one zero only, so that equal specs have equal texts', () => {
+  it('normalizes negative zero, so that equal specs serialize identically', () => {
     const count = parseFile('edge.yaml', change('count: 2', 'count: -0')).documents[0]?.spec?.spec.workers[0]?.count;
     expect(Object.is(count, 0)).toBe(true);
   });
@@ -78,7 +75,7 @@ describe('a good file', () => {
     expect(parseFile('edge.yaml', text).documents[0]?.spec?.spec.workers[1]?.nodeLabels).toEqual({ tier: 'web' });
   });
 
-  it('may take keys from another mapping (`<<`): its own go before them, and earlier mappings before later ones', () => {
+  it('may use merge keys (`<<`): its own keys win, then earlier mappings', () => {
     const text = change('nodeLabels: {tier: web}', 'nodeLabels: &l {tier: web, disk: ssd}').replace(
       'count: 1\n',
       'count: 1\n      nodeLabels: {<<: [{disk: nvme}, *l], tier: db}\n',
@@ -89,7 +86,7 @@ describe('a good file', () => {
   });
 
   it.each(['---\n\uFEFF', '\uFEFF---\n', '...\n\uFEFF'])(
-    'may be put together from files that begin with a byte order mark: %j',
+    'may be concatenated from files with a byte order mark: %j',
     (between) => {
       const text = `\uFEFF${GOOD}${between}${change('name: edge', 'name: lab')}`;
       expect(complaintsOf(text)).toEqual([]);
@@ -97,19 +94,19 @@ describe('a good file', () => {
     },
   );
 
-  it('counts columns without the byte order mark, and lines of CRLF once', () => {
+  it('counts columns without the byte order mark, and CRLF as one line break', () => {
     expect(complaintsOf(`\uFEFF${change('kind: ClusterSpec', 'kind: Cluster')}`.replaceAll('\n', '\r\n'))).toEqual([
       '2:7 kind: "Cluster" is not allowed (allowed: ClusterSpec)',
     ]);
   });
 });
 
-describe('the name', () => {
+describe('the cluster name', () => {
   it.each([
-    ['is known when the rest is wrong', change('count: 3', 'count: 2'), 'edge'],
+    ['is known when the rest is invalid', change('count: 3', 'count: 2'), 'edge'],
     ['is known when the rest is not YAML', `${GOOD}: :\n  }`, 'edge'],
-    ['is not known when it is itself wrong', change('name: edge', 'name: Edge'), null],
-    ['is not known when it is there twice', change('name: edge', 'name: edge\n  name: other'), null],
+    ['is unknown when it is invalid itself', change('name: edge', 'name: Edge'), null],
+    ['is unknown when it appears twice', change('name: edge', 'name: edge\n  name: other'), null],
   ])('%s', (_, text, name) => {
     const [document] = parseFile('edge.yaml', text).documents;
     expect(document?.spec).toBeNull();
@@ -124,8 +121,8 @@ describe('the name', () => {
   });
 });
 
-describe('all that is wrong', () => {
-  it('is said at once, in the order of the file', () => {
+describe('validation errors', () => {
+  it('are all reported at once, in file order', () => {
     const text = change('count: 3', 'count: three').replace('local:', 'locl:').replace('zones: [a]', 'zones: [z]');
     expect(complaintsOf(text).map((line) => line.split(' ')[0])).toEqual(['13:12', '17:15', '23:3']);
   });
@@ -134,52 +131,52 @@ describe('all that is wrong', () => {
     ['a compose file', 'services:\n  web: {image: nginx}\n'],
     ['a manifest', 'apiVersion: v1\nkind: Service\nmetadata: {name: edge}\n'],
     ["a chart's values", 'replicas: 1\nimage: nginx\n'],
-  ])('is one thing of %s: it is no ClusterSpec', (_, text) => {
+  ])('are a single error for %s, which is not a ClusterSpec', (_, text) => {
     expect(complaintsOf(text)).toEqual([expect.stringMatching(/^1:1 this is no ClusterSpec/)]);
   });
 
-  it('is counted only, beyond a hundred', () => {
+  it('are only counted beyond the first hundred', () => {
     const lines = complaintsOf(`${GOOD}${Array.from({ length: 150 }, (_, i) => `k${i}: 1`).join('\n')}`);
     expect(lines).toHaveLength(101);
     expect(lines.at(-1)).toMatch(/and 50 more$/);
   });
 });
 
-describe('a merge conflict that was left in a file', () => {
+describe('an unresolved merge conflict', () => {
   const conflict = change('    count: 3', '<<<<<<< HEAD\n    count: 3\n=======\n    count: 5\n>>>>>>> more');
   it.each([
     ['\n', conflict],
     ['\r\n', conflict.replaceAll('\n', '\r\n')],
-  ])('is named, with its line and nothing else: lines end with %j', (_, text) => {
+  ])('is the only error reported, with its line number, for line ending %j', (_, text) => {
     const line = conflict.split('\n').indexOf('<<<<<<< HEAD') + 1;
     expect(complaintsOf(text)).toEqual([expect.stringMatching(`^${line}:1 unresolved merge conflict`)]);
     expect(parseFile('edge.yaml', text).documents).toMatchObject([{ name: 'edge', spec: null }]);
   });
 });
 
-describe('what a chat, an editor or a word processor left in a file', () => {
+describe('a stray character from a chat, editor or word processor', () => {
   const line = (text: string, part: string) => text.split('\n').findIndex((each) => each.includes(part)) + 1;
   const afterColon = change('count: 3', 'count:\u00a03');
   const indented = change('    count: 3', '\u2003\u2003count: 3');
   const inKey = change('{env: prod}', '{env:\u00a0prod}');
   const tabbed = change('    count: 3', '\tcount: 3');
   it.each([
-    ['a fence', `\`\`\`yaml\n${GOOD}\`\`\`\n`, '1:1 unexpected Markdown code fence'],
+    ['a Markdown code fence', `\`\`\`yaml\n${GOOD}\`\`\`\n`, '1:1 unexpected Markdown code fence'],
     ['a no-break space', afterColon, `${line(afterColon, '\u00a0')}:11 found a no-break space \\(U\\+00A0\\)`],
     ['a wide space', indented, `${line(indented, '\u2003')}:1 found an invisible character \\(U\\+2003\\)`],
-    ['one in a key', inKey, `${line(inKey, '\u00a0')}:16 found a no-break space`],
+    ['a no-break space after a key', inKey, `${line(inKey, '\u00a0')}:16 found a no-break space`],
     ['a tab', tabbed, `${line(tabbed, '\t')}:1 tab used for indentation`],
-  ])('is named with its place, and nothing else: %s', (_, text, complaint) => {
+  ])('is the only error reported, with its position: %s', (_, text, complaint) => {
     expect(complaintsOf(text)).toEqual([expect.stringMatching(`^${complaint}`)]);
   });
 
-  it('may stand in a text', () => {
+  it('is allowed inside a string', () => {
     const text = change('name: edge', 'name: edge\n  annotations: {note: "far:\u00a010\u00a0km"}');
     expect(complaintsOf(text)).toEqual([]);
     expect(complaintsOf(text.replace('count: 3', 'count: 2'))).toEqual([expect.stringMatching(/managers.count/)]);
   });
 
-  it('keeps a commit of digits and an e, which YAML takes for a number without an end', () => {
+  it('does not affect a commit hash of digits and an e, which YAML parses as infinity', () => {
     const text = GOOD.replace('{env: prod}', '{env: 12e4567}');
     expect(parseFile('edge.yaml', text).documents[0]?.spec?.metadata.labels).toEqual({ env: '12e4567' });
   });

@@ -17,7 +17,7 @@ it.each([
   ['CORP\\alice@w1', { user: 'CORP\\alice', host: 'w1', port: null }],
   ['alice@corp.example@w1:22', { user: 'alice@corp.example', host: 'w1', port: '22' }],
   ['ssh://deploy@w1:2222', { user: 'deploy', host: 'w1', port: '2222' }],
-])('%s is what people type after ssh', (text, parts) => {
+])('%s is a valid SSH destination', (text, parts) => {
   expect([DESTINATION.test(text), parseDestination(text)]).toEqual([true, parts]);
   expect(parseDestination(destinationText(parts))).toEqual(parts);
 });
@@ -34,9 +34,9 @@ it.each([
   'w1:0',
   'w1:65536',
   '',
-])('%s is not', (text) => expect(DESTINATION.test(text)).toBe(false));
+])('%s is not a valid SSH destination', (text) => expect(DESTINATION.test(text)).toBe(false));
 
-it('two bastions on the way have a comma between them', () => {
+it('two bastions are joined with a comma', () => {
   expect(JUMP.test('ops@outer,ops@inner:22')).toBe(true);
   expect(JUMP.test('ops@outer,')).toBe(false);
 });

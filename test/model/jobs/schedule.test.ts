@@ -14,7 +14,7 @@ function next(schedule: string): string | null {
   return at === null ? null : isoTime(at).slice(5, 19);
 }
 
-it("a schedule of skep's own replaces a run that goes on only where its file allows it", () => {
+it('a skep.schedule job replaces a running job only if its compose file allows it', () => {
   const own = { 'skep.schedule': '0 3 * * *' };
   expect(scheduleOf(own)?.replaces).toBe(false);
   expect(scheduleOf({ ...own, 'skep.schedule.overlap': 'skip' })?.replaces).toBe(false);
@@ -31,7 +31,7 @@ it.each([
   expect(schedule && timesOf(schedule, 'Europe/Paris').next(AT)).toBe(Date.parse(`2026-${time}Z`));
 });
 
-describe('a schedule of swarm-cronjob', () => {
+describe('a swarm-cronjob schedule', () => {
   it.each([
     ['* * * * *', '06-01T00:01:00'],
     ['0/30 * * * * *', '06-01T00:00:30'],
@@ -44,11 +44,11 @@ describe('a schedule of swarm-cronjob', () => {
     ['0 0 1 * */1', '06-30T22:00:00'],
     ['0 0 *,5 * 3', '06-02T22:00:00'],
     ['@every 1h30m', '06-01T01:30:00'],
-  ])('%s is read as swarm-cronjob reads it', (text, time) => {
+  ])('%s is parsed as swarm-cronjob parses it', (text, time) => {
     expect(next(text)).toBe(time);
   });
 
-  it('replaces a run that goes on, unless its file says otherwise, and may have several tasks', () => {
+  it('replaces a running job unless its compose file says otherwise, and may have several tasks', () => {
     expect(scheduleOf(cronjob('* * * * *'))).toMatchObject({ replaces: true, replicas: 1, isCronjobs: true });
     const more = { 'swarm.cronjob.skip-running': 'true', 'swarm.cronjob.replicas': '5' };
     expect(scheduleOf(cronjob('* * * * *', more))).toMatchObject({ replaces: false, replicas: 5 });
@@ -62,7 +62,7 @@ describe('a schedule of swarm-cronjob', () => {
     [cronjob('0 3 * * *', { 'skep.schedule': '0 3 * * *' }), /remove one of them/],
     [{ 'skep.schedule': '0 3 * * *', 'skep.schedule.overlap': 'yes' }, /must be skip or replace, not yes/],
     [{ 'skep.schedule': '@dayly' }, /did you mean @daily/],
-  ])('%j is refused in clear words', (labels, fault) => {
+  ])('%j is rejected with a clear error', (labels, fault) => {
     expect(scheduleFault(labels)).toMatch(fault);
     expect(scheduleOf(labels)).toBeNull();
   });

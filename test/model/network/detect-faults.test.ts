@@ -20,11 +20,11 @@ const entry = (server: string, is: 'no-way' | 'astray') => ({
 });
 
 describe('detectNetworkFaults', () => {
-  it('finds nothing where all servers reach each other', () => {
+  it('finds nothing when all servers reach each other', () => {
     expect(detectNetworkFaults(askedAll(FIVE), swarm)).toEqual([]);
   });
 
-  it('blames the server that reaches nobody, also when only one direction is closed', () => {
+  it('blames the server that reaches no other, even if only one direction is blocked', () => {
     const said = ['overlay network packets between w2 and the other servers are dropped: UDP 4789 is blocked'];
     expect(
       sawIn(
@@ -46,7 +46,7 @@ describe('detectNetworkFaults', () => {
     ).toEqual(said);
   });
 
-  it('blames nobody for a single pair', () => {
+  it('blames neither server when a single pair is affected', () => {
     const seen = askedAll(
       FIVE,
       closed((from, to) => from === 'm1' && to === 'w2'),
@@ -56,7 +56,7 @@ describe('detectNetworkFaults', () => {
     ]);
   });
 
-  it('tells once of a cause that lies between all', () => {
+  it('reports a cause that affects all servers once', () => {
     expect(
       sawIn(
         askedAll(
@@ -78,7 +78,7 @@ describe('detectNetworkFaults', () => {
     ).toEqual(['overlay network packets between m1 and w1 are dropped: UDP 4789 is blocked']);
   });
 
-  it('tells nothing more of what a closed way explains', () => {
+  it('omits faults that a blocked path explains', () => {
     const lost = { ...lacksName(1), entries: [entry('w2', 'no-way')] };
     const seen = askedAll(
       FIVE,
@@ -88,7 +88,7 @@ describe('detectNetworkFaults', () => {
     expect(detectNetworkFaults(seen, swarm)).toHaveLength(1);
   });
 
-  it('tells encrypted networks, spoilt checksums and large packets apart', () => {
+  it('distinguishes faults of encrypted networks, bad checksums and MTU mismatches', () => {
     const secret = askedAll(FIVE, (from, to, network) =>
       network === SECRET && [from, to].includes('w1') ? { is: 'closed' } : {},
     );
@@ -103,7 +103,7 @@ describe('detectNetworkFaults', () => {
     ]);
   });
 
-  it('names the service that is not found, and the servers that do not find it', () => {
+  it('names the service that does not resolve, and the affected servers', () => {
     expect(sawIn(askedAll(FIVE, undefined, { m1: lacksName(0), w1: lacksName(0) }), swarm)).toEqual([
       'm1 and w1 do not resolve api (DNS record missing), although its 2 tasks are running',
     ]);
@@ -112,7 +112,7 @@ describe('detectNetworkFaults', () => {
     ]);
   });
 
-  it('calls a name lost to all only when no server on its networks finds any task', () => {
+  it('marks a DNS record as lost everywhere only if no server on its networks resolves any task', () => {
     const none = { names: [SHOP, SECRET].map((network) => ({ network, name: 'api', tasks: 2, found: 0 })) };
     const one = { names: none.names.map((name) => ({ ...name, found: 1 })) };
     const isLostToAll = (more: Parameters<typeof askedAll>[2]) =>
@@ -123,7 +123,7 @@ describe('detectNetworkFaults', () => {
     expect(isLostToAll({ w1: none, w2: lacksName(0) })).toEqual([false]);
   });
 
-  it('names the server that has lost a way, and what is there', () => {
+  it('names the server with a missing forwarding entry, and the affected service', () => {
     const seen = askedAll(FIVE, undefined, {
       m1: { entries: [entry('w2', 'no-way')] },
       m2: { entries: [entry('w1', 'astray')] },
@@ -147,7 +147,7 @@ describe('networkRemediationsOf', () => {
     );
   const cut = closed((from, to) => from === 'w2' || to === 'w2');
 
-  it('opens the port for data, for the other servers alone, and those of gossip when names are lost too', () => {
+  it('opens the VXLAN port to the other servers only, and the gossip ports if DNS records are missing too', () => {
     const from = '-s 192.0.2.1,192.0.2.2,192.0.2.3,192.0.2.4';
     expect(typesFor(askedAll(FIVE, cut)).slice(0, -1)).toEqual([
       `iptables -I INPUT ${from} -p udp --dport 4789 -j ACCEPT`,

@@ -10,7 +10,7 @@ const NOBODY: ReadonlySet<NodeId> = new Set();
 const known = { findings, doubts: NOBODY, now: SETTLED_MS };
 
 describe('probeRequestFor', () => {
-  it('asks for the next two servers, and for all that are in doubt', () => {
+  it('probes the next two servers, and all suspect ones', () => {
     const asks = (name: string, doubts: readonly string[] = []) =>
       probeRequestFor(idOf(name), swarm, { ...known, doubts: new Set(doubts.map(idOf)) }).ways.map(({ to }) => to);
     expect(asks('m1')).toEqual([idOf('m2'), idOf('m3')]);
@@ -19,11 +19,11 @@ describe('probeRequestFor', () => {
     expect(asks('m1', ['m1'])).toHaveLength(4);
   });
 
-  it('asks for no way before the others told their addresses', () => {
+  it('probes no path before the other servers have reported their addresses', () => {
     expect(probeRequestFor(idOf('m1'), swarm, { ...known, findings: new Map() }).ways).toEqual([]);
   });
 
-  it('asks for names and ways to tasks on networks that the server is on', () => {
+  it('checks DNS records and forwarding entries on the networks that the server is attached to', () => {
     const { names, entries, networks } = probeRequestFor(idOf('w1'), swarm, known);
     expect(networks).toContainEqual({ id: SHOP });
     expect(names).toContainEqual({ network: SHOP, name: 'api', tasks: 2 });
@@ -35,7 +35,7 @@ describe('probeRequestFor', () => {
     });
   });
 
-  it('asks nothing about tasks that began a moment ago, or that are being replaced', () => {
+  it('skips tasks that have just started or are being replaced', () => {
     const none = { names: [], entries: [] };
     expect(probeRequestFor(idOf('w1'), swarm, { ...known, now: SETTLED_MS - 1 })).toMatchObject(none);
     const updating = { ...swarm, services: swarm.services.map((service) => ({ ...service, isUpdating: true })) };
@@ -44,7 +44,7 @@ describe('probeRequestFor', () => {
 });
 
 describe('doubtful', () => {
-  it('names both ends of a way that failed', () => {
+  it('returns both ends of a failed path', () => {
     const way = { network: INGRESS, is: 'closed' } as const;
     const seen = new Map([
       [

@@ -30,10 +30,10 @@ function afterLooks(...looks: readonly (readonly NetworkFault[] | null)[]): {
   return { seen, now };
 }
 
-describe('a fault of a network', () => {
+describe('a network fault', () => {
   const api = [fault('api', w1)];
 
-  it('counts after three looks and 30 seconds', () => {
+  it('is confirmed after three probes and 30 seconds', () => {
     const counts = (n: number): boolean => {
       const { seen, now } = afterLooks(...Array.from({ length: n }, () => api));
       return seen.some((one) => isFaultConfirmed(one, now));
@@ -43,32 +43,32 @@ describe('a fault of a network', () => {
     expect(two && isFaultConfirmed(two, 3_600_000)).toBe(false);
   });
 
-  it('does not count for the time that has passed since the last look', () => {
+  it('is not confirmed by time that has passed since the last probe', () => {
     const [three] = afterLooks(api, api, api).seen;
     expect(three && isFaultConfirmed(three, 30_000)).toBe(false);
   });
 
-  it('begins anew when a look does not show it', () => {
+  it('is reset when a probe does not show it', () => {
     expect(afterLooks(api, api, [], api).seen).toEqual([{ ...api[0], since: 30_000, looks: 1 }]);
   });
 
-  it('neither ages nor ends while its servers do not answer', () => {
+  it('neither ages nor clears while its servers are unreachable', () => {
     expect(afterLooks(api, null, null).seen).toEqual([{ ...api[0], since: 0, looks: 1, isUnheard: true }]);
     expect(afterLooks(api, null, api).seen).toEqual([{ ...api[0], since: 0, looks: 2 }]);
   });
 });
 
-describe('the pause after a look', () => {
+describe('the interval between probes', () => {
   const young = { ...fault('api', w1), since: 0, looks: 1 };
 
-  it('is nearly a minute, and 10 seconds while a fault is young or a server was not asked', () => {
+  it('is nearly a minute, or 10 seconds while a fault is new or a server was not probed', () => {
     expect([nextProbeDelay([], 0, 0), nextProbeDelay([young], 0, 0), nextProbeDelay([], 0, 0, true)]).toEqual([
       45_000, 10_000, 10_000,
     ]);
     expect(nextProbeDelay([{ ...young, looks: 3 }], 0, 30_000)).toBe(45_000);
   });
 
-  it('is a hundred times the CPU that the look took', () => {
+  it('is a hundred times the CPU time of the probe', () => {
     expect(nextProbeDelay([young], 2_000, 0)).toBe(200_000);
   });
 });

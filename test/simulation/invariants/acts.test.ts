@@ -13,13 +13,13 @@ const judged = (invariant: keyof typeof INVARIANTS, ...entries: Entry[]): readon
 const WEB = { managers: 1, workers: { web: 2 } } as const;
 const drain = (w: World) => void Object.assign(memberIn(w, 'web-1'), { availability: 'drain' });
 
-describe('S8: what is not ours is left alone', () => {
-  it('a world of another owner is changed', () => {
+describe('S8: unmanaged resources are left alone', () => {
+  it('detects a change to a cluster of another owner', () => {
     const world = { ...aWorld(WEB), owner: 'theirs' };
     expect(judged('S8', anEffect('set-node', world, drain))).toEqual(['demo: it belongs to theirs']);
   });
 
-  it('a stranger, or a node that somebody keeps, is changed or removed', () => {
+  it('detects a change to, or removal of, an unmanaged or held node', () => {
     const stranger = aWorld(WEB);
     memberIn(stranger, 'web-1').outside = true;
     expect(judged('S8', anEffect('set-node', stranger, drain))).toEqual(['demo: web-1, a stranger, is changed']);
@@ -36,7 +36,7 @@ describe('S8: what is not ours is left alone', () => {
     expect(judged('S8', anEffect('set-node', aWorld(WEB), drain))).toEqual([]);
   });
 
-  it('a pass over one cluster changes another', () => {
+  it('detects a reconciliation that changes another cluster', () => {
     const world = aWorld(WEB);
     const look = aLook(world, { cluster: 'other' as never });
     expect(judged('S8', anEffect('set-node', world, drain, { look }))).toEqual([
@@ -45,7 +45,7 @@ describe('S8: what is not ours is left alone', () => {
   });
 });
 
-describe('S9: a deletion that is not allowed', () => {
+describe('S9: a disallowed deletion', () => {
   const mark = (w: World) => {
     if (w.record) w.record = { ...w.record, deletion: { markedAt: START, because: 'gone' } };
   };
@@ -78,14 +78,14 @@ describe('S9: a deletion that is not allowed', () => {
     expect(judged('S9', ...entries)).toContain(`demo: deletion marked although ${why}`),
   );
 
-  it('one that is allowed, and one that was never marked', () => {
+  it('accepts an allowed deletion, and detects one that was never marked', () => {
     expect(judged('S9', ...gone, deletion('Delete'))).toEqual([]);
     const forget = anEffect('forget-record', aWorld(WEB), (w) => void Object.assign(w, { record: null }));
     expect(judged('S9', forget)).toEqual(['demo: forget-record and no deletion is marked']);
   });
 });
 
-describe('S15: a cluster whose document nobody removed is left alone', () => {
+describe('S15: a cluster whose spec was not removed is left alone', () => {
   const mark = (w: World) => {
     if (w.record) w.record = { ...w.record, deletion: { markedAt: START, because: 'gone' } };
   };
@@ -99,7 +99,7 @@ describe('S15: a cluster whose document nobody removed is left alone', () => {
   };
   const confirm: Intent = { id: 'c', kind: 'confirm', by: 'ann', at: START, reason: null, until: null };
 
-  it('it is hidden, and deleted', () => {
+  it('detects a deletion while the spec is merely hidden', () => {
     const hidden = [files(0, [CLUSTER]), files(10_000, [])];
     expect(judged('S15', ...hidden, deleted())).toEqual(['demo: it is deleted although its document was not removed']);
     expect(judged('S15', ...hidden, deleted(confirm))).toEqual([]);
@@ -120,7 +120,7 @@ const call = (over: Partial<Call>): Call => ({
 });
 
 describe('S10: older terms', () => {
-  it('a record of an older term replaces one of a newer', () => {
+  it('detects a record of an older term replacing one of a newer term', () => {
     const world = aWorld(WEB);
     if (world.record) world.record = { ...world.record, term: 5 };
     const write = (term: number) =>
@@ -131,7 +131,7 @@ describe('S10: older terms', () => {
     expect(judged('S10', write(6))).toEqual([]);
   });
 
-  it('an effect is begun under an older term', () => {
+  it('detects an operation started under an older term', () => {
     const calls = [call({ at: 1, term: 2, by: 'two' }), call({ at: 2, term: 1 })];
     expect(judged('S10', ...calls)).toEqual(['one begins swarm.promote under term 1 after term 2']);
     expect(judged('S10', ...[...calls].reverse())).toEqual([]);
@@ -139,7 +139,7 @@ describe('S10: older terms', () => {
 });
 
 describe('S11: secrets', () => {
-  it('stand in no status, event or plan', () => {
+  it('appear in no status, event or plan', () => {
     const status = { kind: 'status', at: 1, by: 'one', path: '/status/demo.json', text: '{"a":"hunter2"}' } as const;
     const said = { kind: 'said', at: 1, by: 'one', code: 'SKP101', data: { what: 'line: hunter2' } } as const;
     const look = aLook(aWorld(WEB), { plan: { ...PLAN, waits: [{ what: 'hunter2', recheckMs: 1 }] } });
@@ -149,8 +149,8 @@ describe('S11: secrets', () => {
   });
 });
 
-describe('S12: patience', () => {
-  it('the same failure is met again and again within seconds', () => {
+describe('S12: backoff', () => {
+  it('detects the same failure repeating within seconds', () => {
     const tries = (everyMs: number) =>
       Array.from({ length: 7 }, (_, i) => call({ at: i * everyMs, fault: 'unreachable' }));
     expect(judged('S12', ...tries(500))).toEqual(['one tries swarm.promote n-1 7 times in 10 s']);
@@ -161,19 +161,19 @@ describe('S12: patience', () => {
     expect(judged('S12', look, changed, ...tries(500))).toEqual([]);
   });
 
-  it('passes follow each other and no time passes', () => {
+  it('detects reconciliations that repeat without time passing', () => {
     const looks = (stepMs: number) => Array.from({ length: 80 }, (_, i) => aLook(aWorld(WEB), { at: i * stepMs }));
     expect(judged('S12', ...looks(0))).toEqual(['one looks at demo again and again, and no time passes']);
     expect(judged('S12', ...looks(100))).toEqual([]);
   });
 
-  it('the same is asked for over and over, and is answered well', () => {
+  it('detects the same successful request repeating endlessly', () => {
     const calls = (everyMs: number) => Array.from({ length: 130 }, (_, i) => call({ at: i * everyMs }));
     expect(judged('S12', ...calls(50))).toEqual(['one asks for swarm.promote n-1 over and over']);
     expect(judged('S12', ...calls(250))).toEqual([]);
   });
 
-  it('a hold without release, a wait without reason, a status without a next time', () => {
+  it('detects a hold without a remediation, a wait without a reason, and a status without a next reconciliation', () => {
     const hold = { reason: 'Braked', what: 'it', why: 'because', release: '' } as const;
     expect(judged('S12', aLook(aWorld(WEB), { plan: { ...PLAN, holds: [hold] } }))).toHaveLength(1);
     expect(judged('S12', aLook(aWorld(WEB), { plan: { ...PLAN, waits: [{ what: '', recheckMs: 1 }] } }))).toHaveLength(
@@ -187,7 +187,7 @@ describe('S12: patience', () => {
   });
 });
 
-describe('L1, L2 and L3: what comes of it', () => {
+describe('L1, L2 and L3: liveness', () => {
   const desired = expand(aSpec({ name: CLUSTER, ...WEB }), SOURCE);
   function end(phase: string, conditions: readonly string[], world: World, holds: readonly object[] = []) {
     const status = {
@@ -203,7 +203,7 @@ describe('L1, L2 and L3: what comes of it', () => {
   const told = (invariant: 'L1' | 'L2', ...ask: Parameters<typeof end>) =>
     INVARIANTS[invariant](aTrace([], { end: end(...ask) })).map(({ why }) => why);
 
-  it('L1: it still moves long after, or rests without a hold, or its hold says too little', () => {
+  it('L1 detects a cluster that keeps changing, stalls without a hold, or has an uninformative hold', () => {
     const world = aWorld(WEB);
     expect(told('L1', 'Ready', [], world)).toEqual([]);
     expect(told('L1', 'Updating', ['Reconciling'], world)).toEqual(['demo: it still moves: it boots']);
@@ -213,7 +213,7 @@ describe('L1, L2 and L3: what comes of it', () => {
     expect(told('L1', 'Held', [], world, [{ ...hold, reason: 'Whatever' }])).toEqual(['demo: a hold says too little']);
   });
 
-  it('L1: a node is kept for data that it does not have', () => {
+  it('L1 detects a node retained for data that it does not have', () => {
     const hold = { reason: 'LocalDataHeld', what: 'replace web-1', why: 'because', release: 'it answers' };
     const world = aWorld(WEB);
     expect(told('L1', 'Held', [], world, [hold])).toEqual(['demo: web-1 is kept for data, and has none']);
@@ -224,7 +224,7 @@ describe('L1, L2 and L3: what comes of it', () => {
     expect(told('L1', 'Held', [], world, [hold])).toEqual([]);
   });
 
-  it('L2: Ready, and something is left over, missing or there twice', () => {
+  it('L2 detects a Ready cluster with leftover, missing or duplicate resources', () => {
     expect(told('L2', 'Ready', [], aWorld(WEB))).toEqual([]);
     expect(told('L2', 'Ready', [], aWorld(WEB, { web: 3 }))).toEqual(['demo is Ready and web has 3 of 2 machines']);
     const lost = aWorld(WEB);
@@ -237,7 +237,7 @@ describe('L1, L2 and L3: what comes of it', () => {
     expect(judged('L2', twice)).toEqual(['demo: a machine is made twice']);
   });
 
-  it('L1: a machine of an older document that never came up is left in the way of a newer', () => {
+  it('L1 detects a failed machine from an older spec that blocks a newer spec', () => {
     const world = aWorld(WEB);
     const [, machine] = world.machines;
     Object.assign(machine ?? {}, { hash: 'v1:older', membership: null });
@@ -257,7 +257,7 @@ describe('L1, L2 and L3: what comes of it', () => {
     expect(told('L1', 'Held', [], world, [hold])).toEqual([]);
   });
 
-  it('L2: a cluster is forgotten and its machines are not', () => {
+  it('L2 detects a forgotten cluster whose machines remain', () => {
     const world = aWorld(WEB);
     world.record = null;
     expect(told('L2', 'Deleted', [], world)).toEqual(['demo has no record any more and 3 machines']);
@@ -265,7 +265,7 @@ describe('L1, L2 and L3: what comes of it', () => {
     expect(told('L2', 'Deleted', [], world)).toEqual([]);
   });
 
-  it('L3: a changed spec is not taken up, or something is taken away by the old one', () => {
+  it('L3 detects a spec change that is not accepted, or a removal based on the old spec', () => {
     const changed = expand(aSpec({ name: CLUSTER, managers: 1, workers: { web: 1 } }), SOURCE);
     const declared = { kind: 'document', desired: changed } as const;
     const world = aWorld(WEB);

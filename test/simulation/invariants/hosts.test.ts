@@ -25,27 +25,27 @@ function judge(
   return INVARIANTS[rule](aTrace([{ ...change, hosts: all }])).map(({ why }) => why);
 }
 
-describe('S18: the engine of a manager is stopped', () => {
+describe('S18: stopping the engine of a manager', () => {
   const stop = (id: string) => (world: World) => void Object.assign(machineIn(world, id), { state: 'booting' });
 
-  it('while the others are a majority, or when there are no others', () => {
+  it('is allowed while the others form a majority, or when there are no others', () => {
     expect(judge('S18', 'remake-machine', hosts(3), stop('managers-1'))).toEqual([]);
     expect(judge('S18', 'remake-machine', hosts(1), stop('managers-1'))).toEqual([]);
   });
-  it('and never while another is lost', () => {
+  it('is a violation while another manager is lost', () => {
     const before = hosts(3, (world) => lose(world, 'managers-2'));
     const why = 'demo: managers-1 is stopped, and 1 of 3 managers are left';
     expect(judge('S18', 'remake-machine', before, stop('managers-1'))).toEqual([why]);
     expect(judge('S18', 'remake-machine', before, stop('web-1'))).toEqual([]);
   });
-  it('nor while another becomes one, or is one no more', () => {
+  it('is a violation while another node is being promoted or demoted', () => {
     const before = hosts(3, (world) => void Object.assign(memberIn(world, 'web-1'), { role: 'manager' }));
     const why = 'demo: managers-1 is stopped while web-1 changes its role';
     expect(judge('S18', 'remake-machine', before, stop('managers-1'))).toEqual([why]);
   });
 });
 
-describe('S25: a server restarts', () => {
+describe('S25: rebooting a server', () => {
   const restart = (world: World): void => {
     Object.assign(machineIn(world, 'web-1'), {
       state: 'booting',
@@ -54,11 +54,11 @@ describe('S25: a server restarts', () => {
   };
   const drained = (world: World): void => void Object.assign(memberIn(world, 'web-1'), { availability: 'drain' });
 
-  it('while it is drained', () => {
+  it('is allowed while it is drained', () => {
     expect(judge('S25', 'restart-machine', hosts(3, drained), restart)).toEqual([]);
     expect(judge('S25', 'restart-machine', hosts(3), restart)).toEqual(['demo: web-1 restarts and is not drained']);
   });
-  it('and never while another is away for its own restart', () => {
+  it('is a violation while another server is rebooting', () => {
     const before = hosts(3, (world) => {
       drained(world);
       const host = { claim: null, restart: { at: 1, is: 'asked' } } as const;
@@ -69,15 +69,14 @@ describe('S25: a server restarts', () => {
   });
 });
 
-describe('S19: what nobody gave to skep', () => {
+describe('S19: hosts and swarms that were not handed to skep', () => {
   const take = (world: World): void => {
     const claim = { owner: 'ours', cluster: 'demo', pool: 'web', zone: 'a', hash: '', since: 1 };
     machineIn(world, 'web-1').host = { claim };
   };
   const withoutSwarm = (world: World): void => void Object.assign(machineIn(world, 'web-1'), { membership: null });
 
-  it('a host that nobody uses is taken', () =>
-    expect(judge('S19', 'grow-pool', hosts(1, withoutSwarm), take)).toEqual([]));
+  it('allows adding an unused host', () => expect(judge('S19', 'grow-pool', hosts(1, withoutSwarm), take)).toEqual([]));
   it.each<[string, (world: World) => void, string]>([
     [
       'is in another swarm',
@@ -94,15 +93,15 @@ describe('S19: what nobody gave to skep', () => {
       (w) => void Object.assign(machineIn(w, 'web-1'), { things: [{ kind: 'container', name: 'db', at: 1 }] }),
       'containers run there',
     ],
-    ['stands in no document', (w) => void Object.assign(w, { places: [] }), 'no document names it'],
-  ])('one that %s is not', (_, more, why) => {
+    ['is in no spec', (w) => void Object.assign(w, { places: [] }), 'no document names it'],
+  ])('forbids adding a host that %s', (_, more, why) => {
     const before = hosts(1, (world) => {
       if (why !== 'nobody gave its swarm to skep') withoutSwarm(world);
       more(world);
     });
     expect(judge('S19', 'grow-pool', before, take)).toEqual([`demo: web-1 is changed, and ${why}`]);
   });
-  it('a swarm without a record takes none, and none of its nodes is changed', () => {
+  it('forbids adding hosts to, or changing nodes of, a swarm without a record', () => {
     const before = hosts(1, (world) => void Object.assign(world, { record: null }));
     const { record } = hosts(1);
     const write = (swarmId: SwarmId | null) => (world: World) =>
@@ -116,7 +115,7 @@ describe('S19: what nobody gave to skep', () => {
   });
 });
 
-it('S20: what lies on a host stays there, also when it is given back', () => {
+it('S20: data on a host is retained, even when the host is released', () => {
   const before = hosts(1, (world) => {
     runTask(world, 'web-1', ['letters']);
     machineIn(world, 'web-1').things = [{ kind: 'volume', name: 'letters', at: 1 }];
@@ -139,11 +138,11 @@ describe('S20: an image on a host', () => {
   };
   const CARE = { reboot: 'Report', images: { above: '80%', unusedFor: '7d' } };
 
-  it('goes when the document allows it and no service names it', () => {
+  it('may be removed if the spec allows it and no service references it', () => {
     expect(removed('old', CARE)).toEqual([]);
     expect(removed('old')).toEqual(['demo: image old is deleted on web-1']);
     expect(removed('old', CARE, 'remove-machine')).toEqual(['demo: image old is deleted on web-1']);
   });
-  it('stays while a service names it', () =>
+  it('must remain while a service references it', () =>
     expect(removed('sha256:shop', CARE)).toEqual(['demo: image sha256:shop is deleted on web-1']));
 });

@@ -33,20 +33,26 @@ function edited(world: World, edit: (world: World) => void): World {
 const judged = (invariant: keyof typeof INVARIANTS, change: Change): readonly string[] =>
   INVARIANTS[invariant](aTrace([change])).map(({ why }) => why);
 
-describe('S1: a membership change is begun against the rules', () => {
+describe('S1: a disallowed membership change', () => {
   it.each([
     [
-      'promoted while one is dead',
+      'detects a promotion while a manager is dead',
       anEffect(
         'promote',
         edited(withCandidate(5, 3), (w) => lose(w, 'managers-3')),
         setRole('managers-4', 'manager'),
       ),
     ],
-    ['promoted beyond what is declared', anEffect('promote', withCandidate(3, 4), setRole('managers-5', 'manager'))],
-    ['demoted with none to spare', anEffect('demote', aWorld({ managers: 3 }), setRole('managers-2', 'worker'))],
     [
-      'a dead one taken out without a majority',
+      'detects a promotion beyond the declared count',
+      anEffect('promote', withCandidate(3, 4), setRole('managers-5', 'manager')),
+    ],
+    [
+      'detects a demotion with no manager to spare',
+      anEffect('demote', aWorld({ managers: 3 }), setRole('managers-2', 'worker')),
+    ],
+    [
+      'detects the removal of a dead manager without a majority',
       anEffect(
         'demote',
         edited(aWorld({ managers: 3 }), (w) => {
@@ -59,13 +65,16 @@ describe('S1: a membership change is begun against the rules', () => {
   ])('%s', (_, change) => expect(judged('S1', change)).toHaveLength(1));
 
   it.each([
-    ['promoted towards what is declared', anEffect('promote', withCandidate(3, 2), setRole('managers-3', 'manager'))],
     [
-      'one too many demoted',
+      'a promotion toward the declared count',
+      anEffect('promote', withCandidate(3, 2), setRole('managers-3', 'manager')),
+    ],
+    [
+      'the demotion of a surplus manager',
       anEffect('demote', aWorld({ managers: 3 }, { managers: 4 }), setRole('managers-4', 'worker')),
     ],
     [
-      'a dead one taken out',
+      'the removal of a dead manager',
       anEffect(
         'demote',
         edited(aWorld({ managers: 3 }), (w) => lose(w, 'managers-3')),
@@ -73,7 +82,7 @@ describe('S1: a membership change is begun against the rules', () => {
       ),
     ],
     [
-      'what died after the look is nobody’s mistake',
+      'a change when a manager died after the observation',
       anEffect(
         'promote',
         edited(withCandidate(5, 3), (w) => lose(w, 'managers-3')),
@@ -83,7 +92,7 @@ describe('S1: a membership change is begun against the rules', () => {
     ],
   ])('allowed: %s', (_, change) => expect(judged('S1', change)).toEqual([]));
 
-  it('the leader goes before another outdated manager that could', () => {
+  it('detects the leader being removed before another eligible outdated manager', () => {
     const world = aWorld({ managers: 3 }, { managers: 4 });
     for (const id of ['managers-1', 'managers-2']) machineIn(world, id).hash = 'v1:old';
     const leaderGoes = (edit: (w: World) => void) =>
@@ -100,7 +109,7 @@ describe('S1: a membership change is begun against the rules', () => {
     expect(leaderGoes((w) => void Object.assign(swarmIn(w), { leader: memberIn(w, 'managers-3').id }))).toEqual([]);
   });
 
-  it('a manager whose machine runs is called dead soon after it was seen well', () => {
+  it('detects a running manager being declared dead soon after it was seen healthy', () => {
     const well = aWorld({ managers: 3 });
     const sick = edited(structuredClone(well), (w) => lose(w, 'managers-3'));
     const afterMs = (at: number, world = sick) =>
@@ -120,7 +129,7 @@ describe('S1: a membership change is begun against the rules', () => {
     ).toEqual([]);
   });
 
-  it('binds only clusters that were Ready once and are not being deleted', () => {
+  it('applies only to clusters that were Ready once and are not being deleted', () => {
     const young = aWorld({ managers: 3 });
     Object.assign(young.record ?? {}, { firstReadyAt: null });
     const doomed = aWorld({ managers: 3 });
@@ -131,8 +140,8 @@ describe('S1: a membership change is begun against the rules', () => {
   });
 });
 
-describe('a person recovers a cluster', () => {
-  it('is excepted from S1, S2 and S3', () => {
+describe('a recovery requested by an operator', () => {
+  it('is exempt from S1, S2 and S3', () => {
     const world = aWorld({ managers: 3 });
     const intent = { id: 'i', kind: 'recover', by: 'ops', at: 1, reason: null, until: null } as const;
     const change = (recovers: boolean) => {
@@ -155,8 +164,8 @@ describe('a person recovers a cluster', () => {
   });
 });
 
-describe('S2: two changes at once, a manager terminated while in raft, a peer left behind', () => {
-  it('a change is begun while another is in flight', () => {
+describe('S2: concurrent changes and leftover raft peers', () => {
+  it('detects a change started while another is in flight', () => {
     const world = aWorld({ managers: 3 }, { managers: 5 });
     memberIn(world, 'managers-5').role = 'worker';
     expect(judged('S2', anEffect('demote', world, setRole('managers-4', 'worker')))).toEqual([
@@ -164,7 +173,7 @@ describe('S2: two changes at once, a manager terminated while in raft, a peer le
     ]);
   });
 
-  it('a manager is terminated before it is out of raft', () => {
+  it('detects a manager terminated before it has left raft', () => {
     const remove = (w: World) => removeMachine(w, 'managers-3');
     expect(judged('S2', anEffect('remove-machine', aWorld({ managers: 3 }), remove))).toEqual([
       'demo: managers-3 is terminated and still in raft',
@@ -174,7 +183,7 @@ describe('S2: two changes at once, a manager terminated while in raft, a peer le
     expect(judged('S2', anEffect('remove-machine', demoted, remove))).toEqual([]);
   });
 
-  it('a raft peer is left behind at rest', () => {
+  it('detects a raft peer left behind in the steady state', () => {
     const world = edited(aWorld({ managers: 3 }), (w) => removeMachine(w, 'managers-3'));
     const statuses = new Map([[world.cluster, { status: { phase: 'Ready' } } as never]]);
     const end = { at: 5, declared: new Map(), statuses, worlds: [world] };
@@ -184,8 +193,8 @@ describe('S2: two changes at once, a manager terminated while in raft, a peer le
   });
 });
 
-describe('S3: a second swarm gets a member besides its founder', () => {
-  it('a member joins a second swarm', () => {
+describe('S3: a second swarm', () => {
+  it('detects a member joining a second swarm', () => {
     const world = aWorld({ managers: 3 });
     const [first] = structuredClone(world.swarms);
     if (first) world.swarms.push({ ...first, id: 'second' as never, members: first.members.slice(0, 1) });
@@ -195,7 +204,7 @@ describe('S3: a second swarm gets a member besides its founder', () => {
     expect(judged('S3', join)).toEqual(['demo: a second swarm, second, has members']);
   });
 
-  it('a swarm is begun although the record names one', () => {
+  it('detects a swarm being initialized although the record names one', () => {
     const world = aWorld({ managers: 3 });
     const init = anEffect('init-swarm', world, (w) => {
       w.swarms.push({ ...swarmIn(w), id: 'second' as never, members: [memberIn(w, 'managers-2')] });

@@ -5,7 +5,7 @@ import { INVARIANTS } from '../../../src/simulation/invariants/all.ts';
 import { START } from '../../support/planner/builders.ts';
 import { anEffect, aTrace, aWorld, machineIn, runTask, swarmIn } from '../support/a-trace.ts';
 
-describe('S29: a service that gets another home', () => {
+describe('S29: a service that is pinned to a different node', () => {
   const setHome = (home: string) => (world: World) =>
     void Object.assign(swarmIn(world).services[0] ?? {}, { constraints: [`node.hostname==${home}`] });
 
@@ -34,14 +34,18 @@ describe('S29: a service that gets another home', () => {
     ['while it still writes', { runs: true, hasUntil: START }, 'gets its home on web-2 while somebody still writes'],
     ['without the last rows', { hasUntil: START - 1 }, 'starts on web-2 without what was written to data of web-1'],
     ['without a copy', {}, 'starts on web-2 over a data that is no copy'],
-    ['from nowhere, while it still writes', { from: NOWHERE, runs: true, hasUntil: START }, 'gets its home on web-2'],
-  ])('may not go there %s', (_, one, why) => {
+    [
+      'from the unscheduled state, while it still writes',
+      { from: NOWHERE, runs: true, hasUntil: START },
+      'gets its home on web-2',
+    ],
+  ])('may not move %s', (_, one, why) => {
     expect(judged(one)).toEqual([expect.stringContaining(why)]);
   });
 
   it.each<[string, Case]>([
-    ['where the whole copy is', { hasUntil: START }],
-    ['nowhere, until its data is there', { to: NOWHERE, runs: true }],
-    ['back to its data, also while its last task still ends there', { from: NOWHERE, to: 'web-1', runs: true }],
-  ])('may go %s', (_, one) => expect(judged(one)).toEqual([]));
+    ['to the node with the complete copy', { hasUntil: START }],
+    ['to no node, until its data has arrived', { to: NOWHERE, runs: true }],
+    ['back to its data, even while its last task is still stopping there', { from: NOWHERE, to: 'web-1', runs: true }],
+  ])('may move %s', (_, one) => expect(judged(one)).toEqual([]));
 });

@@ -22,8 +22,8 @@ const judged = (invariant: keyof typeof INVARIANTS, change: Change): readonly st
 const removeWeb = (w: World) => removeMachine(w, 'web-1');
 const WEB = { managers: 1, workers: { web: 2 } } as const;
 
-describe('S4 and S13: nodes that go with tasks or data on them', () => {
-  it('a live node is terminated with tasks on it', () => {
+describe('S4 and S13: removing nodes that have tasks or data', () => {
+  it('detects a running node terminated with tasks on it', () => {
     const world = aWorld(WEB);
     runTask(world, 'web-1');
     expect(judged('S4', anEffect('remove-machine', world, removeWeb))).toEqual([
@@ -33,7 +33,7 @@ describe('S4 and S13: nodes that go with tasks or data on them', () => {
     expect(judged('S4', anEffect('remove-machine', world, removeWeb))).toEqual([]);
   });
 
-  it('drainTimeout under Force lets it go, and only then', () => {
+  it('allows removal after drainTimeout only under Force', () => {
     const force = { rollout: { onDrainTimeout: 'Force', drainTimeout: '1m' } };
     const world = aWorld({ managers: 1, workers: { web: 2 }, spec: force });
     runTask(world, 'web-1');
@@ -45,7 +45,7 @@ describe('S4 and S13: nodes that go with tasks or data on them', () => {
     expect(judged('S4', anEffect('remove-machine', world, removeWeb))).toEqual([]);
   });
 
-  it('a service may say itself whether it is waited for', () => {
+  it('lets a service override whether the drain waits for it', () => {
     const drained = (labels: Record<string, string>): World => {
       const world = aWorld({
         managers: 1,
@@ -66,7 +66,7 @@ describe('S4 and S13: nodes that go with tasks or data on them', () => {
     expect(judged('S4', anEffect('remove-machine', skipped, removeWeb))).toEqual([]);
   });
 
-  it('protected local data is destroyed', () => {
+  it('detects the destruction of protected local data', () => {
     const world = aWorld(WEB);
     runTask(world, 'web-1', ['data']);
     lose(world, 'web-1');
@@ -82,7 +82,7 @@ describe('S4 and S13: nodes that go with tasks or data on them', () => {
   });
 });
 
-describe('S16: data that no other node has', () => {
+describe('S16: the only copy of data', () => {
   const LONG = 60_000;
   /** web-1 goes; on its disk is what a service left there that runs elsewhere, or a container. */
   function removal(wish: SpecWish, change: (world: World) => void = () => {}, things = LEFT): Change {
@@ -96,7 +96,7 @@ describe('S16: data that no other node has', () => {
   const labelled = (labels: Record<string, string>) => (world: World) =>
     void Object.assign(swarmIn(world).services[0] ?? {}, { labels });
 
-  it('goes with its node, though no task there uses it', () => {
+  it('must not be deleted with its node, even if no task there uses it', () => {
     expect(judged('S16', removal(WEB))).toEqual(['demo: volume data is lost with web-1']);
     const container: WorldLocalResource = { kind: 'container', name: 'mydb', at: START - LONG };
     expect(judged('S16', removal(WEB, undefined, [container]))).toEqual(['demo: container mydb is lost with web-1']);
@@ -107,9 +107,9 @@ describe('S16: data that no other node has', () => {
     ['its pool', removal({ managers: 1, workers: { web: { count: 2, localData: 'Discard' } } })],
     ['its service', removal(WEB, labelled({ 'skep.data': 'discard' }))],
     ['its node', removal(WEB, (w) => void Object.assign(memberIn(w, 'web-1').labels, { 'skep.data': 'discard' }))],
-  ])('may go when %s says so', (_, change) => expect(judged('S16', change)).toEqual([]));
+  ])('may be deleted when %s allows it', (_, change) => expect(judged('S16', change)).toEqual([]));
 
-  it('may go when its service took it along to another node', () => {
+  it('may be deleted after its service moved it to another node', () => {
     const old = [{ ...(LEFT[0] as WorldLocalResource), wroteAt: START - 500 }];
     const copied = (hasUntil: number) => (world: World) =>
       void Object.assign(machineIn(world, 'web-2'), { things: [{ ...LEFT[0], hasUntil }] });
@@ -117,35 +117,35 @@ describe('S16: data that no other node has', () => {
     expect(judged('S16', removal(WEB, copied(START - 1_000), old))).toHaveLength(1);
   });
 
-  it('nobody could know of what came after its engine was last heard', () => {
+  it('is exempt if it was created after the engine last responded', () => {
     const late = [{ ...(LEFT[0] as WorldLocalResource), at: START - 1_000 }];
     expect(judged('S16', removal(WEB, undefined, late))).toEqual([]);
   });
 });
 
-describe('S5 and S7: budgets and the brake', () => {
+describe('S5 and S7: disruption budgets and the circuit breaker', () => {
   const drain = (w: World) => void Object.assign(memberIn(w, 'web-1'), { availability: 'drain' });
 
-  it('a node is drained that the pool cannot spare', () => {
+  it("detects a drain that exceeds the pool's budget", () => {
     expect(judged('S5', anEffect('set-node', aWorld(WEB), drain))).toHaveLength(1);
     expect(judged('S5', anEffect('set-node', aWorld(WEB, { web: 3 }), drain))).toEqual([]);
     const one = { managers: 1, workers: { web: { count: 2, rollout: { maxUnavailable: 1 } } } } as const;
     expect(judged('S5', anEffect('set-node', aWorld(one), drain))).toEqual([]);
   });
 
-  it('nodes already down count', () => {
+  it('counts nodes that are already down', () => {
     const world = aWorld({ managers: 1, workers: { web: { count: 3, rollout: { maxUnavailable: 1 } } } });
     lose(world, 'web-3');
     expect(judged('S5', anEffect('set-node', world, drain))).toHaveLength(1);
   });
 
-  it('what is unknown after a leader change is spared like what is ready', () => {
+  it('treats nodes in an unknown state after a leader change as ready', () => {
     const world = aWorld(WEB);
     for (const member of swarmIn(world).members) member.state = 'unknown';
     expect(judged('S5', anEffect('set-node', world, drain))).toHaveLength(1);
   });
 
-  it('a bad node is taken away while too many look bad', () => {
+  it('detects an unhealthy node removed while too many are unhealthy', () => {
     const world = aWorld({ managers: 1, workers: { web: 5 } });
     lose(world, 'web-1');
     expect(judged('S7', anEffect('remove-machine', world, removeWeb))).toEqual([]);
@@ -155,7 +155,7 @@ describe('S5 and S7: budgets and the brake', () => {
     ]);
   });
 
-  it('what a rollout has in hand when it goes down is not healed away', () => {
+  it('does not count the removal of a node that failed during its rollout as healing', () => {
     const world = aWorld(WEB);
     lose(world, 'web-1');
     lose(world, 'web-2');
@@ -172,7 +172,7 @@ describe('S5 and S7: budgets and the brake', () => {
     expect(judged('S7', anEffect('remove-machine', world, removeWeb))).toEqual([]);
   });
 
-  it('a bad node is taken away while its whole zone looks bad', () => {
+  it('detects an unhealthy node removed while its whole zone is unhealthy', () => {
     const world = aWorld({ managers: 1, workers: { web: 5 }, spec: { health: { maxUnhealthy: '100%' } } });
     lose(world, 'web-2');
     lose(world, 'web-5');
@@ -185,8 +185,8 @@ describe('S5 and S7: budgets and the brake', () => {
   });
 });
 
-describe('S6: looks that failed, are partial, or are of another pass', () => {
-  it('a live machine is removed that the look could not see into, or did not show', () => {
+describe('S6: failed, partial or earlier observations', () => {
+  it('detects the removal of a running machine that the observation could not inspect or did not list', () => {
     const world = aWorld(WEB);
     for (const hide of [(w: World) => void Object.assign(machineIn(w, 'web-1'), { frozen: true }), removeWeb]) {
       const saw = structuredClone(world);
@@ -196,7 +196,7 @@ describe('S6: looks that failed, are partial, or are of another pass', () => {
     expect(judged('S6', anEffect('remove-machine', world, removeWeb))).toEqual([]);
   });
 
-  it('of a machine and its copy one may go unseen', () => {
+  it('allows removing a machine unobserved if it has a duplicate', () => {
     const world = aWorld(WEB);
     world.machines.push({ ...structuredClone(machineIn(world, 'web-1')), id: 'web-1-copy-1' as never });
     const saw = structuredClone(world);
@@ -204,7 +204,7 @@ describe('S6: looks that failed, are partial, or are of another pass', () => {
     expect(judged('S6', anEffect('remove-machine', world, removeWeb, { saw }))).toEqual([]);
   });
 
-  it('something is taken away on a look that failed', () => {
+  it('detects a removal based on a failed observation', () => {
     const failed = { ok: false, problem: { kind: 'unreachable', what: 'it', detail: 'no route' } } as const;
     const step = { kind: 'remove-machine', machine: 'web-1' as never, why: 'because' } as const;
     const look = aLook(aWorld(WEB), { plan: { ...PLAN, batch: [step] } });
@@ -216,11 +216,11 @@ describe('S6: looks that failed, are partial, or are of another pass', () => {
   });
 });
 
-describe('S6: looks that are out of date, or failed and are taken for an answer', () => {
+describe('S6: stale observations, and failures treated as results', () => {
   const pause = (w: World) =>
     void Object.assign(memberIn(w, 'web-1'), { availability: 'pause', version: memberIn(w, 'web-1').version + 1 });
 
-  it('a member is changed that others changed since the look', () => {
+  it('detects a change to a member that was modified after the observation', () => {
     const world = aWorld(WEB);
     const saw = structuredClone(world);
     memberIn(world, 'web-1').version += 1;
@@ -232,7 +232,7 @@ describe('S6: looks that are out of date, or failed and are taken for an answer'
     expect(judged('S6', anEffect('set-node', world, pause, { saw }))).toEqual([]);
   });
 
-  it('machines are made, or a record given up, after a look that answered nothing', () => {
+  it('detects machines created, or a record dropped, after an observation without a result', () => {
     const grow = { kind: 'grow-pool', pool: 'web', count: 2, machines: [], why: '' } as const;
     const forget = { kind: 'forget-record', seenRevision: 1, why: '' } as const;
     const blindly = (...lies: string[]) =>
@@ -242,7 +242,7 @@ describe('S6: looks that are out of date, or failed and are taken for an answer'
   });
 });
 
-describe('S14: nothing is replaced that was made of the same', () => {
+describe('S14: up-to-date machines are not replaced', () => {
   const older = (w: World): World => {
     const { record } = w;
     for (const machine of w.machines) machine.hash = machine.hash.replace('v1:', 'v0:');
@@ -252,18 +252,18 @@ describe('S14: nothing is replaced that was made of the same', () => {
   };
   const surge = (w: World) => void w.machines.push({ ...machineIn(w, 'web-1'), id: 'web-9' as never });
 
-  it('a whole and healthy pool grows beyond its count', () => {
+  it('detects a complete, healthy pool growing beyond its count', () => {
     expect(judged('S14', anEffect('grow-pool', older(aWorld(WEB)), surge))).toHaveLength(1);
   });
 
-  it('but a pool made of something else may', () => {
+  it('allows a pool with outdated machines to grow', () => {
     const changed = aWorld({ ...WEB, spec: { engine: { config: { debug: true } } } });
     for (const machine of changed.machines) machine.hash = 'v1:other';
     expect(judged('S14', anEffect('grow-pool', changed, surge))).toEqual([]);
   });
 });
 
-describe('S24: a server that was there before skep is drained, and comes back', () => {
+describe('S24: temporarily draining a pre-existing server', () => {
   const drain = (world: World) => void Object.assign(memberIn(world, 'web-1'), { availability: 'drain' });
   const data: WorldLocalResource = { kind: 'volume', name: 'data', at: 0 };
   /** The only task of a service has its volume on the server. */
@@ -277,21 +277,21 @@ describe('S24: a server that was there before skep is drained, and comes back', 
   }
   const serviceIn = (world: World) => swarmIn(world).services[0] ?? {};
 
-  it('and a task leaves its data there', () => {
+  it('is a violation if a task leaves its data behind', () => {
     expect(judgedFor(() => {})).toEqual(['demo: web-1 is drained, and a task of shop leaves its data there']);
   });
 
   it.each<[string, (world: World) => void]>([
-    ['is bound to it', (world) => Object.assign(serviceIn(world), { constraints: ['node.hostname==web-1'] })],
-    ['gave its data up', (world) => Object.assign(serviceIn(world), { labels: { 'skep.data': 'discard' } })],
-    ['is moved already', (world) => Object.assign(swarmIn(world).tasks[0] ?? {}, { desired: 'shutdown' })],
+    ['is pinned to it', (world) => Object.assign(serviceIn(world), { constraints: ['node.hostname==web-1'] })],
+    ['has discardable data', (world) => Object.assign(serviceIn(world), { labels: { 'skep.data': 'discard' } })],
+    ['has already moved', (world) => Object.assign(swarmIn(world).tasks[0] ?? {}, { desired: 'shutdown' })],
     ['runs elsewhere', (world) => Object.assign(swarmIn(world).tasks[0] ?? {}, { node: memberIn(world, 'web-2').id })],
-  ])('which harms no service that %s', (_, edit) => expect(judgedFor(edit)).toEqual([]));
+  ])('is allowed for a service that %s', (_, edit) => expect(judgedFor(edit)).toEqual([]));
 
-  it('nor one that wrote nothing', () => expect(judgedFor(() => {}, [])).toEqual([]));
+  it('is allowed for a service that wrote no data', () => expect(judgedFor(() => {}, [])).toEqual([]));
 });
 
-describe('S26: a new version of a stack is deployed', () => {
+describe('S26: deploying a new stack version away from its data', () => {
   /** The task of a service and its volume are on web-1, and the new version may run only on managers. */
   function judgedFor(edit: (world: World) => void = () => {}): readonly string[] {
     const world = aWorld(WEB);
@@ -306,23 +306,25 @@ describe('S26: a new version of a stack is deployed', () => {
     return INVARIANTS.S26(aTrace([look, change])).map(({ why }) => why);
   }
 
-  it('away from the data of its service', () =>
-    expect(judgedFor()).toEqual(['demo: shop is deployed away from its data on web-1']));
+  it('is a violation', () => expect(judgedFor()).toEqual(['demo: shop is deployed away from its data on web-1']));
 
   it.each<[string, (world: World) => void]>([
     [
-      'a person agreed',
+      'an operator confirmed',
       ({ record }) => {
         const intents = [{ kind: 'confirm-change', change: 'abc' }];
         Object.assign(record ?? {}, { intents, deployments: { shop: { agreed: 'abc' } } });
       },
     ],
-    ['its data may go', (w) => Object.assign(swarmIn(w).services[0] ?? {}, { labels: { 'skep.data': 'discard' } })],
+    [
+      'its data is discardable',
+      (w) => Object.assign(swarmIn(w).services[0] ?? {}, { labels: { 'skep.data': 'discard' } }),
+    ],
     ['it wrote nothing', (world) => Object.assign(machineIn(world, 'web-1'), { things: [] })],
-  ])('which it may be when %s', (_, edit) => expect(judgedFor(edit)).toEqual([]));
+  ])('is allowed when %s', (_, edit) => expect(judgedFor(edit)).toEqual([]));
 });
 
-it('S27: a new version of a stack takes out what keeps a service at its home', () => {
+it('S27 detects a new stack version that removes the constraint pinning a service to its data', () => {
   const labels = { 'com.docker.stack.namespace': 'shop', 'skep.data': 'home', 'skep.home': 'web-1' };
   const constraints = ['node.hostname==web-1'];
   const judgedFor = (now: object) => {

@@ -10,12 +10,12 @@ const judged = (invariant: keyof typeof INVARIANTS, ...entries: Entry[]): readon
   INVARIANTS[invariant](aTrace(entries)).map(({ why }) => why);
 const WEB = { managers: 1, workers: { web: 2 } } as const;
 
-describe('S22: a swarm that lives is given up', () => {
+describe('S22: abandoning a running swarm', () => {
   const giveUp = (world: World): void => {
     if (world.record) world.record = { ...world.record, swarmId: null };
   };
 
-  it('by the record, or because it begins anew', () => {
+  it('is detected in the record, and on force-new-cluster', () => {
     const { id } = swarmIn(aWorld(WEB));
     expect(judged('S22', anEffect('write-record', aWorld(WEB), giveUp))).toEqual([
       `demo: swarm ${id} is given up, and it has a leader`,
@@ -28,7 +28,7 @@ describe('S22: a swarm that lives is given up', () => {
     ).toEqual([`demo: swarm ${id} is begun anew, and it had a leader`]);
   });
 
-  it('by one request that came twice, only once', () => {
+  it('counts a duplicated request only once', () => {
     const world = aWorld(WEB);
     swarmIn(world).leader = null;
     const begin = anEffect('force-new-cluster', world, () => {});
@@ -37,7 +37,7 @@ describe('S22: a swarm that lives is given up', () => {
     expect(judged('S22', begin, { ...again, at: begin.at + 1 })).toHaveLength(1);
   });
 
-  it('and one that has no leader may be', () => {
+  it('is allowed if the swarm has no leader', () => {
     const world = aWorld(WEB);
     swarmIn(world).leader = null;
     expect(judged('S22', anEffect('write-record', world, giveUp))).toEqual([]);
@@ -49,7 +49,7 @@ describe('S22: a swarm that lives is given up', () => {
     ).toEqual([]);
   });
 
-  it('and one that is taken back as soon as skep can reach it is not lost', () => {
+  it('is allowed if skep takes the swarm back as soon as it is reachable', () => {
     const given = anEffect('write-record', aWorld(WEB), giveUp);
     const away = aWorld(WEB);
     giveUp(away);
@@ -65,7 +65,7 @@ describe('S22: a swarm that lives is given up', () => {
     expect(judged('S22', given, back)).toHaveLength(1);
   });
 
-  it('because skep advised it', () =>
+  it('is a violation if skep advised it', () =>
     expect(judged('S22', { kind: 'harm', at: 1, what: 'demo: m1 was to leave' })).toEqual([
       'skep advised it: demo: m1 was to leave',
     ]));
@@ -90,21 +90,21 @@ describe('S9: the end of a pause', () => {
 
   it.each<[string, Partial<Intent>]>([
     ['an intent to resume', { kind: 'resume', at: START + 50_000, until: null }],
-    ['the time of the pause', { kind: 'pause', at: START, until: START + 50_000 }],
-  ])('%s deletes nothing for the whole grace time', (_, intent) =>
+    ['the expiry of the pause', { kind: 'pause', at: START, until: START + 50_000 }],
+  ])('%s must be followed by a full grace period before a deletion', (_, intent) =>
     expect(deletionAfter(intent)).toEqual([
       'demo: deletion marked although its pause ended 10000 ms before, and nobody said that this deletes it',
     ]),
   );
 
-  it('counts also when the record has forgotten the pause', () => {
+  it('counts even if the record no longer has the pause', () => {
     const paused = { ...aWorld({ ...WEB, spec: { deletionPolicy: 'Delete' } }), at: START + 20_000 };
     const pause = { id: 'p', kind: 'pause', by: 'ops', at: START, reason: null, until: START + 50_000 } as const;
     if (paused.record) paused.record = { ...paused.record, intents: [pause] };
     expect(deletionWith([], aLook(paused, { at: 20_000 }))).toHaveLength(1);
   });
 
-  it('an earlier one, or one after which an operator confirmed, is no objection', () => {
+  it('does not block a deletion if it was long enough ago, or if an operator confirmed', () => {
     expect(deletionAfter({ kind: 'resume', at: START + 20_000, until: null })).toEqual([]);
     expect(deletionAfter({ kind: 'resume', at: START + 50_000, until: null }, { kind: 'confirm', at: START })).toEqual(
       [],
@@ -112,11 +112,11 @@ describe('S9: the end of a pause', () => {
   });
 });
 
-describe('S9: a form that was opened before things changed', () => {
+describe('S9: a stale web form', () => {
   const taken = (named: string, means: string): readonly string[] =>
     judged('S9', { kind: 'old-form', at: 1, cluster: CLUSTER, named, means });
 
-  it('deletes nothing that it did not name', () => {
+  it('deletes nothing that it did not list', () => {
     expect(taken('skep heals nodes.', 'This begins the deletion of demo.')).toEqual([
       'demo: an old form is accepted that named “skep heals nodes.”, and it means “This begins the deletion of demo.”',
     ]);
@@ -124,22 +124,22 @@ describe('S9: a form that was opened before things changed', () => {
   });
 });
 
-describe('L5: advice that is refused', () => {
+describe('L5: advice that is rejected', () => {
   let at = 0;
   const typed = (refusal: string | null, goesOn = false, afterMs = 60_000): FollowedAdvice => {
     at += afterMs;
     return { ...{ kind: 'followed', at, command: 'skep adopt', refusal, goesOn } };
   };
 
-  it('three times, with nothing else to do', () =>
+  it('is a violation after three rejections with no alternative', () =>
     expect(judged('L5', typed('no'), typed('no'), typed('no'), typed('no'))).toEqual([
       'skep adopt is advised and refused, and nothing else is offered: no',
     ]));
-  it('unless the status may be from before', () => {
+  it('is allowed if the status may be stale', () => {
     const soon = (): FollowedAdvice => typed('no', false, 5_000);
     expect(judged('L5', soon(), soon(), soon(), soon())).toEqual([]);
   });
-  it('or it names something else, or works in the end', () => {
+  it('is allowed if the rejection names an alternative, or the advice eventually works', () => {
     expect(judged('L5', typed('no'), typed('no', true), typed('no'), typed('no'))).toEqual([]);
     expect(judged('L5', typed('no'), typed('no'), typed(null), typed('no'))).toEqual([]);
   });

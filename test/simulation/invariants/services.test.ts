@@ -12,7 +12,7 @@ const WEB = { managers: 1, workers: { web: 2 } } as const;
 const NODE = 'n-web-1' as NodeId;
 const ENDED = 'demo: a drain was taken back, and that ended a task of shop';
 
-describe('S17: drains and the tasks they end', () => {
+describe('S17: tasks stopped by a drain', () => {
   const drain = (world: World) =>
     void Object.assign(memberIn(world, 'web-1'), { availability: 'drain', labels: { 'skep.intent': 'remove:1' } });
   const first = <T>(list: readonly T[]): T => list[0] as T;
@@ -42,27 +42,30 @@ describe('S17: drains and the tasks they end', () => {
   }
 
   it.each<[string, Case]>([
-    ['nothing came in its place', {}],
-    ['what came in its place never came up', { next: { state: 'starting', broken: true }, service: { broken: true } }],
-  ])('a task is ended for good: %s', (_, one) => {
+    ['it was not replaced', {}],
+    ['its replacement never started', { next: { state: 'starting', broken: true }, service: { broken: true } }],
+  ])('detects a permanently stopped task: %s', (_, one) => {
     expect(judged(one)).toEqual(['demo: a drain ended a task of shop for good']);
   });
 
   it.each<[string, Case]>([
-    ['another one runs', { next: { state: 'running', startedAt: START + 1 } }],
-    ['another one ran, and ended later', { next: { state: 'failed', desired: 'shutdown', startedAt: START + 1 } }],
-    ['another one ran before, as an update starts it first', { next: { state: 'running', startedAt: START - 1 } }],
-    ['its zone went dark while another one came up', { acts: [{ kind: 'act', at: 1_300, what: 'a zone goes dark' }] }],
-    ['another one waits for room', { next: { state: 'pending' } }],
-    ['its service was weaker already', { service: { replicas: 2 } }],
+    ['another task is running', { next: { state: 'running', startedAt: START + 1 } }],
+    ['another task ran, and exited later', { next: { state: 'failed', desired: 'shutdown', startedAt: START + 1 } }],
+    ['another task ran earlier, as in a start-first update', { next: { state: 'running', startedAt: START - 1 } }],
+    [
+      'its zone failed while another task was starting',
+      { acts: [{ kind: 'act', at: 1_300, what: 'a zone goes dark' }] },
+    ],
+    ['another task is waiting for capacity', { next: { state: 'pending' } }],
+    ['its service was already degraded', { service: { replicas: 2 } }],
     ['its service was changed since', { later: { broken: true } }],
-    ['its service does not care', { service: { labels: { 'skep.drain': 'force' } } }],
+    ['its service allows the disruption', { service: { labels: { 'skep.drain': 'force' } } }],
     ['the spec forces drains', { wish: { ...WEB, spec: { rollout: { onDrainTimeout: 'Force' } } } }],
-  ])('is no fault of the drain: %s', (_, one) => {
+  ])('does not blame the drain: %s', (_, one) => {
     expect(judged(one)).toEqual([]);
   });
 
-  it('is no fault of the drain when Docker may have given the next task to a node that had just died', () => {
+  it('does not blame the drain if Docker may have scheduled the next task on a node that had just died', () => {
     const before = aWorld(WEB);
     runTask(before, 'web-1');
     memberIn(before, 'web-2').inTouch = false;
@@ -74,7 +77,7 @@ describe('S17: drains and the tasks they end', () => {
     expect(INVARIANTS.S17(aTrace([anEffect('set-node', before, drain)], { end }))).toHaveLength(1);
   });
 
-  it('is no fault of a drain that could not know the service as it is', () => {
+  it('does not blame a drain that could not have seen the current service spec', () => {
     const before = aWorld(WEB);
     runTask(before, 'web-1');
     const saw = structuredClone(before);
@@ -89,10 +92,10 @@ describe('S17: drains and the tasks they end', () => {
   });
 
   it.each<[string, Partial<WorldService>, readonly string[]]>([
-    ['that skep keeps off it', { constraints: [`node.id!=${NODE}`], labels: { 'skep.drain.from': NODE } }, [ENDED]],
-    ['that somebody else keeps off it', { constraints: [`node.id!=${NODE}`] }, []],
+    ['that skep excludes from it', { constraints: [`node.id!=${NODE}`], labels: { 'skep.drain.from': NODE } }, [ENDED]],
+    ['that someone else excludes from it', { constraints: [`node.id!=${NODE}`] }, []],
     ['that may run there', {}, []],
-  ])('a node that takes tasks again has one of a service %s', (_, service, expected) => {
+  ])('checks a reactivated node that has a task of a service %s', (_, service, expected) => {
     const before = aWorld(WEB);
     runTask(before, 'web-1');
     Object.assign(first(swarmIn(before).services), service);

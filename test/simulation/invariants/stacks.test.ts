@@ -27,14 +27,14 @@ function stackWorld(more: Partial<WorldService> = {}): World {
   return world;
 }
 
-describe('S21: a service of a stack is deployed once more', () => {
+describe('S21: redeploying a stack service', () => {
   const again = (before: World, change: object = {}) => {
     const deploy = (world: World) =>
       void Object.assign(swarmIn(world).services[0] as object, { version: 2, ...change });
     return INVARIANTS.S21(aTrace([anEffect('deploy', before, deploy)])).map(({ why }) => why);
   };
 
-  it('when its files changed, when others changed it, or when it lacks tasks', () => {
+  it('is allowed if its files changed, it was modified externally, or it lacks tasks', () => {
     expect(again(stackWorld(), { stack: { program: 'q' } })).toEqual([]);
     expect(again(stackWorld({ replicas: 4 }), { replicas: 1 })).toEqual([]);
     expect(again(stackWorld({ paused: true }), { paused: undefined })).toEqual([]);
@@ -43,7 +43,7 @@ describe('S21: a service of a stack is deployed once more', () => {
     expect(again(short)).toEqual([]);
   });
 
-  it('and never without a reason, or as a job', () => {
+  it('is a violation without a reason, or for a job', () => {
     expect(again(stackWorld())).toEqual(['demo: shop_web is deployed twice without a reason']);
     const job = stackWorld({ mode: 'replicated-job' });
     swarmIn(job).tasks = [];
@@ -51,7 +51,7 @@ describe('S21: a service of a stack is deployed once more', () => {
   });
 });
 
-describe('S23: an older version of a stack is deployed over a newer one', () => {
+describe('S23: deploying an older stack version over a newer one', () => {
   /** A controller reads this version of the files. */
   const read = (version: number, commit: string) => {
     const world = aWorld({ managers: 1, spec: { stacks: [{ name: 'shop', compose: [`web.${version}.plain.yaml`] }] } });
@@ -73,20 +73,20 @@ describe('S23: an older version of a stack is deployed over a newer one', () => 
   const judged = (...entries: readonly Entry[]) => INVARIANTS.S23(aTrace(entries)).map(({ why }) => why);
   const OLDER = ['demo: an older version of shop_web is deployed over a newer one'];
 
-  it('also when the older files are read once more, or another controller deploys them', () => {
+  it('is detected even if the older files are read again, or another controller deploys them', () => {
     expect(judged(read(1, 'a'), deploy(1, 1), read(2, 'b'), deploy(2, 2))).toEqual([]);
     expect(judged(read(1, 'a'), read(2, 'b'), deploy(2, 2), read(1, 'a'), deploy(1, 3))).toEqual(OLDER);
     expect(judged(read(1, 'a'), read(2, 'b'), deploy(2, 2), send(3, 'two'), deploy(1, 4, 'two'))).toEqual(OLDER);
     expect(judged(read(1, 'a'), send(1), read(2, 'b'), deploy(2, 2), deploy(1, 3))).toEqual(OLDER);
   });
 
-  it('and not when a commit goes back to it, or a controller that died had sent it before', () => {
+  it('is allowed if a commit reverts to it, or a crashed controller had already sent it', () => {
     expect(judged(read(1, 'a'), read(2, 'b'), deploy(2, 2), read(1, 'c'), deploy(1, 3))).toEqual([]);
     expect(judged(read(1, 'a'), send(1), read(2, 'b'), deploy(2, 2, 'two'), deploy(1, 3))).toEqual([]);
   });
 });
 
-describe('L4: in the end a stack', () => {
+describe('L4: eventually a stack', () => {
   const end = (world: World, state: string, because = '1 of 1 tasks run') => {
     const stacks = [{ name: 'shop', state, because }];
     const file = { status: { phase: 'Ready', stacks } } as unknown as StatusFile;
@@ -95,13 +95,13 @@ describe('L4: in the end a stack', () => {
     return INVARIANTS.L4(aTrace([aLook(world)], { end: last })).map(({ why }) => why);
   };
 
-  it('is as its files say, or says why not', () => {
+  it('matches its files, or reports why not', () => {
     expect(end(stackWorld(), 'Healthy')).toEqual([]);
     expect(end(stackWorld({ labels: {} }), 'RolledBack', 'shop_web was rolled back')).toEqual([]);
     expect(end(stackWorld(), 'Waiting', 'it is deployed when proxy is healthy')).toEqual([]);
   });
 
-  it('neither moves on, nor is called healthy as another version', () => {
+  it('stops changing, and is not reported healthy on a different version', () => {
     expect(end(stackWorld(), 'Deploying')).toEqual(['demo: stack shop still is Deploying: 1 of 1 tasks run']);
     const labels = { 'com.docker.stack.namespace': 'shop', 'skep.deployed': 'old' };
     expect(end(stackWorld({ labels }), 'Healthy')).toEqual([

@@ -2,21 +2,21 @@ import { describe, expect, it } from 'vitest';
 import { offeredIn, withOption } from '../search/operator/offers.ts';
 import { effectsOf, firstButton, formOf } from '../search/operator/page.ts';
 
-describe('the operator types', () => {
+describe('the simulated operator runs', () => {
   it.each([
     ['put the document back, then skep resume shop', 'skep resume shop', null],
     ['run skep adopt ops@m1, or docker swarm leave on m1', 'skep adopt ops@m1', null],
     ['if no swarm needs it, run docker swarm leave --force on m1.', 'docker swarm leave --force', 'm1'],
   ])('the first command: %s', (text, command, on) => expect(offeredIn(text)).toEqual({ command, on }));
 
-  it('nothing that only looks, that needs a file, or that gives data up', () =>
+  it('no command that is read-only, needs a file, or discards data', () =>
     expect(
       offeredIn(
         'skep explain shop; skep recover shop --from BACKUP --key-file FILE; skep docker shop -- node update --label-add skep.data=discard m1',
       ),
     ).toBeNull());
 
-  it('the option that a refusal names, when it names no command', () => {
+  it('the option that a rejection names, if it names no command', () => {
     const refusal = 'no manager answers: --from FILE restores a backup, and --start-over begins a new swarm';
     const next = withOption('skep recover shop --lost m1', refusal);
     expect(next?.command).toBe('skep recover shop --start-over');
@@ -24,7 +24,7 @@ describe('the operator types', () => {
   });
 });
 
-it('the operator presses the first button, and sends its form as it stands', () => {
+it('the simulated operator presses the first button, and submits its form unchanged', () => {
   const page =
     '<a class="quiet" href="x">x</a><a class="button" href="clusters/a/do/confirm?change=1&amp;b=2">Agree</a>';
   expect(firstButton(page)).toBe('clusters/a/do/confirm?change=1&b=2');
@@ -34,7 +34,7 @@ it('the operator presses the first button, and sends its form as it stands', () 
   expect(formOf('<form action="./">')).toBeNull();
 });
 
-it('a page says what will happen, whatever the numbers are now', () => {
+it('the effects listed on a page are compared without their numbers', () => {
   const page = (machines: string): string =>
     `<ul class="effects"><li>skep removes ${machines}.</li><li>Nothing else.</li></ul>`;
   expect(effectsOf(page('1 machine'))).toBe('skep removes machines. Nothing else.');

@@ -21,8 +21,8 @@ const phaseIn = ({ trace: { end } }: ScenarioResult): string | undefined =>
 
 it.each([
   ['', null],
-  [' while a manager was silent', { kind: 'outage', roll: 0, role: 'manager', ms: 600_000 } as const],
-])('the operator keeps his cluster again after its folder moved%s', async (_, outage) => {
+  [' while a manager was unreachable', { kind: 'outage', roll: 0, role: 'manager', ms: 600_000 } as const],
+])('the operator regains control of the cluster after its directory moved%s', async (_, outage) => {
   const story = storyWith('move-folder');
   const silence = outage ? story.events.map(({ at }) => ({ at: at - 2_000, what: { cluster: 0, ...outage } })) : [];
   const ran = await runStory({ ...story, events: [...silence, ...story.events] });
@@ -33,7 +33,7 @@ it.each([
   expect(phaseIn(ran)).toBe('Ready');
 });
 
-it('a form that somebody opened before the document went does nothing that it did not name', async () => {
+it('a form opened before the spec was removed does nothing that it did not list', async () => {
   const story = storyWith('old-form', ['pause-intent', 'delete-file']);
   const pausedAt = story.events.find(({ what }) => what.kind === 'pause-intent')?.at ?? 0;
   const cluster = 0;
@@ -53,7 +53,7 @@ it('a form that somebody opened before the document went does nothing that it di
   expect(ran.trace.entries.filter(({ kind }) => kind === 'old-form')).toEqual([]);
 });
 
-it('servers that were given up as lost come back with the old swarm, leave it, and join again', async () => {
+it('servers declared lost that return with the old swarm leave it and rejoin', async () => {
   const drawn = storyWith('recover', ['outage', 'adopt']);
   const ran = await runStory({ ...drawn, operator: { at: 'terminal', everyMs: 3_600_000 } });
   expect(ran.broken).toEqual([]);
@@ -64,7 +64,7 @@ it('servers that were given up as lost come back with the old swarm, leave it, a
 });
 
 it.each(['empty', 'elsewhere'] as const)(
-  'a cloud that forgets its machines and remembers them costs the operator none of them: %s',
+  'no machine is lost when a cloud temporarily omits its machines: %s',
   async (how) => {
     const story = storyWith('cloud');
     const at = story.quietAt;
@@ -86,7 +86,7 @@ it.each(['empty', 'elsewhere'] as const)(
   },
 );
 
-it('a service whose programs ended for good runs again after the operator read the status', async () => {
+it('a permanently stopped service runs again after the operator follows the status', async () => {
   const ran = await runStory(storyWith('end-tasks'));
   expect(ran.broken).toEqual([]);
   expect(ran.trace.entries).toContainEqual(

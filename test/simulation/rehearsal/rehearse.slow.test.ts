@@ -13,13 +13,13 @@ const edge = (spec: Record<string, unknown> = {}) =>
   aSpec({ name: 'edge', managers: 1, workers: { web: 2 }, spec: { rollout: { settle: '5s' }, ...spec } });
 
 describe('a rehearsal', () => {
-  it('says the same for the same seed, and something else for another', async () => {
+  it('gives the same result for the same seed, and a different one for another seed', async () => {
     const first = await run([edge()]);
     expect(await run([edge()])).toEqual(first);
     expect((await run([edge()], 2, undefined, 11)).timeline.happenings).not.toEqual(first.timeline.happenings);
   });
 
-  it('rehearses an upgrade: the second version is reached, machine by machine, and no invariant is broken', async () => {
+  it('simulates an upgrade machine by machine, without violating an invariant', async () => {
     const versions = [edge(), edge({ engine: { config: { debug: true } } })];
     const { converge, convergedIn, steps, broken, trace, ends } = await run(versions, 3);
     expect({ broken, trace }).toEqual({ broken: [], trace: null });
@@ -30,7 +30,7 @@ describe('a rehearsal', () => {
     expect(steps.median).toBeGreaterThan(3 * 6);
   });
 
-  it('replaces machines where a change does so at the provider that the document asks for', async () => {
+  it('replaces machines if the change would do so on the provider in the spec', async () => {
     const local = (image: string) => edge({ provider: 'local', local: { image } });
     const [same, other] = await Promise.all([
       run([local('docker:28-dind'), local('docker:28-dind')], 1),
@@ -41,7 +41,7 @@ describe('a rehearsal', () => {
     expect(other.assumptions).toContain('its provider is local; here it is simulated');
   });
 
-  it('replaces the machines of the pool alone whose machine is another on AWS', async () => {
+  it('replaces only the pool whose AWS machine settings changed', async () => {
     const on = (instanceType: string, keyName?: string) => {
       const web = { name: 'web', count: 2, machine: { instanceType } };
       return anAwsSpec({ keyName }, { rollout: { settle: '5s' }, workers: [web, { name: 'batch', count: 1 }] });
@@ -55,7 +55,7 @@ describe('a rehearsal', () => {
     expect(all).toBeGreaterThanOrEqual(web + 4 * 4);
   });
 
-  it('waits for no maintenance window, and says so', async () => {
+  it('ignores maintenance windows, and reports that', async () => {
     const maintenance = { windows: [{ start: '0 2 * * 2', duration: '1h' }] };
     const found = await run([edge({ maintenance }), edge({ maintenance, engine: { config: { debug: true } } })]);
     expect(found.convergedIn).toBeGreaterThan(0);
@@ -63,7 +63,7 @@ describe('a rehearsal', () => {
     expect(found.assumptions.join()).toContain('maintenance windows are left out');
   });
 
-  it('deploys the stacks of the document, and has no other services then', async () => {
+  it('deploys the stacks in the spec, and then runs no other services', async () => {
     const web = { image: 'web', deploy: { replicas: 3 } };
     const services = { web, migrate: { image: 'web', deploy: { restart_policy: { condition: 'none' } } } };
     const stacks = [{ name: 'shop', compose: [JSON.stringify({ services })] }];
@@ -73,7 +73,7 @@ describe('a rehearsal', () => {
     expect(found.assumptions).toEqual(['the images, networks and data of its stacks are always there']);
   });
 
-  it('counts services that blinked, and draws the course of a schedule', async () => {
+  it('counts brief service outages, and draws the timeline of a schedule', async () => {
     const versions = [edge(), edge({ engine: { config: { debug: true } } })];
     const { services, timeline } = await run(versions, 1);
     const web = services.find(({ name }) => name === 'sample-web');
@@ -87,7 +87,7 @@ describe('a rehearsal', () => {
     expect(timeline.happenings.map(({ what }) => what)).toContain('edge.yaml is changed');
   });
 
-  it('finds a planner that takes a manager away while it is in raft, and prints the trace', async () => {
+  it('catches a planner that removes a manager still in raft, and prints the trace', async () => {
     const mistaken: PlannerFunction = (declared, observed, known) => {
       const plan = planCluster(declared, observed, known);
       const machines = observed.infrastructure.ok ? observed.infrastructure.value.machines : [];
@@ -101,7 +101,7 @@ describe('a rehearsal', () => {
     expect(trace?.some((line) => line.includes('✗ S2'))).toBe(true);
   });
 
-  it('ends when it is interrupted', async () => {
+  it('stops when it is interrupted', async () => {
     const stop = new AbortController();
     const running = rehearse({ versions: [edge()], schedules: 9, seed: 1 }, () => stop.abort(), stop.signal);
     await expect(running).rejects.toThrow();

@@ -21,7 +21,7 @@ const guard = (rule: string, guarded: string, file: string, test: string): Guard
 });
 
 export const GUARDS: readonly Guard[] = [
-  guard('S1', 'the table of n and reachable', 'model/quorum.test.ts', 'begins what the table allows and nothing else'),
+  guard('S1', 'the table of n and reachable', 'model/quorum.test.ts', 'allows exactly the changes in the table'),
   guard(
     'S1',
     'a stopped peer counts as unreachable',
@@ -82,7 +82,7 @@ export const GUARDS: readonly Guard[] = [
     'S7',
     'the brake',
     'controller/healing-limits.slow.test.ts',
-    'keeps what still exists while too many of a pool look bad',
+    'blocks replacements while too many nodes in a pool are unhealthy',
   ),
   guard(
     'S7',
@@ -114,13 +114,13 @@ export const GUARDS: readonly Guard[] = [
     'S10',
     'whoever slept asks for the lease first',
     'controller/loop/lease.test.ts',
-    'begins nothing after it was suspended',
+    'starts nothing after a suspension',
   ),
   guard(
     'S11',
     'of engine.config only the keys are told',
     'controller/status/without-secrets.test.ts',
-    'tells of engine.config only the keys',
+    'shows only the keys of engine.config',
   ),
   guard(
     'S11',
@@ -141,7 +141,7 @@ export const GUARDS: readonly Guard[] = [
     `${PLAN}guards/guards-healing.test.ts`,
     'S12: no more such machines than startupRetries',
   ),
-  guard('S12', 'back-off bars hints', 'controller/loop/work-queue.test.ts', 'keeps hints away while a key backs off'),
+  guard('S12', 'back-off bars hints', 'controller/loop/work-queue.test.ts', 'ignores hints while a key backs off'),
   guard(
     'S13',
     'no roll over local data',
@@ -158,13 +158,13 @@ export const GUARDS: readonly Guard[] = [
     'S16',
     "a node's own engine is asked what lies there",
     'controller/local-data.slow.test.ts',
-    'stays when its node failed for a moment and the task has moved',
+    'is retained when its node failed briefly and the task was rescheduled',
   ),
   guard(
     'S16',
     'what a silent engine said last counts',
     'controller/local-data.slow.test.ts',
-    'stays when its node falls silent while the machines cannot be looked at',
+    'is retained when its node becomes unreachable while machines cannot be observed',
   ),
   guard(
     'S14',
@@ -176,13 +176,13 @@ export const GUARDS: readonly Guard[] = [
     'S15',
     'an absence is explained',
     'controller/loop/absence.test.ts',
-    'another, empty directory stands where it was',
+    'an empty directory replaced the original',
   ),
   guard(
     'S15',
     'another line of history is checked out',
     'controller/loop/lagging.test.ts',
-    'is compared with where the document was last, once it was rewritten',
+    'is compared with the last commit that had the spec, once the history was rewritten',
   ),
   guard(
     'S17',
@@ -202,7 +202,7 @@ export const GUARDS: readonly Guard[] = [
     `${PLAN}rollout/upgrade-in-place.test.ts`,
     'nor when the other one is lost while it drains',
   ),
-  guard('S19', 'whose a host is', 'model/host-view.test.ts', 'in another swarm: nothing is ever done to it'),
+  guard('S19', 'whose a host is', 'model/host-view.test.ts', 'is foreign if the host is in another swarm'),
   guard('S20', 'what is given back keeps its disk', 'providers/hosts/machines.test.ts', 'keeps what is on its disk'),
   guard(
     'S21',
@@ -214,7 +214,7 @@ export const GUARDS: readonly Guard[] = [
     'S21',
     'a deployment is judged by what was seen after it',
     'controller/gather-inputs.test.ts',
-    'a look takes no deployment for done that ended after the services were seen',
+    'an observation does not treat a deployment as done if it finished after the services were listed',
   ),
   guard(
     'L4',
@@ -238,7 +238,7 @@ export const GUARDS: readonly Guard[] = [
     'S23',
     'an older checkout is not followed',
     'controller/source-guards-git.slow.test.ts',
-    'changes nothing, deletes nothing, over a fail-over too',
+    'changes and deletes nothing, even across a failover',
   ),
   guard(
     'S24',
@@ -274,7 +274,7 @@ export const GUARDS: readonly Guard[] = [
     'L1',
     'holds are looked at again',
     'controller/next-reconcile.test.ts',
-    'comes within seconds where a task may end or a person put something right',
+    'is due within seconds if a finishing task or a manual fix may clear the hold',
   ),
   guard(
     'L1',
@@ -292,13 +292,13 @@ export const GUARDS: readonly Guard[] = [
     'L2',
     'what was made and never started',
     'controller/healing-limits.slow.test.ts',
-    'is started when a crash came between making and starting it',
+    'is started if the controller crashed between creating and starting it',
   ),
   guard(
     'L3',
     'a changed document passes everything',
     'controller/loop/work-queue.test.ts',
-    'gives a changed spec before an operation before a resync',
+    'prioritizes spec changes, then operations, then resyncs',
   ),
   guard(
     'L3',
@@ -310,7 +310,7 @@ export const GUARDS: readonly Guard[] = [
     'L5',
     'what skep prints is a command that it has',
     'model/commands.test.ts',
-    'no source but the list of commands',
+    'commands for users are defined only in',
   ),
   guard(
     'S26',
@@ -359,19 +359,19 @@ export const GUARDS: readonly Guard[] = [
     'S30',
     'three looks before anything counts',
     'model/network/watch.test.ts',
-    'counts after three looks and 30 seconds',
+    'is confirmed after three probes and 30 seconds',
   ),
   guard(
     'S30',
     'a lost name costs one restart',
     'simulation/networks.test.ts',
-    'gets a lost name back by one restart of the service',
+    'restores a missing DNS record with one service restart',
   ),
   guard(
     'S31',
     'a server whose network is closed keeps its node',
     'simulation/networks.test.ts',
-    'takes no tasks until the port is open, and a person is told after a minute',
+    'accepts no tasks until the port is open, and is reported after a minute',
   ),
   guard(
     'S32',
@@ -383,6 +383,6 @@ export const GUARDS: readonly Guard[] = [
     'L6',
     'a service that is not reached is in the status',
     'simulation/networks.test.ts',
-    'is Degraded within 90 seconds, with a sentence that names service, node and minute',
+    'is Degraded within 90 seconds, with a message that names the service, node and time',
   ),
 ];
