@@ -96,7 +96,9 @@ export function awsInfrastructureConformance(name: string, start: () => Promise<
       await aws.autoscaling.send(new SetDesiredCapacityCommand(small));
       const shrunk = await see(subject, ref());
       expect(shrunk.machines.map(({ id }) => id)).toEqual(machines.map(({ id }) => id));
-      expect(shrunk.shared.differences).toEqual([`skep-${cluster}-Pool-web: its desired capacity is 1, 3 are there`]);
+      expect(shrunk.shared.differences).toEqual([
+        `skep-${cluster}-Pool-web: its desired capacity is 1, but its instance count is 3`,
+      ]);
       await settle(subject, ref());
       expect((await group('web'))?.DesiredCapacity).toBe(3);
     });
