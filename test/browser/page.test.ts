@@ -122,7 +122,7 @@ it('a held deletion is confirmed by its page, by typing the name', async () => {
   await page.getByText('Copied').waitFor();
   expect(await page.evaluate('getSelection().toString()')).toBe('skep confirm shop');
   await page.getByRole('link', { name: 'Delete the cluster…' }).click();
-  await page.getByText('Nothing brings them back').waitFor();
+  await page.getByText('This cannot be undone').waitFor();
   await page.getByRole('textbox').fill('shop');
   await page.getByRole('button', { name: 'Delete the cluster' }).click();
   await page.locator('.phase', { hasText: 'Deleted' }).waitFor();

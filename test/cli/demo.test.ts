@@ -44,7 +44,7 @@ describe('the demo', () => {
   it('says on Docker where the node image comes from and what that costs', async () => {
     const { lines, text, documents } = await demoIn(local);
     expect(lines).toEqual([
-      'World: local. Nodes are containers of the Docker engine here; it answers and can run them.',
+      'World: local. Nodes are containers on the local Docker engine, which is reachable and can run them.',
       'Engine: unix:///run/user/1/docker.sock (docker context rootless).',
       'Node image: docker:28-dind, to be pulled from Docker Hub, about 360 MB.',
       'Cost: about 60 MB of memory a node.',
@@ -64,7 +64,7 @@ describe('the demo', () => {
       metadata:
         name: demo
       spec:
-        provider: local # containers of the Docker engine here
+        provider: local # containers on the local Docker engine
         managers:
           count: 1 # 1, 3, 5 or 7
         workers:
@@ -83,7 +83,10 @@ describe('the demo', () => {
 
   it('says without Docker that the world is simulated, and why', async () => {
     const { lines, documents } = await demoIn({ provider: 'simulated', reason: 'no Docker engine answers' });
-    expect(lines.slice(0, 2)).toEqual(['World: simulated. Nothing real is made.', 'Why: no Docker engine answers']);
+    expect(lines.slice(0, 2)).toEqual([
+      'World: simulated. No real resources are created.',
+      'Why: no Docker engine answers',
+    ]);
     expect(documents).toMatchObject([{ name: 'demo', complaints: [], spec: { spec: { provider: 'simulated' } } }]);
   });
 
@@ -104,7 +107,7 @@ describe('the demo', () => {
     await put(bench.dir, 'status/a.json', JSON.stringify(aStatus('a')));
     expect(await bench.run('run', '--demo')).toBe(0);
     expect(bench.stdout.text()).toContain(
-      'declares a cluster, but these exist: a. To keep them, put their files back. No demo is written.',
+      'declares a cluster, but these clusters exist: a. To retain them, restore their spec files. No demo was written.',
     );
     await expect(readFile(join(bench.dir, 'clusters/demo.yaml'))).rejects.toThrow('ENOENT');
   });
@@ -114,7 +117,7 @@ describe('the demo', () => {
     const kept = keeping(ok([{ cluster: 'a' as ClusterName, record: ok(aRecord()) }]));
 
     it.each([
-      ['a record tells of a cluster that lives', kept, '', 'these exist: a.'],
+      ['a record tells of a cluster that lives', kept, '', 'these clusters exist: a.'],
       ['an engine is silent', silence('connect ECONNREFUSED /run/docker.sock'), '', 'Start Docker and run this again.'],
       [
         'the engine that had clusters is gone',

@@ -21,8 +21,8 @@ describe('skep without a command, at a terminal', () => {
     expect(await bench.run()).toBe(0);
     expect(bench.stdout.text().replace(bench.dir, '/home/ada')).toMatchInlineSnapshot(`
       "No clusters in /home/ada/clusters yet.
-      skep doctor root@SERVER  says how a swarm is that you have, and changes nothing
-      skep run --demo          makes a small one to try
+      skep doctor root@SERVER  checks an existing swarm without changing it
+      skep run --demo          creates a demo cluster
       skep help                all commands
       "
     `);
@@ -39,8 +39,8 @@ describe('skep without a command, at a terminal', () => {
     expect(bench.stdout.text()).toMatchInlineSnapshot(`
       "! shop  Held  3 of 3 nodes ready  local
       ✓ mail  Ready  3 of 3 nodes ready  local
-      ◌ declared, and not looked at yet: new
-      skep explain shop  says why, and what you can do
+      ◌ declared, but not reconciled yet: new
+      skep explain shop  shows the cause and what to do
       skep help          all commands
       "
     `);
@@ -52,9 +52,9 @@ describe('skep without a command, at a terminal', () => {
     await declare(bench.dir, 'mail');
     expect(await bench.run()).toBe(0);
     expect(bench.stdout.text()).toMatchInlineSnapshot(`
-      "! no controller is running  never seen here; below is the last known state
+      "! no controller is running  never seen here; showing the last known state
       ✓ mail  Ready  3 of 3 nodes ready  local
-      skep run     keeps them from now on
+      skep run     starts managing them
       skep status  shows its nodes
       skep help    all commands
       "
@@ -72,7 +72,7 @@ describe('skep without a command, at a terminal', () => {
     expect(bench.stdout.text()).toMatchInlineSnapshot(`
       "‖ prod  Paused  3 of 3 nodes ready  local
       └─ paused by ada: moving disks
-      skep resume prod  ends the pause
+      skep resume prod  resumes changes
       skep help         all commands
       "
     `);
@@ -85,7 +85,7 @@ describe('skep without a command, at a terminal', () => {
     expect(await bench.run()).toBe(0);
     expect(bench.stdout.text()).toMatchInlineSnapshot(`
       "✓ prod  Ready  3 of 3 nodes ready  local
-      └─ this is how it was: no file declares it any more
+      └─ last known state: no spec declares this cluster now
       skep help  all commands
       "
     `);
@@ -101,7 +101,7 @@ describe('skep without a command, at a terminal', () => {
     await putStatus(bench.dir, aStatus('prod', { phase: 'Deleting', conditions }));
     await putController(bench.dir);
     expect(await bench.run()).toBe(0);
-    expect(bench.stdout.text()).toContain(`\n└─ ${message}\nskep explain prod  says why`);
+    expect(bench.stdout.text()).toContain(`\n└─ ${message}\nskep explain prod  shows the cause`);
   });
 
   it('says of a lost quorum whether anybody notices', async () => {
@@ -116,8 +116,8 @@ describe('skep without a command, at a terminal', () => {
     expect(await bench.run()).toBe(0);
     expect(bench.stdout.text()).toMatchInlineSnapshot(`
       "! prod  Held  3 of 3 nodes ready  local
-      └─ All services run. Nothing can be changed until one manager is back.
-      skep explain prod  says why, and what you can do
+      └─ All services are running. Nothing can be changed until one manager is back.
+      skep explain prod  shows the cause and what to do
       skep help          all commands
       "
     `);
@@ -129,48 +129,48 @@ describe('skep help', () => {
     const bench = await createBench();
     expect(await bench.run('help')).toBe(0);
     expect(bench.stdout.text()).toMatchInlineSnapshot(`
-      "Keeps Docker Swarm clusters as their files declare. Usage: skep COMMAND
+      "Declarative controller for Docker Swarm clusters. Usage: skep COMMAND
 
       Keep:
-        run      keep all declared clusters as their files say
-        adopt    let skep keep a swarm that you have
-        release  give it back: skep leaves, the swarm goes on
+        run      reconcile all declared clusters with their specs
+        adopt    start managing an existing swarm
+        release  stop managing a swarm and leave it running
 
       See:
-        status   how clusters are, trouble first
-        explain  how one is, why, and what you can do
-        events   what happened
-        plan     what skep would do
-        docker   run docker on any manager that answers
-        exec     run a command in a task, wherever it runs
-        logs     what the tasks of a service print
-        forward  reach a port of a task from here
+        status   show cluster status, problems first
+        explain  explain a cluster's state and fixes
+        events   list events
+        plan     preview changes
+        docker   run docker on any reachable manager
+        exec     run a command in a task on any node
+        logs     print the logs of a service's tasks
+        forward  forward a local port to a task
 
       Change:
-        up       declare a cluster of this size
+        up       declare a cluster of a given size
         scale    change the number of nodes in a pool
         rm       delete a cluster
-        reboot   restart servers one after the other, drained
+        reboot   drain and reboot servers one at a time
 
       Decide:
-        confirm  agree to what is held
-        pause    change nothing in a cluster for a while
-        resume   end the pause
-        retry    try again at once what failed
+        confirm  approve a held change
+        pause    temporarily stop changes to a cluster
+        resume   unpause a cluster
+        retry    retry failed steps immediately
 
-      When it burns:
-        doctor   what is wrong with this host or with servers
-        backup   save the keys and the state of a swarm, or the data of a service
+      Troubleshooting and recovery:
+        doctor   diagnose problems on this host or on servers
+        backup   back up a swarm's keys and state, or a service's data
         backups  list the backups of services
         restore  restore a service's database or files from a backup
-        replaced list or remove the data that restores and moves have left
-        recover  bring back a swarm that lost most managers
+        replaced list or remove data left behind by restores and moves
+        recover  recover a swarm that lost manager quorum
 
       For pipelines, programs and rare cases:
         validate schema simulate wait ls create trust update abort rollout rebalance
         connect move cloudformation provider agent
 
-      skep help COMMAND says more about one, and skep --help about all.
+      Run skep help COMMAND for one command, or skep --help for all.
       "
     `);
     const all = await createBench();

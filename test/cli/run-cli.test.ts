@@ -37,7 +37,7 @@ describe('the command line', () => {
     const bench = await createBench();
     expect(await bench.run('--help')).toBe(0);
     for (const command of COMMANDS) expect(bench.stdout.text()).toMatch(new RegExp(`^  ${command}\\b`, 'm'));
-    expect(bench.stdout.text()).toContain('Exit codes: 0 as wanted, 1 trouble, 2 bad input.');
+    expect(bench.stdout.text()).toContain('Exit codes: 0 success, 1 failure, 2 invalid input.');
     expect(bench.stderr.text()).toBe('');
   });
 
@@ -45,7 +45,7 @@ describe('the command line', () => {
     const bench = await createBench();
     expect(await bench.run(command, '--help')).toBe(0);
     expect(bench.stdout.text()).toContain(`Usage: skep ${command}`);
-    expect(bench.stdout.text()).toContain('Exit codes: 0 as wanted, 1 trouble, 2 bad input');
+    expect(bench.stdout.text()).toContain('Exit codes: 0 success, 1 failure, 2 invalid input');
     expect(bench.stdout.text().includes('3 changes pending')).toBe(command === 'plan');
   });
 
@@ -141,7 +141,7 @@ describe('run', () => {
       'SKEP_URL=https://ada:secret@ops.example.com',
       'Allowed: the address of the web page, e.g. https://ops.example.com/skep/.',
     ],
-    ['SKEP_LOG_LEVEL=loud', 'allowed are debug, info, warn, error, silent'],
+    ['SKEP_LOG_LEVEL=loud', 'must be one of debug, info, warn, error, silent'],
     ['SKEP_RESYNC=0s', 'Allowed: a duration longer than 0s, such as 30s, 15m, 1h30m.'],
   ])('refuses a wrong variable: %s', async (variable, allowed) => {
     const [name = '', value] = variable.split('=', 2);
@@ -212,7 +212,7 @@ describe('explain', () => {
     await putStatus(bench.dir, aStatus('demo', { notices }));
     await putController(bench.dir);
     expect(await bench.run('explain', 'demo')).toBe(0);
-    expect(bench.stdout.text()).toContain('Worth knowing:\n  * little is left\n');
+    expect(bench.stdout.text()).toContain('Notices:\n  * little is left\n');
     expect(bench.stdout.text()).toContain('What you can do:\n  * make room\n');
   });
 
@@ -235,7 +235,7 @@ describe('explain', () => {
       "demo (simulated) is Held, 3 of 3 nodes ready.
       held: remove a.
 
-      What is held:
+      Holds:
         * remove a (LocalDataHeld): data; for 2m11s. See docs/holds.md#localdataheld
 
       What you can do:

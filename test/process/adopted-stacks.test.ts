@@ -90,7 +90,7 @@ secrets:
   other: {external: true, name: other_v3}
 `;
 
-const RUNS_AGAIN = 'when skep takes it over, the job shop_job runs once more: Docker does that at each deployment';
+const RUNS_AGAIN = 'the takeover reruns the job shop_job: Docker reruns jobs on every deployment';
 
 /** `docker stack deploy` tells it to a swarm that is not there. Engines add little to that: see `specDifferences`. */
 async function deployed(folder: string, name: string): Promise<LiveSwarm> {
@@ -174,7 +174,9 @@ describe('the compose file of a stack that runs', () => {
   it('is not written when a path contains a password', async () => {
     const { stacks, left } = await find(withPassword('hG7kq0x9', { Dir: '/srv/hG7kq0x9' }));
     expect(stacks.map(({ name }) => name)).not.toContain('shop');
-    expect(left).toContain('shop: the password in WEBPASSWORD is also part of a name or path, and would end up in git');
+    expect(left).toContain(
+      'shop: the password in WEBPASSWORD is also part of a name or path, and would be exposed in git',
+    );
   });
 
   it('is written with a warning when the password is a plain word that is also a name', async () => {
@@ -218,7 +220,7 @@ describe('the compose file of a stack that runs', () => {
     }));
     expect(await find(odd)).toEqual({
       stacks: [],
-      left: ['shop: a compose file cannot say TaskTemplate.ContainerSpec.Groups of shop_web'],
+      left: ['shop: a compose file cannot express TaskTemplate.ContainerSpec.Groups of shop_web'],
     });
   });
 
@@ -227,7 +229,7 @@ describe('the compose file of a stack that runs', () => {
     const long = { ...web, Spec: { ...web?.Spec, Name: 'a'.repeat(41), Labels: {} } } as LiveService;
     const { left } = await find({ ...living, services: [long] });
     expect(left).toEqual([
-      `${'a'.repeat(41)}: as a name skep takes 1–40 letters, digits, - and _, beginning and ending with a letter or digit`,
+      `${'a'.repeat(41)}: invalid stack name: expected 1–40 letters, digits, - and _, beginning and ending with a letter or digit`,
     ]);
     const none = () =>
       Promise.reject(Object.assign(new Error('spawn docker ENOENT'), { code: 'ENOENT', path: 'docker' }));
@@ -241,7 +243,7 @@ describe('the compose file of a stack that runs', () => {
     }));
     const { stacks } = await find(other);
     expect(stacks[0]?.notes).toEqual([
-      'when skep takes it over, the tasks of shop_web start anew: TaskTemplate.ContainerSpec.Env says the same in another form',
+      'the takeover restarts the tasks of shop_web: TaskTemplate.ContainerSpec.Env is equivalent but written differently',
       RUNS_AGAIN,
     ]);
   });
@@ -338,7 +340,7 @@ spec:
     expect(read('stacks/alone/compose.yaml')).toContain('To let skep keep it, remove the service');
     expect(await bench.run('validate', 'clusters')).toBe(0);
     expect(await bench.run(...ADOPT)).toBe(0);
-    expect(bench.stdout.text()).toContain('Nothing runs in demo that its document does not have.');
+    expect(bench.stdout.text()).toContain('Nothing runs in demo that is missing from its spec.');
   });
 
   it('writes over no file, and goes on where it was cut off', async () => {

@@ -54,7 +54,7 @@ it('an empty directory leads to a cluster', async () => {
   const taken = await listen();
   const at = `127.0.0.1:${(taken.address() as AddressInfo).port}`;
   const first = await obey(await type.said('skep status'), SKEP.run(), (line) => type.keep(line, { SKEP_WEB: at }));
-  await expect.poll(first.said).toContain('to serve it elsewhere');
+  await expect.poll(first.said).toContain('to use another address');
   await first.end();
   await new Promise((closed) => taken.close(closed));
   controller = await obey(first.said(), SKEP.runWithWeb(), (line) =>

@@ -148,7 +148,7 @@ describe.each(['github', 'gitlab'] as const)('the pipeline for %s', (where) => {
     await mkdir(path('status'));
     const made = await run(lines.plan);
     expect(made).toMatchObject({ code: 0, stderr: '' });
-    expect(made.stdout).toMatch(/^### skep plan: \d+ to make, 0 to change, 0 to take away\n/);
+    expect(made.stdout).toMatch(/^### skep plan: \d+ to create, 0 to change, 0 to remove\n/);
     expect(await readFile(path('skep-plan.md'), 'utf8')).toBe(made.stdout);
 
     expect((await converge()).code).toBe(0);
@@ -160,7 +160,7 @@ describe.each(['github', 'gitlab'] as const)('the pipeline for %s', (where) => {
     );
     const grown = await run(lines.plan);
     expect(grown.code).toBe(0);
-    expect(grown.stdout).toMatch(/^### skep plan: 1 to make/);
+    expect(grown.stdout).toMatch(/^### skep plan: 1 to create/);
     const late = await run(lines.wait, { TIMEOUT: '1s' });
     expect(late.code).toBe(1);
     expect(late.stderr).toContain('has not seen this version');
@@ -168,7 +168,7 @@ describe.each(['github', 'gitlab'] as const)('the pipeline for %s', (where) => {
     await rename(path('clusters/simulated.yaml'), path('kept.yaml'));
     const gone = await run(lines.plan);
     expect(gone.code).toBe(0);
-    expect(gone.stdout).toContain('its document is gone');
+    expect(gone.stdout).toContain('spec removed');
   });
 
   it('fails on a broken file, at its line and column', async () => {
@@ -223,7 +223,7 @@ describe('the plan', () => {
     await writeFile(file, JSON.stringify(status));
     expect(await run(LINES.github.plan)).toMatchObject({
       code: 1,
-      stderr: expect.stringContaining('Take a later status'),
+      stderr: expect.stringContaining('Use a newer status file'),
     });
     expect((await run(LINES.github.plan, { STATUS: 'nowhere' })).code).toBe(2);
   });

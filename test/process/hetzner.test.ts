@@ -31,7 +31,7 @@ async function skep(args: readonly string[], env: object = {}): Promise<string> 
 it('skep doctor checks token, zones, sizes and network, and tells the price', async () => {
   const told = await skep(['doctor', `${place.specs}/prod.yaml`]);
   expect(told).toContain('hetzner: 0 machines of this skep');
-  expect(told).toContain('machines reach each other by a private network');
+  expect(told).toContain('machines communicate over a private network');
   expect(told).toContain('price: 38.67 to 85.08 EUR a month');
   expect(await skep(['doctor', `${place.specs}/prod.yaml`], { HCLOUD_TOKEN: 'wrong' })).toContain('has no access');
 });

@@ -49,7 +49,7 @@ describe('the parser thread', () => {
         path: 'slow.yaml',
         line: 1,
         column: 1,
-        message: 'the file takes longer than 1 s to parse; skep tries it again',
+        message: 'the file takes longer than 1 s to parse; skep will retry',
       },
     ]);
     expect(next.documents[0]?.name).toBe('demo');
@@ -82,14 +82,14 @@ describe('the parser thread', () => {
     });
     const greedy = await parser.parse('greedy.yaml', `[${'[],'.repeat(340_000)}]`);
     expect(greedy.complaints.map((c) => c.message)).toEqual([
-      'the file takes too much memory to parse; skep tries it again',
+      'the file takes too much memory to parse; skep will retry',
     ]);
     expect((await parser.parse('demo.yaml', DEMO)).documents[0]?.name).toBe('demo');
   });
 
   it('says so when the thread cannot start, and when it is closed', async () => {
     parser = createParser({ timeoutMs: LIMIT_MS, startThread: () => new Worker(new URL('file:///nowhere.js')) });
-    expect((await parser.parse('demo.yaml', DEMO)).complaints[0]?.message).toMatch(/^the file breaks the parser: /);
+    expect((await parser.parse('demo.yaml', DEMO)).complaints[0]?.message).toMatch(/^the file crashed the parser: /);
     await parser.close();
     expect((await parser.parse('demo.yaml', DEMO)).complaints[0]?.message).toMatch(/closed/);
   });

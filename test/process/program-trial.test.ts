@@ -53,7 +53,7 @@ describe('skep provider test', () => {
     const bench = await aBench(null);
     expect(await bench.run(...HETZNER)).toBe(1);
     expect(bench.stderr.text()).toContain('--yes-i-know hetzner');
-    expect(bench.stdout.text()).toContain('cost 0.09 EUR, if each is paid for an hour');
+    expect(bench.stdout.text()).toContain('total cost: 0.09 EUR if each is billed for one hour');
     expect(cloud.asked.filter((asked) => !asked.startsWith('GET'))).toEqual([]);
   });
 });

@@ -50,17 +50,17 @@ const REFUSED = `services:
   no-image: # has no image
     command: [a]
   capitals:
-    image: MyApp:1 # has no capitals
+    image: MyApp:1 # must be lowercase
   condition:
     image: web
     deploy:
       restart_policy:
-        condition: always # Docker knows none, on-failure, any
+        condition: always # must be one of none, on-failure, any
   failure:
     image: web
     deploy:
       update_config:
-        failure_action: stop # Docker knows pause, continue, rollback
+        failure_action: stop # must be one of pause, continue, rollback
   delay:
     image: web
     deploy:
@@ -75,14 +75,14 @@ const REFUSED = `services:
     image: web
     deploy:
       mode: replicated-job
-      update_config: {parallelism: 1} # jobs have no update_config
+      update_config: {parallelism: 1} # jobs do not support update_config
   constraint:
     image: web
     deploy:
       placement:
         constraints:
           - node.role==worker
-          - node.role=manager # it needs == or !=
+          - node.role=manager # expected == or !=
   key:
     image: web
     deploy:
@@ -94,13 +94,13 @@ const REFUSED = `services:
     deploy:
       resources:
         limits:
-          memory: 2M # less than 4M of memory
+          memory: 2M # less than the minimum of 4M of memory
   cpus:
     image: web
     deploy:
       resources:
         reservations:
-          cpus: "0.0001" # less than 0.001 cpus
+          cpus: "0.0001" # less than the minimum of 0.001 cpus
   twice:
     image: web
     ports:
@@ -109,13 +109,13 @@ const REFUSED = `services:
   mesh:
     image: web
     deploy:
-      endpoint_mode: dnsrr # only in mode: host
+      endpoint_mode: dnsrr # requires mode: host
     ports: ["7000:80"]
   mounts:
     image: web
     volumes:
       - /a:/data
-      - /b:/data # mounts two things at /data
+      - /b:/data # has duplicate mount point /data
   health:
     image: web
     healthcheck:
@@ -123,30 +123,30 @@ const REFUSED = `services:
       interval: 500us # below 1ms
   field:
     image: web
-    hostname: "{{.Node.Hostnam}}" # .Node.Hostnam is none of
+    hostname: "{{.Node.Hostnam}}" # .Node.Hostnam is not one of
   brace:
     image: web
     environment:
-      NAME: "{{.Node.Hostname}" # a {{ has no }}
-  dot.name: # has a name that Docker refuses
+      NAME: "{{.Node.Hostname}" # {{ has no closing }}
+  dot.name: # has an invalid name
     image: web
   first:
     image: web
     ports: ["8443:443"]
   second:
     image: web
-    ports: ["8443:443"] # publishes port 8443/tcp, as first does
+    ports: ["8443:443"] # publishes port 8443/tcp, which first also publishes
   bridged:
     image: web
     networks: [local]
 networks:
   local:
-    driver: bridge # services of a swarm need overlay
+    driver: bridge # Swarm services require overlay
   unused: {driver: bridge}
   odd:
     ipam:
       config:
-        - subnet: 10.5.0.0/40 # which is none
+        - subnet: 10.5.0.0/40 # has invalid subnet 10.5.0.0/40
 configs:
   conf with: {file: ./one}
 secrets:
@@ -154,13 +154,10 @@ secrets:
   empty:
     file: ./empty # is empty
   large:
-    file: ./large # Docker takes less than 500
+    file: ./large # Docker requires less than 500
   none:
     file: ./none # there is no file
-`.replace(
-  '  conf with: {file: ./one}\n',
-  '  named:\n    name: a b # has a name that Docker refuses\n    file: ./one\n',
-);
+`.replace('  conf with: {file: ./one}\n', '  named:\n    name: a b # has an invalid name\n    file: ./one\n');
 
 describe('a compose file that Docker would refuse half way', () => {
   let folder = '';

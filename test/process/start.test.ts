@@ -23,7 +23,7 @@ describe('npm start where no Docker engine answers', () => {
     expect(started.log()).toMatch(/World: simulated/);
     expect(await readFile(join(place.state, '.gitignore'), 'utf8')).toMatch(/^\*$/m);
     expect(await readFile(join(place.status, '.gitignore'), 'utf8')).toContain('_lease.sqlite');
-    expect(started.log()).toMatch(/Why: no Docker engine answers/);
+    expect(started.log()).toMatch(/Why: no Docker engine is reachable/);
     expect((await place.statusOf('demo'))?.status.simulated).toBe(true);
     const text = await readFile(join(place.specs, 'demo.yaml'), 'utf8');
     await place.commit('demo.yaml', text.replace('count: 2', 'count: 4'));
@@ -34,7 +34,7 @@ describe('npm start where no Docker engine answers', () => {
     await place.uncommit('demo.yaml');
     await place.untilPhase('demo', 'Deleted');
     expect(await started.stop()).toBe(0);
-    expect(started.log()).toContain('skep has ended, and left no cluster.');
+    expect(started.log()).toContain('skep has exited. No clusters remain.');
   });
 
   it('is what skep offers in an empty directory, and it ends with how the demo goes', async () => {

@@ -179,7 +179,7 @@ describe('the file of tokens', () => {
     for (const _ of [1, 2]) expect((await bench.ask('/', { as: 'eye', from: '10.0.0.7' })).status).toBe(401);
     expect(said).toEqual([
       'SKP505',
-      expect.stringMatching(/web-token: line 2 is not: .*; line 3 is not: .*; line 4 is not/),
+      expect.stringMatching(/web-token: line 2 is invalid: .*; line 3 is invalid: .*; line 4 is invalid/),
     ]);
     expect(String(said)).not.toMatch(/eeee|pppp|short/);
   });

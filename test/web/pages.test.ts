@@ -69,7 +69,9 @@ describe('the page of the fleet', () => {
         aStatus('shop', { phase: 'Held', holds: [lost], managers, services: [{ name: 'api', running, declared: 3 }] }),
       );
     await show(3);
-    expect(await bench.text('/')).toContain('All services run. Nothing can be changed until one manager is back.');
+    expect(await bench.text('/')).toContain(
+      'All services are running. Nothing can be changed until one manager is back.',
+    );
     await show(2);
     expect(await bench.text('/')).toContain('api runs 2 of 3 tasks. Nothing');
     // Two servers are silent, and the third one says that nobody leads.
@@ -87,7 +89,7 @@ describe('the page of the fleet', () => {
       aStatus('shop', { services: [api, { ...api, name: 'web', running: 3 }], servicesBelowStrength: [api] }),
     );
     const page = await bench.text('/');
-    expect(page).toContain('api does not run; all other services run.');
+    expect(page).toContain('api does not run; all other services are running.');
     expect(page).not.toContain('Everything is as declared');
   });
 
@@ -119,7 +121,7 @@ describe('the page of the fleet', () => {
     expect(text).toContain('Maintenance window opens');
     // Its time has come since the last look.
     expect(text).not.toContain('Backups');
-    expect(text).toMatch(/Last backupdb, 5 MB.* UTCRestored on trial: 50,002 rows.* UTC/);
+    expect(text).toMatch(/Last backupdb, 5 MB.* UTCRestore test: 50,002 rows.* UTC/);
   });
 
   it('gives a pause that somebody asked for one line, with its end', async () => {
@@ -129,9 +131,9 @@ describe('the page of the fleet', () => {
     const page = await bench.text('/', { as: 'ada' });
     expect(page).toContain('1 cluster paused');
     expect(page).toContain('href="clusters/shop/do/resume"');
-    expect(page).not.toContain('What helps');
+    expect(page).not.toContain('Remediation');
     const own = await bench.text('/clusters/shop');
-    expect(own).toContain('To end it:');
+    expect(own).toContain('To resume:');
     expect(own).not.toContain('Held:');
   });
 
@@ -141,7 +143,7 @@ describe('the page of the fleet', () => {
     const trouble = { managers: null, staleSince: since, lastProblem: 'the swarm has no leader' };
     await bench.show(aStatus('shop', { phase: 'Held', holds: [lost], ...trouble }));
     const page = await bench.text('/clusters/shop', { as: 'ada' });
-    expect(page).toContain('Only a manager that leads knows how workers are');
+    expect(page).toContain('The state of workers is unknown until a manager is leader');
     expect(page).toContain('do/pause');
     expect(page).not.toContain('do/retry');
   });
@@ -345,7 +347,7 @@ describe('a request to skep', () => {
     const taken = { reason: 'NewerWriter', what: 'every change', why: 'another skep keeps it', ask: 'resume' } as const;
     await bench.show(aStatus('shop', { phase: 'Held', holds: [{ ...taken, release: 'skep resume shop', since }] }));
     const page = await bench.text('/clusters/shop/do/resume', AS_ADA);
-    expect(page).toContain('This skep keeps shop from now on');
+    expect(page).toContain('This controller manages shop from now on');
     expect(page).not.toContain('heals nodes');
   });
 

@@ -88,7 +88,10 @@ describe('a pause', () => {
     const form = formOf(await bench.text(PATH, AS_ADA));
     await bench.show(paused('bob: disks'));
     const answer = await bench.ask(PATH, { ...AS_ADA, form: { ...form, for: '1h' } });
-    expect([answer.status, await answer.text()]).toEqual([409, expect.stringContaining('It is paused by bob: disks.')]);
+    expect([answer.status, await answer.text()]).toEqual([
+      409,
+      expect.stringContaining('The cluster is paused by bob: disks.'),
+    ]);
     expect(bench.left).toEqual([]);
   });
 
@@ -97,7 +100,7 @@ describe('a pause', () => {
     await bench.show(paused('ada'));
     const until = new Date(NOW - 1).toISOString();
     const answer = await bench.ask('/api/clusters/shop/intents', { ...AS_ADA, json: { kind: 'pause', until } });
-    expect([answer.status, await answer.json()]).toEqual([409, { error: `until: ${until} is over` }]);
+    expect([answer.status, await answer.json()]).toEqual([409, { error: `until: ${until} is in the past` }]);
     expect(bench.left).toEqual([]);
   });
 });

@@ -88,6 +88,6 @@ describe('the page of a cluster', () => {
   it('filters its nodes, also by their address, and says when none has it', async () => {
     const bench = await aFleet();
     expect(await bench.text('/clusters/shop?q=10.0.0.7')).toContain('1 node with “10.0.0.7”');
-    expect(await bench.text('/clusters/shop?q=%3Cb%3E')).toContain('No node has “&lt;b&gt;”');
+    expect(await bench.text('/clusters/shop?q=%3Cb%3E')).toContain('No node matches “&lt;b&gt;”');
   });
 });

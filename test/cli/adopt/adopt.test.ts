@@ -103,11 +103,11 @@ describe('skep adopt', () => {
   it('says when one machine is the only way in, and takes several', async () => {
     const { bench } = await aSwarmOfPeople();
     expect(await bench.run(...ADOPT, '-J', 'ops@b1', '--show')).toBe(0);
-    expect(bench.stderr.text()).toContain('skep reaches these servers through ops@b1 alone');
+    expect(bench.stderr.text()).toContain('ops@b1 is the only jump host for these servers');
     const { bench: other } = await aSwarmOfPeople();
     expect(await other.run(...ADOPT, '-J', 'ops@b1', '-J', 'ops@b2', '--show')).toBe(0);
     expect(other.stdout.text()).toContain('ssh: {jump: [ops@b1, ops@b2]}');
-    expect(other.stderr.text()).not.toContain('alone');
+    expect(other.stderr.text()).not.toContain('only jump host');
   });
 
   it('is what npm start advises where the engine is in a swarm', async () => {
@@ -160,7 +160,7 @@ describe('skep adopt', () => {
     await put(bench.dir, 'clusters/demo.yaml', text);
     expect(await bench.run('plan')).toBe(0);
     const plan = bench.stdout.text().slice(text.length).replace(/\s+/g, ' ');
-    expect(plan).toContain('this is a swarm that runs already. m1: to keep that swarm as it is, run skep adopt ops@m1');
+    expect(plan).toContain('this swarm is already running. m1: to keep that swarm as it is, run skep adopt ops@m1');
     expect(plan).toContain('No changes: all is as declared.');
     expect([plan.includes('0 → 3'), changes]).toEqual([false, []]);
   });
@@ -168,17 +168,17 @@ describe('skep adopt', () => {
   it('leaves a swarm alone that somebody else keeps', async () => {
     const { bench, changes } = await aSwarmOfPeople({ keptBy: { owner: 'you', cluster: 'prod' } });
     expect(await bench.run(...ADOPT, '--yes-i-know', 'demo')).toBe(1);
-    expect(bench.stderr.text()).toContain('The skep of owner you already keeps this swarm, as prod.');
+    expect(bench.stderr.text()).toContain('Another skep (owner you) already manages this swarm as prod.');
     expect(changes).toEqual([]);
     const own = await aSwarmOfPeople({ keptBy: { owner: 'me', cluster: 'prod' } });
     expect(await own.bench.run(...ADOPT, '--yes-i-know', 'demo')).toBe(1);
-    expect(own.bench.stderr.text()).toBe('skep keeps this swarm already, as prod: skep status prod\n');
+    expect(own.bench.stderr.text()).toBe('skep already manages this swarm as prod: skep status prod\n');
   });
 
   it('refuses a swarm of which it cannot tell every node', async () => {
     const { bench, changes } = await aSwarmOfPeople({}, {}, 'other');
     expect(await bench.run(...ADOPT, '--yes-i-know', 'demo')).toBe(1);
-    expect(bench.stderr.text()).toContain('No line of the document leads to w1, w2. Nothing was changed.');
+    expect(bench.stderr.text()).toContain('No entry in spec.hosts.machines matches w1, w2. Nothing was changed.');
     expect(changes).toEqual([]);
   });
 
@@ -225,7 +225,7 @@ describe('skep release', () => {
     silent.push('w2');
     expect(await bench.run('release', 'demo', '--yes-i-know', 'demo')).toBe(0);
     expect(bench.stdout.text()).toContain(
-      'w2 did not answer, and may keep empty volumes of skep. To remove them, run there',
+      'w2 did not respond and may still have empty volumes of skep. To remove them, run there',
     );
   });
 
@@ -234,7 +234,7 @@ describe('skep release', () => {
     await bench.run(...ADOPT, '--yes-i-know', 'demo');
     note({ restarts: [{ machine: 'w1' as MachineId, why: 'its kernel', state: 'over', at: 0 }] });
     expect(await bench.run('release', 'demo', '--yes-i-know', 'demo')).toBe(0);
-    expect(bench.stdout.text()).toContain('keep its notes on that in /var/lib/skep');
+    expect(bench.stdout.text()).toContain('still have reboot state in /var/lib/skep');
   });
 
   it('says how apt upgrades Docker again, if skep kept its version', async () => {

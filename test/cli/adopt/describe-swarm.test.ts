@@ -59,7 +59,7 @@ it("managers that take no tasks are declared so, and Docker's own options of a s
 it('what no document can say is refused with what mends it', () => {
   const two = survey({ a: {} }, {}, 2);
   expect(adoptionBlockersOf(two)).toEqual([
-    'it has 2 managers, and skep keeps 1, 3, 5 or 7: on a manager, run docker node demote m2, or docker node promote a',
+    'the swarm has 2 managers, but skep supports 1, 3, 5 or 7: on a manager, run docker node demote m2, or docker node promote a',
   ]);
   const { swarm } = survey({ a: {}, b: {} });
   const members = swarm.members.map((m) => (m.id === 'b' ? { ...m, hostname: 'a' } : m));

@@ -48,7 +48,7 @@ describe('skep trust', () => {
   it('shows fingerprints, and writes nothing without a yes', async () => {
     const { bench, text } = await aDocument();
     expect(await bench.run('trust', 'prod')).toBe(1);
-    expect(bench.stdout.text()).toContain(`into its line: ${fingerprint(NEW)}`);
+    expect(bench.stdout.text()).toContain(`to the spec: ${fingerprint(NEW)}`);
     expect(text()).toBe(DOCUMENT);
   });
 
@@ -69,9 +69,9 @@ describe('skep trust', () => {
     const { bench, text } = await aDocument({ m1: OLD });
     expect(await bench.run('trust', 'prod')).toBe(1);
     expect(bench.stderr.text()).toContain('w1: No route to host');
-    expect(bench.stdout.text()).toContain('All servers that answer show the keys that the document has.');
+    expect(bench.stdout.text()).toContain('The host keys of all reachable servers match the spec.');
     expect(await bench.run('trust', 'prod', 'w1')).toBe(1);
-    expect(bench.stdout.text()).toContain('No server showed a key. Nothing was changed.');
+    expect(bench.stdout.text()).toContain('No server presented a host key. Nothing was changed.');
     expect(text()).toBe(DOCUMENT);
   });
 

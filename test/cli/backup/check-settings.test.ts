@@ -35,7 +35,10 @@ describe('skep validate with spec.backups', () => {
     [{ to: 'rest:http://nas:80000/' }, 'all.yaml:15:9: spec.backups.to: the address has no valid host name or port'],
     [{ env: '../backup.env' }, 'all.yaml:16:10: spec.backups.env: ../backup.env is outside of'],
     [{ text: '# keys\nRESTIC_PASWORD=hunter2' }, 'backup.env:2:1: RESTIC_PASSWORD is required (found RESTIC_PASWORD)'],
-    [{ text: 'A="1\n2"\nRESTIC_PASSWORD=\'hunter2' }, 'backup.env:3:17: the value of RESTIC_PASSWORD'],
+    [
+      { text: 'A="1\n2"\nRESTIC_PASSWORD=\'hunter2' },
+      'backup.env:3:17: unterminated quote in the value of RESTIC_PASSWORD',
+    ],
     [{ text: 'RESTIC_PASSWORD=hunter2\0' }, 'backup.env:1:1: the file is not UTF-8 text'],
   ])('rejects %j', async (given, error) => {
     expect(await validate(given)).toMatchObject({ code: 2, errors: expect.stringContaining(`clusters/${error}`) });

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { changeLine } from '../../../src/cli/cloudformation/changes.ts';
 
 it.each([
-  ['AWS::EC2::Volume', '  ! It (AWS::EC2::Volume) is removed: what is in it is lost'],
+  ['AWS::EC2::Volume', '  ! It (AWS::EC2::Volume) is removed: its data will be lost'],
   ['AWS::EC2::VolumeAttachment', '  It (AWS::EC2::VolumeAttachment) is removed'],
   ['AWS::SNS::Topic', '  It (AWS::SNS::Topic) is removed'],
 ])('says what is lost with %s', (ResourceType, line) => {
@@ -12,5 +12,5 @@ it.each([
 it('does not say that something is removed which its template retains', () => {
   const removed = { Action: 'Remove', LogicalResourceId: 'It', ResourceType: 'AWS::EC2::Volume' };
   const line = changeLine({ ...removed, PolicyAction: 'Retain' });
-  expect(line).toBe('  It (AWS::EC2::Volume) stays, but no longer belongs to the stack');
+  expect(line).toBe('  It (AWS::EC2::Volume) is retained, but no longer belongs to the stack');
 });

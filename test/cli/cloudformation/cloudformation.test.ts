@@ -44,7 +44,7 @@ describe('skep cloudformation up', () => {
     const before = bench.stderr.text().length;
     expect(await bench.run('cfn', 'up', 'shop.yaml', '-o', 'json')).toBe(0);
     expect(plain(bench.stderr.text().slice(before))).toMatchInlineSnapshot(`
-      "shop is as its template says.
+      "shop is up to date.
       The swarm answers: docker exec i-1 docker node ls
       "
     `);
@@ -87,7 +87,9 @@ describe('skep cloudformation up', () => {
     const strange = template.replace('AWS::SNS::Topic', 'AWS::RDS::DBInstance');
     const other = await createRegionBench({ 'shop.yaml': strange });
     expect(await other.run('cfn', 'up', 'shop.yaml')).toBe(2);
-    expect(other.stderr.text()).toContain('Besides, these types are not supported here: AWS::RDS::DBInstance\n');
+    expect(other.stderr.text()).toContain(
+      'In addition, these resource types are not supported here: AWS::RDS::DBInstance\n',
+    );
   });
 
   it('asks before something is replaced', async () => {
@@ -97,13 +99,13 @@ describe('skep cloudformation up', () => {
     const before = bench.stderr.text().length;
     expect(await bench.run('cfn', 'up', 'shop.yaml', 'Image=ami-2')).toBe(1);
     expect(plain(bench.stderr.text().slice(before))).toMatchInlineSnapshot(`
-      "  ! Manager (AWS::EC2::Instance) is replaced: what is in it is lost
+      "  ! Manager (AWS::EC2::Instance) is replaced: its data will be lost
       You did not answer yes. Nothing was done.
       "
     `);
     expect(await bench.run('cfn', 'up', 'shop.yaml', 'Image=ami-2')).toBe(0);
     expect(await bench.run('cfn', 'up', 'shop.yaml', 'Image=ami-3')).toBe(1);
-    expect(bench.stderr.text()).toContain('Nothing was done. In a script, give --yes.');
+    expect(bench.stderr.text()).toContain('Nothing was done. In a script, pass --yes.');
     expect(await bench.run('cfn', 'up', 'shop.yaml', 'Image=ami-3', '--yes')).toBe(0);
   });
 
@@ -117,8 +119,8 @@ describe('skep cloudformation up', () => {
       TIME shop  ROLLBACK_IN_PROGRESS  Manager: it did not boot
       TIME Topic, Manager  DELETE_COMPLETE
       TIME shop  ROLLBACK_COMPLETE  Manager: it did not boot
-      shop is not as its template says. Manager: it did not boot
-      What was made is removed again, unless the template retains it. To keep it and look into it: --keep-on-failure
+      shop does not match its template. Manager: it did not boot
+      The created resources were deleted, unless the template retains them. To retain them for inspection: --keep-on-failure
       "
     `);
     expect(await bench.run('cfn', 'up', 'shop.yaml')).toBe(0);
@@ -128,9 +130,9 @@ describe('skep cloudformation up', () => {
     const bench = await createRegionBench({ 'shop.yaml': TEMPLATE });
     await bench.run('cfn', 'up', 'shop.yaml');
     expect(await bench.run('cfn', 'up', 'shop.yaml', 'Type=jams')).toBe(1);
-    expect(bench.stderr.text()).toContain('To go on from what is there: the same command.');
+    expect(bench.stderr.text()).toContain('To continue, run the same command again.');
     expect(await bench.run('cfn', 'up', 'shop.yaml', 'Type=t3.large')).toBe(0);
-    expect(bench.stderr.text()).toContain('shop is UPDATE_ROLLBACK_FAILED. That goes on first.');
+    expect(bench.stderr.text()).toContain('shop is UPDATE_ROLLBACK_FAILED. Finishing that operation first.');
     expect(bench.made).toEqual(['t3.small', 'jams', 't3.small', 't3.small', 't3.large']);
   });
 
@@ -142,8 +144,8 @@ describe('skep cloudformation up', () => {
       TIME Topic  CREATE_COMPLETE
       TIME Manager  CREATE_FAILED  it did not boot
       TIME shop  CREATE_FAILED  Manager: it did not boot
-      shop is not as its template says. Manager: it did not boot
-      All that was made stays, so that you can look into it. The next up removes it and begins anew.
+      shop does not match its template. Manager: it did not boot
+      The created resources are retained for inspection. The next up deletes them and recreates the stack.
       "
     `);
     expect(await bench.run('cfn', 'up', 'shop.yaml', 'Type=t3.small', '--yes')).toBe(0);
@@ -201,7 +203,7 @@ describe('skep cloudformation up', () => {
     await bench.clock.step(120_000);
     bench.stop.abort();
     await run;
-    expect(bench.stderr.text().match(/Still under way: Manager\. To see .*/g)).toHaveLength(1);
+    expect(bench.stderr.text().match(/Still in progress: Manager\. To view .*/g)).toHaveLength(1);
   });
 
   it('stops at Ctrl-C, and says what becomes of the stack', async () => {
@@ -210,7 +212,7 @@ describe('skep cloudformation up', () => {
     await bench.until('Manager  CREATE_IN_PROGRESS');
     bench.stop.abort();
     expect(await run).toBe(1);
-    expect(bench.stderr.text()).toContain('Stopped in the middle.');
+    expect(bench.stderr.text()).toContain('Interrupted. Resources created so far remain');
   });
 });
 
@@ -234,7 +236,7 @@ describe('values for parameters', () => {
     const bench = await createRegionBench({ 'shop.yaml': TEMPLATE, values });
     await bench.run('cfn', 'up', 'shop.yaml', 'Type=t3.large');
     expect(await bench.run('cfn', 'up', 'shop.yaml', '--parameters', 'values')).toBe(0);
-    expect(bench.stderr.text()).toContain('shop is as its template says.');
+    expect(bench.stderr.text()).toContain('shop is up to date.');
     expect(bench.made).toEqual(['t3.large']);
   });
 
@@ -282,7 +284,7 @@ it('is asked for before a stack with something in it is deleted, at a terminal o
   expect(await bench.run('cfn', 'down', 'shop')).toBe(1);
   expect(asked).toEqual(['Delete shop? Type yes to continue: ']);
   expect(bench.stderr.text()).toContain(
-    'shop has Manager. What is in them is lost, unless the template retains it.\nYou did not answer yes.',
+    'shop contains Manager. Their data will be lost, unless the template retains them.\nYou did not answer yes.',
   );
   expect(bench.stderr.text()).toContain('Nothing was done.');
   expect(await bench.run('cfn', 'down', 'shop')).toBe(0);
@@ -297,7 +299,7 @@ it('the images that were chosen for a stack stay chosen, and a name that is none
   expect(await bench.run('cfn', 'up', 'shop.yaml', '--image', 'amazon-linux', '--image', 'ami-1=ubuntu:26.04')).toBe(0);
   expect(await bench.run('cfn', 'up', 'shop.yaml')).toBe(0);
   expect(await bench.run('cfn', 'up', 'shop.yaml', '--image', 'amazon-linux')).toBe(0);
-  expect(bench.stderr.text().match(/shop is as its template says/g)).toHaveLength(2);
+  expect(bench.stderr.text().match(/shop is up to date/g)).toHaveLength(2);
   expect(await bench.run('cfn', 'up', 'shop.yaml', '--image', 'no image')).toBe(2);
 });
 
@@ -307,7 +309,7 @@ it('what a template retains stays when its stack goes, and skep says where it is
   await bench.run('cfn', 'up', 'shop.yaml');
   expect(await bench.run('cfn', 'down', 'shop')).toBe(0);
   expect(plain(bench.stderr.text())).toContain('TIME Manager  DELETE_SKIPPED  i-1 stays\n');
-  expect(plain(bench.stderr.text())).toContain('These were retained, and are still there: Manager (i-1)\n');
+  expect(plain(bench.stderr.text())).toContain('These resources were retained and are still there: Manager (i-1)\n');
 });
 
 it('what cannot be removed can be forgotten, by the command that skep prints', async () => {

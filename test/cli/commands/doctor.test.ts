@@ -33,7 +33,9 @@ describe('skep doctor', () => {
     const exam = anExam({ answers: false, why: 'connect ENOENT', refusesOurVersion: false });
     const bench = await createBench({ hostExam: async () => exam });
     expect(await bench.run('doctor')).toBe(1);
-    expect(bench.stdout.text()).toMatch(/^✗ engine: no Docker engine answers \(connect ENOENT\)\n {4}→ start Docker/);
+    expect(bench.stdout.text()).toMatch(
+      /^✗ engine: no Docker engine is reachable \(connect ENOENT\)\n {4}→ start Docker/,
+    );
     expect(bench.stdout.text()).toContain('provider simulated');
     expect(exam).toMatchObject({ tried: [], closed: true });
   });
@@ -54,7 +56,7 @@ describe('skep doctor', () => {
     Object.assign(bench.context, { env: { PATH: bench.dir } });
     await bench.run('doctor');
     expect(bench.stdout.text()).toContain('! docker-client: not checked: docker --version exited with code 3');
-    expect(bench.stdout.text()).toContain('! git: no git program on the PATH');
+    expect(bench.stdout.text()).toContain('! git: git not found on the PATH');
   });
 
   it('keeps to its schema with -o json', async () => {
@@ -91,7 +93,7 @@ describe('skep doctor', () => {
     await put(bench.dir, 'c/d.yaml', document('d', 'local', { image: 'other:1' }));
     expect(await bench.run('doctor', 'c')).toBe(1);
     expect(exam.tried).toEqual(['docker:28-dind', 'other:1']);
-    expect(bench.stdout.text()).toContain('✗ ports (a): port 8080 is taken by the document of b');
+    expect(bench.stdout.text()).toContain('✗ ports (a): port 8080 is already used by the spec of b');
   });
 
   it('exits 2 on a file with errors, and asks nobody', async () => {
@@ -108,8 +110,8 @@ describe('skep doctor', () => {
     await bench.run('doctor', '--state', '/proc/nowhere');
     const { text } = bench.stdout;
     expect(text()).toContain(`✓ directories: status: ${bench.dir}/status\n`);
-    expect(text()).toContain(`✓ directories: specs: ${bench.dir}/clusters (not there yet)\n`);
-    expect(text().replaceAll(/\s+/g, ' ')).toContain('state: /proc/nowhere (not there yet)');
+    expect(text()).toContain(`✓ directories: specs: ${bench.dir}/clusters (not created yet)\n`);
+    expect(text().replaceAll(/\s+/g, ' ')).toContain('state: /proc/nowhere (not created yet)');
   });
 });
 
@@ -125,13 +127,15 @@ describe('skep doctor of several servers', () => {
     });
     expect(await bench.run('doctor', 'root@a', 'b', 'b')).toBe(1);
     expect(asked).toEqual([['root@a', 'b']]);
-    expect(bench.stdout.text()).toMatch(/^✗ host: b: there is no Docker\n {4}→ until this works: ssh b docker version/);
+    expect(bench.stdout.text()).toMatch(
+      /^✗ host: b: there is no Docker\n {4}→ fix access until this command succeeds: ssh b docker version/,
+    );
   });
 
   it('takes no files among them', async () => {
     const bench = await createBench();
     expect(await bench.run('doctor', 'root@a', 'clusters/b.yaml')).toBe(2);
-    expect(bench.stderr.text()).toContain('clusters/b.yaml is no server');
+    expect(bench.stderr.text()).toContain('clusters/b.yaml is not an SSH destination');
   });
 });
 
@@ -153,9 +157,9 @@ describe('skep doctor of a swarm', () => {
     expect(await bench.run('doctor', 'root@192.0.2.1', '-i', 'key', '-J', 'bastion')).toBe(0);
     const ssh = { user: null, identityFile: `${bench.dir}/key`, config: null, jump: 'bastion' };
     expect(asked.at(-1)).toEqual({ at: 'root@192.0.2.1', ssh });
-    expect(bench.stdout.text()).toMatch(/^root@192\.0\.2\.1: 5 servers, 3 managers\. .* changed nothing\.\n\n✓ /);
+    expect(bench.stdout.text()).toMatch(/^root@192\.0\.2\.1: 5 servers, 3 managers\. .* nothing was changed\.\n\n✓ /);
     expect(bench.stdout.text()).toMatch(
-      /Nothing is wrong\.\nTo have skep keep it \(it asks first\): {2}skep adopt root@m1 --name prod/,
+      /No problems found\.\nTo manage this swarm \(asks first\): {2}skep adopt root@m1 --name prod/,
     );
   });
 
@@ -203,7 +207,7 @@ describe('skep doctor of a swarm', () => {
     expect(await bench.run('doctor', 'shop')).toBe(0);
     expect(asked.at(-1)).toMatchObject({ spec: { metadata: { name: 'shop' } } });
     expect(bench.stdout.text()).toMatch(/^shop: 4 servers, 2 managers/);
-    expect(bench.stdout.text()).toContain('What skep does about it:  skep explain shop\n');
+    expect(bench.stdout.text()).toContain('To see what skep is doing:  skep explain shop\n');
     expect(bench.stdout.text()).not.toContain('node promote');
   });
 

@@ -52,7 +52,9 @@ spec:
     const silent = { answers: false, why: 'ENOENT', refusesOurVersion: false } as const;
     const bench = await createBench({ hostExam: async () => anExam(silent) });
     expect(await bench.run('up', 'demo')).toBe(0);
-    expect(bench.stderr.text()).toContain('No Docker engine answers here yet (ENOENT). What to do: skep doctor');
+    expect(bench.stderr.text()).toContain(
+      'No Docker engine is reachable on this host yet (ENOENT). To diagnose, run: skep doctor',
+    );
     expect(await bench.run('up', 'sim', '--provider', 'simulated')).toBe(0);
     expect(bench.stderr.text().split('No Docker engine')).toHaveLength(2);
   });
@@ -70,12 +72,12 @@ spec:
     [['create', 'Demo'], 'DNS label'],
     [['create', 'demo', '--managers', '2'], 'spec.managers.count'],
     [['create', 'demo', '--set', 'spec.colour=red'], 'unknown key'],
-    [['create', 'shop'], 'declared already, in shop.yaml:2'],
-    [['up', '5'], 'For so many nodes: --size 5'],
-    [['up', 'demo', '5'], 'For so many nodes: --size 5'],
-    [['up', 'demo', 'web'], 'web is one word too many'],
+    [['create', 'shop'], 'already declared in shop.yaml:2'],
+    [['up', '5'], 'To set the node count: --size 5'],
+    [['up', 'demo', '5'], 'To set the node count: --size 5'],
+    [['up', 'demo', 'web'], 'unexpected argument web'],
     [['adopt'], 'For example: skep adopt deploy@203.0.113.11'],
-    [['explain', 'shop'], 'shop is declared, and no controller has looked at it yet'],
+    [['explain', 'shop'], 'shop is declared, but no controller has observed it yet'],
     [['create', 'demo', '--provider', 'paper'], `Allowed choices are ${PROVIDER_KINDS.join(', ')}`],
   ])('writes nothing when the result would be wrong: %j', async (argv, why) => {
     const bench = await createBench();
@@ -199,8 +201,8 @@ describe('rm', () => {
     expect(await readdir(join(bench.dir, 'clusters'))).toEqual(['demo.yaml']);
     expect(asked).toMatchInlineSnapshot(`
       [
-        "skep removes demo: 3 machines with 3 running tasks, their disks, and what carries them. Nothing brings them back.
-      It begins in 30s, and cannot be stopped then. To keep demo until then, put its document back or type: skep pause demo
+        "skep removes demo: 3 machines with 3 running tasks, their disks, and the shared infrastructure. This cannot be undone.
+      Deletion starts in 30s, and cannot be stopped once started. To retain demo, restore its spec before then or run: skep pause demo
       To delete demo, type its name: ",
       ]
     `);
@@ -217,7 +219,9 @@ describe('rm', () => {
     await put(bench.dir, 'clusters/shop.yaml', `${SHOP}  deletionPolicy: Retain\n`);
     await putStatus(bench.dir, aStatus('shop'));
     expect(await bench.run('rm', 'shop')).toBe(0);
-    expect(bench.stdout.text()).toContain('shop: its deletionPolicy is Retain, so it goes on as it is');
+    expect(bench.stdout.text()).toContain(
+      'shop: its deletionPolicy is Retain, so it goes on running, but skep no longer manages it',
+    );
   });
 
   it('refuses a name that nobody knows', async () => {
@@ -256,7 +260,7 @@ describe('pause, resume, confirm and retry', () => {
     const hold = { reason: 'Paused', what: 'x', since: new Date(0).toISOString(), release: 'z' } as const;
     await putStatus(bench.dir, aStatus('demo', { holds: [{ ...hold, why, beginsDeletion: true }] }));
     expect(await bench.run('resume', 'demo')).toBe(0);
-    expect(bench.stderr.text()).toContain(`demo was ${why}. To keep it without a document: skep pause demo`);
+    expect(bench.stderr.text()).toContain(`demo was ${why}. To retain the cluster without a spec: skep pause demo`);
   });
 
   it('confirm one change by its digest, and only one that waits', async () => {

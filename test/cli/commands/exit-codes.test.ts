@@ -26,7 +26,7 @@ describe('a status that cannot be read', () => {
     await put(bench.dir, 'status', 'a file');
     expect(await bench.run('status')).toBe(1);
     expect(bench.stderr.text()).toContain('ENOTDIR');
-    expect(bench.stdout.text()).not.toContain('nothing was ever kept');
+    expect(bench.stdout.text()).not.toContain('no status has been written');
   });
 
   it("does not fail for another cluster's file, or for JSON that is no status", async () => {

@@ -72,33 +72,34 @@ describe('plan', () => {
         + cluster demo  simulated
         + pool managers  0 → 1 nodes
         + pool web  0 → 2 nodes
-        ! spec.managers.count: 1 manager tolerates no loss: while it is away the swarm
-          cannot be changed
+        ! spec.managers.count: 1 manager tolerates no loss: the swarm cannot be
+          changed while the manager is down
 
         Forecast, 7 batches:
-        1. writes the record  (its document was accepted)
-        2. sets up what carries the machines  (nothing carries its machines yet)
+        1. writes the record  (the cluster spec was accepted)
+        2. provisions the cluster infrastructure  (the shared infrastructure does not
+           exist yet)
         3. makes 1 machine in managers: demo-managers-xxxx  (managers: 1 declared, 0
            there)
            makes 2 machines in web: demo-web-xxxx, demo-web-xxxx  (web: 2 declared, 0
            there)
            → takes about 2s
         4. starts the swarm on demo-managers-xxxx  (no machine has swarm state yet)
-        5. makes demo-managers-xxxx active, with its labels  (it joined and has no
+        5. makes demo-managers-xxxx active, with its labels  (the node joined and has
+           no labels yet)
+        6. joins demo-web-xxxx to the swarm as a worker  (its engine answers and is in
+           no swarm)
+           joins demo-web-xxxx to the swarm as a worker  (its engine answers and is in
+           no swarm)
+        7. makes demo-web-xxxx active, with its labels  (the node joined and has no
            labels yet)
-        6. brings demo-web-xxxx into the swarm as a worker  (its engine answers and is
-           in no swarm)
-           brings demo-web-xxxx into the swarm as a worker  (its engine answers and is
-           in no swarm)
-        7. makes demo-web-xxxx active, with its labels  (it joined and has no labels
-           yet)
-           makes demo-web-xxxx active, with its labels  (it joined and has no labels
-           yet)
-        in all about 4s, estimated from defaults: no earlier steps are known
+           makes demo-web-xxxx active, with its labels  (the node joined and has no
+           labels yet)
+        about 4s in total, estimated from defaults: no earlier steps are known
 
         digest xxxxxxxxxxxx, seen DAY TIME
 
-      Plan: 3 to make, 0 to change, 0 to take away.
+      Plan: 3 to create, 0 to change, 0 to remove.
       "
     `);
     expect(closed.count).toBe(1);
@@ -116,11 +117,11 @@ describe('plan', () => {
     expect(await bench.run('plan', '-o', 'markdown')).toBe(0);
     const text = bench.stdout.text();
     expect(steady(text).slice(0, 400)).toMatchInlineSnapshot(`
-      "### skep plan: 3 to make, 0 to change, 0 to take away
+      "### skep plan: 3 to create, 0 to change, 0 to remove
 
       #### \`demo\` (simulated) — \`\` de\`mo\`|<b>.yaml:1 \`\`
 
-      **Warning:** \`spec.managers.count: 1 manager tolerates no loss: while it is away the swarm cannot be changed\`
+      **Warning:** \`spec.managers.count: 1 manager tolerates no loss: the swarm cannot be changed while the manager is down\`
 
       \`\`\`diff
       + cluster demo  simulated
@@ -130,7 +131,7 @@ describe('plan', () => {
 
       <details><summary>Forecast: 7 batches, 10 steps</summary>
 
-      1. \`writes the record\`: \`its doc"
+      1. \`writes the record\`: "
     `);
     expect(text).toContain('`` de`mo`|<b>.yaml:1 ``');
   });
@@ -144,9 +145,7 @@ describe('plan', () => {
     expect(pending).toBe(false);
     expect(plans).toMatchObject([{ name: 'demo', place: 'a.yaml:1, b.yaml:1', holds: [{ reason: 'NameConflict' }] }]);
     expect(plans[0]?.holds[0]?.why).toContain('a.yaml:1, b.yaml:1');
-    expect(bench.stderr.text()).toContain(
-      'b.yaml:1:1: demo is also declared at a.yaml:1, so neither document is in force',
-    );
+    expect(bench.stderr.text()).toContain('b.yaml:1:1: demo is also declared at a.yaml:1, so neither spec is applied');
     await bench.run('plan');
     expect(bench.stdout.text()).toContain('Plan: nothing until the holds are released.');
     // Asked for alone it is no less in conflict; a file from elsewhere is the next version of one of them.
@@ -181,7 +180,7 @@ describe('plan', () => {
     await put(bench.dir, 'seen.json', file);
     await put(bench.dir, 'demo.yaml', DEMO);
     expect(await bench.run('plan', 'demo.yaml', '--observed', 'seen.json')).toBe(0);
-    expect(bench.stdout.text()).toContain('Plan: 3 to make, 0 to change, 0 to take away.');
+    expect(bench.stdout.text()).toContain('Plan: 3 to create, 0 to change, 0 to remove.');
     await put(bench.dir, 'other.yaml', DEMO.replace('name: demo', 'name: other'));
     expect(await bench.run('plan', 'other.yaml', '--observed', 'seen.json')).toBe(2);
     expect(bench.stderr.text()).toContain('seen.json is the status of demo');
@@ -205,7 +204,7 @@ describe('plan', () => {
     expect(await bench.run('plan', '--observed', 'seen', '--detailed-exitcode')).toBe(3);
     expect(bench.stdout.text()).toContain('+ cluster demo');
     expect(bench.stdout.text()).toContain('removes machine gone-managers-aaaa');
-    expect(bench.stdout.text()).toContain('Plan: 3 to make, 0 to change, 1 to take away.');
+    expect(bench.stdout.text()).toContain('Plan: 3 to create, 0 to change, 1 to remove.');
     expect(bench.stdout.text()).not.toContain('old');
   });
 
@@ -227,7 +226,9 @@ describe('plan', () => {
     await bench.run('plan', '--observed', 'seen');
     vi.unstubAllEnvs();
     expect(bench.stdout.text()).toMatch(/stack none.*there is no file/);
-    expect(bench.stdout.text().replace(/\s+/g, ' ')).toContain('! stack bare its values are not here, so this plan');
+    expect(bench.stdout.text().replace(/\s+/g, ' ')).toContain(
+      '! stack bare its env file is not available here, so this plan',
+    );
     expect(bench.stdout.text()).toContain('+ service shop_web');
     expect(bench.stdout.text()).toContain('! stack shop: a swarm ignores these options: privileged of web');
   });
@@ -251,7 +252,7 @@ describe('plan', () => {
     );
     await put(bench.dir, 'clusters/demo.yaml', DEMO);
     expect(await bench.run('plan', '--observed', 'seen.json')).toBe(1);
-    expect(bench.stderr.text()).toContain('Take a later status');
+    expect(bench.stderr.text()).toContain('Use a newer status file');
   });
 
   it('shows what goes when a document is gone', async () => {
@@ -263,23 +264,23 @@ describe('plan', () => {
     await putStatus(bench.dir, aStatus('demo', { provider: 'simulated', simulated: true }));
     await putController(bench.dir);
     expect(await bench.run('plan')).toBe(0);
-    expect(bench.stdout.text()).toContain('demo  (simulated)  its document is gone');
+    expect(bench.stdout.text()).toContain('demo  (simulated)  spec removed');
     expect(bench.stdout.text()).toContain('removes machine demo-managers-aaaa');
-    expect(bench.stdout.text()).toContain('Plan: 0 to make, 0 to change, 1 to take away.');
+    expect(bench.stdout.text()).toContain('Plan: 0 to create, 0 to change, 1 to remove.');
   });
 
   it.each<[string, Partial<ClusterStatus>, RegExp, string]>([
     [
       'when the controller will delete it, before all else',
       { phase: 'Deleting', conditions: [going] },
-      /its document is gone\n {2}! this cluster will be deleted at 10:03:20 UTC unless its file comes back\n/,
-      '1 to take away',
+      /spec removed\n {2}! this cluster will be deleted at 10:03:20 UTC unless its file comes back\n/,
+      '1 to remove',
     ],
     [
       'that its deletion is held',
       { phase: 'Held', holds: [held] },
       /why: a\.yaml is there and has no document\n {6}release: put the document back; or delete the cluster: skep confirm demo\n {6}see docs\/holds\.md#deletionheld\n/,
-      '0 to take away',
+      '0 to remove',
     ],
   ])('says of a document that is gone %s', async (_, status, told, sum) => {
     const machines = [aMachine('demo-managers-aaaa')];
@@ -303,7 +304,7 @@ describe('plan', () => {
     await putStatus(bench.dir, aStatus('demo', { provider: 'hosts' }));
     await bench.run('plan');
     expect(bench.stdout.text().replace(/\n\s+/g, ' ')).toContain(
-      'this ends the swarm, with its services, secrets and configs; to take it back as it is: skep release demo',
+      'this deletes the swarm with its services, secrets and configs; to leave it running, unmanaged: skep release demo',
     );
   });
 
@@ -313,7 +314,7 @@ describe('plan', () => {
     await put(bench.dir, 'clusters/also.yaml', DEMO.replace('name: demo', 'name: also'));
     await putStatus(bench.dir, aStatus('demo', { provider: 'simulated', simulated: true }));
     await bench.run('plan');
-    expect(bench.stdout.text()).toMatch(/^demo {2}\(simulated\) {2}its document is gone\n/);
+    expect(bench.stdout.text()).toMatch(/^demo {2}\(simulated\) {2}spec removed\n/);
     expect(bench.stdout.text()).toContain('\nalso  (simulated)  also.yaml:1');
   });
 
@@ -323,8 +324,8 @@ describe('plan', () => {
     const bench = await createBench({ provider: async () => showing(observed) });
     await put(bench.dir, 'clusters/demo.yaml', DEMO);
     expect(await bench.run('plan')).toBe(1);
-    expect(bench.stdout.text()).toContain('✗ could not look: the Docker engine does not answer: no such socket');
-    expect(bench.stdout.text()).toContain('Plan: not known, since skep could not look at everything.');
+    expect(bench.stdout.text()).toContain('✗ could not observe: the Docker engine does not answer: no such socket');
+    expect(bench.stdout.text()).toContain('Plan: unknown, because skep could not observe everything.');
     expect(bench.stderr.text()).toContain('--observed');
   });
 
@@ -334,7 +335,7 @@ describe('plan', () => {
     await put(bench.dir, 'clusters/bad.yaml', DEMO.replace('count: 1', 'cuont: 1').replace('name: demo', 'name: bad'));
     expect(await bench.run('plan')).toBe(2);
     expect(bench.stderr.text()).toContain('bad.yaml:6:14: unknown key "cuont"');
-    expect(bench.stdout.text()).toContain('Plan: 3 to make, 0 to change, 0 to take away. Some files have errors');
+    expect(bench.stdout.text()).toContain('Plan: 3 to create, 0 to change, 0 to remove. Some files have errors');
   });
 
   it('calls nothing declared where a file could not be read', async () => {
@@ -384,7 +385,7 @@ describe('plan', () => {
     const bench = await createBench({ provider });
     await put(bench.dir, 'clusters/demo.yaml', DEMO);
     expect(await bench.run('plan', '--change-sets')).toBe(1);
-    expect(bench.stdout.text()).toContain('could not look: not allowed');
+    expect(bench.stdout.text()).toContain('could not observe: not allowed');
     expect(await bench.run('plan', '--change-sets', '--observed', 'status')).toBe(2);
   });
 });

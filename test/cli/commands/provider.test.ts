@@ -33,7 +33,7 @@ describe('skep provider test', () => {
     expect(asked).toEqual([{ program: './mine', settings: { type: 'small' }, zone: 'a', logsIn: true }]);
     expect(bench.stdout.text()).toContain('1. it makes a machine');
     expect(bench.stdout.text()).toContain(
-      '✓ lists machines\nNothing is left of it.\nThe program does what skep needs.\n',
+      '✓ lists machines\nNothing is left of the test resources.\nThe program does what skep needs.\n',
     );
   });
 
@@ -53,7 +53,7 @@ describe('skep provider test', () => {
     const { bench } = await aBench(trial);
     expect(await bench.run(...TEST)).toBe(1);
     expect(bench.stdout.text() + bench.stderr.text()).toMatch(
-      /✗ lists machines: none\n|may cost money: machine one \(7\)/,
+      /✗ lists machines: none\n|may incur charges: machine one \(7\)/,
     );
   });
 
@@ -72,8 +72,8 @@ describe('skep provider test', () => {
 
   it.each([
     ['type: {', 'small.yaml:1:8: not YAML: '],
-    ['type: small\ndisk: {gb: 3}\n', 'small.yaml:2:7: disk: allowed are texts, numbers'],
-    ['- small\n', 'small.yaml:1:1: the settings: allowed are texts'],
+    ['type: small\ndisk: {gb: 3}\n', 'small.yaml:2:7: disk: expected strings, numbers'],
+    ['- small\n', 'small.yaml:1:1: the settings: expected strings'],
   ])('exits 2 with the place when the settings are %j', async (settings, message) => {
     const { bench, asked } = await aBench({}, settings);
     expect(await bench.run(...TEST)).toBe(2);
@@ -84,7 +84,7 @@ describe('skep provider test', () => {
   it('exits 2 when there is no such program or file', async () => {
     const { bench } = await aBench(null);
     expect(await bench.run(...TEST)).toBe(2);
-    expect(bench.stderr.text()).toContain('./mine: there is no such program');
+    expect(bench.stderr.text()).toContain('./mine: there is no such plugin');
     expect(await bench.run('provider', 'test', 'docker', '--settings', 'none')).toBe(2);
     expect(bench.stderr.text()).toContain('none: there is no such file');
   });

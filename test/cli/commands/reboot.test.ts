@@ -49,7 +49,7 @@ describe('skep reboot', () => {
     const { run, stdout, dir } = await aPlace();
     await putStatus(dir, aStatus('prod', { provider: 'hosts', nodes: [aNode('w1')] }));
     expect(await run('reboot', 'prod')).toBe(0);
-    expect(stdout.text()).toContain('To have skep ask them now: skep retry prod');
+    expect(stdout.text()).toContain('To check again now: skep retry prod');
   });
 
   it('does nothing without a yes', async () => {

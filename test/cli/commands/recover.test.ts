@@ -18,7 +18,7 @@ describe('recover', () => {
     const [, , survivor] = await lose(place, 2);
     expect(await place.run('recover', 'demo')).toBe(1);
     expect(place.bench.stdout.text()).toContain(`1. ${survivor} becomes the only manager of swarm`);
-    expect(place.bench.stdout.text()).toContain('2. skep makes new managers until there are 3, as declared');
+    expect(place.bench.stdout.text()).toContain('2. skep creates new managers until there are 3, as declared');
     expect(place.bench.stderr.text()).toContain('You did not answer yes. Nothing was done.');
     expect(await place.intents()).toEqual([]);
     expect((await recordOf(place.keeper)).intents).toEqual([]);
@@ -60,9 +60,9 @@ describe('recover', () => {
 
   it.each([
     ['a healthy swarm', 0, [], 'there is nothing to recover'],
-    ['a manager that answers, starting over', 2, ['--start-over'], 'still answers as a manager'],
+    ['a manager that responds, starting over', 2, ['--start-over'], 'still responds as a manager'],
     ['no manager that answers', 3, [], 'no manager answers'],
-    ['a survivor that is none', 2, ['--survivor', 'demo-web-0000'], 'is not a manager that answers'],
+    ['a survivor that is none', 2, ['--survivor', 'demo-web-0000'], 'is not a manager that responds'],
   ] as const)('refuses %s', async (_, lost, flags, words) => {
     const place = await aPlace({ answer: 'yes' });
     await lose(place, lost);
@@ -120,8 +120,8 @@ describe('recover', () => {
     it.each([
       [1, [], 'Give the unlock key'],
       [1, ['--unlock-key-file', 'wrong'], 'the unlock key does not fit'],
-      [2, ['--unlock-key-file', 'none'], 'holds no unlock key'],
-      [2, ['--unlock-key-file', 'right', '--start-over'], 'needs no unlock key'],
+      [2, ['--unlock-key-file', 'none'], 'contains no unlock key'],
+      [2, ['--unlock-key-file', 'right', '--start-over'], 'does not take an unlock key'],
     ] as const)('exits with %i and touches nothing for %j', async (code, flags, words) => {
       const place = await locked();
       const before = machines(place);
@@ -132,13 +132,13 @@ describe('recover', () => {
     });
 
     it.each([
-      ['that runs', async () => {}, 'still answers as a manager'],
+      ['that runs', async () => {}, 'still responds as a manager'],
       [
         'that was started again and waits for the key',
         ({ keeper }: Place, last: MachineId) => keeper.acts.lock(keeper.cluster, last),
-        'is locked and holds the swarm',
+        'is locked and has the swarm state',
       ],
-      ['that somebody told by hand to go on alone, which it could not', alone, 'holds the swarm'],
+      ['that somebody told by hand to go on alone, which it could not', alone, 'has the swarm state'],
     ] as const)('goes on with a manager %s, and the swarm is locked again afterwards', async (_, before, words) => {
       const place = await locked();
       const [last] = await namesOf(place.keeper, 'managers');
@@ -163,7 +163,7 @@ describe('recover', () => {
     await keepFor(keeper, 60_000);
     expect(keeper.status().status.holds).toMatchObject([{ reason: 'QuorumLost', release: 'skep recover demo' }]);
     expect(await place.run('recover', 'demo', '--start-over')).toBe(1);
-    expect(said(place)).toContain('holds the swarm: skep recover demo goes on with it');
+    expect(said(place)).toContain('has the swarm state: skep recover demo recovers the swarm');
     expect(await place.run('recover', 'demo')).toBe(0);
     await keeper.keep(600_000);
     await expectWhole(keeper, managers, 1);
@@ -196,7 +196,7 @@ describe('recover', () => {
     await lose(place, 3);
     expect(await place.run('recover', 'demo', '--start-over')).toBe(0);
     expect(said(place)).toContain(
-      `skep gives up swarm ${swarmId}: its services, secrets, configs and networks are lost`,
+      `skep abandons swarm ${swarmId}: its services, secrets, configs and networks are lost`,
     );
     await place.keeper.keep(600_000);
     await expectWhole(place.keeper, 3, 1);

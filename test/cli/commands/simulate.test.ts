@@ -84,14 +84,14 @@ describe('simulate', () => {
                         5m10s (longest)
         ended           Ready 20
         steps           34 (median), 61 (most)
-        lowest margin   0: a majority, with none to spare
-        sample-api      never blinked
-        sample-web      ran 1 of 4 tasks at worst, fewer than all in 12 schedules
-        holds met       Braked in 2
+        min tolerance   0: quorum, with no manager to spare
+        sample-api      never disrupted
+        sample-web      ran 1 of 4 tasks at worst, degraded in 12 schedules
+        holds           Braked in 2
         invariants      none broken
 
-        Seed 7, the schedule that took longest. A column is 8s and shows the lowest in
-        it; - is below 0, + above 9.
+        Seed 7, the schedule that took longest. Each column shows the minimum over 8s;
+        - is below 0, + above 9.
                        0s        1m20s
         margin          01-11111111
         managers       013133434343
@@ -137,7 +137,7 @@ describe('simulate', () => {
     await put(dir, 'edge.yaml', document('edge'));
     expect(await run('simulate', 'edge.yaml')).toBe(1);
     expect(stdout.text()).toContain('S2, seed 7, at 1m1s: edge: a peer is left behind');
-    expect(stdout.text()).toContain('The trace:\n    1:01.00  ✗ S2');
+    expect(stdout.text()).toContain('Trace:\n    1:01.00  ✗ S2');
   });
 
   it('simulates nothing when a document is wrong', async () => {

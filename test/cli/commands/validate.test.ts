@@ -24,7 +24,7 @@ it('says of a file that somebody named that nothing is in it, and of a folder no
   await writeFile(join(bench.dir, 'clusters/demo.yaml'), '# soon\n');
   await writeFile(join(bench.dir, 'clusters/stacks/shop/compose.yaml'), 'services: {}\n');
   for (const command of ['validate', 'plan']) expect(await bench.run(command, 'clusters/demo.yaml')).toBe(2);
-  expect(bench.stdout.text()).toMatch(/^clusters\/demo\.yaml:1:1: there is no document in this file/);
+  expect(bench.stdout.text()).toMatch(/^clusters\/demo\.yaml:1:1: there is no cluster spec in this file/);
   expect(await bench.run('validate', 'clusters/stacks/shop/compose.yaml')).toBe(0);
   expect(await bench.run('validate', 'clusters')).toBe(0);
 });
@@ -50,7 +50,7 @@ it('looks into the template that a document names', async () => {
 
   await writeFile(join(bench.dir, 'clusters', 'Docker.tmpl'), dockerTemplate());
   expect(await bench.run('validate', 'clusters')).toBe(2);
-  expect(bench.stdout.text()).toContain('Docker.tmpl: it has no parameter KeyName (allowed: ManagerSize,');
+  expect(bench.stdout.text()).toContain('Docker.tmpl: the template has no parameter KeyName (allowed: ManagerSize,');
 
   await writeFile(join(bench.dir, 'clusters', 'Docker.tmpl'), withParameters());
   expect(await bench.run('validate', 'clusters', '--specs', 'clusters')).toBe(0);
@@ -61,7 +61,7 @@ it('looks into the template that a document names', async () => {
 
   await writeFile(join(bench.dir, 'clusters', 'Docker.tmpl'), withParameters().replace('"NoEcho"', '"Description"'));
   expect(await bench.run('validate', 'clusters', '--specs', 'clusters')).toBe(0);
-  expect(bench.stderr.text()).toContain('parameter RegistryPassword has no NoEcho');
+  expect(bench.stderr.text()).toContain('parameter RegistryPassword does not set NoEcho');
 });
 
 it('finds the template where the document lies, below the specs directory', async () => {
@@ -107,7 +107,7 @@ it('reads the compose files of stacks, and says what a swarm ignores', async () 
 
 it('says once what makes a gap at each update, and finds nothing wrong', async () => {
   const { code, err } = await withStack('services: {web: {image: web, ports: ["80:8080"]}}');
-  expect(err.match(/may fail at each update/g)).toHaveLength(1);
+  expect(err.match(/may fail during updates/g)).toHaveLength(1);
   expect(err).toMatch(/stack shop: requests to web .*\n +order: start-first .*\n +healthcheck: /);
   expect(code).toBe(0);
 });
@@ -138,15 +138,15 @@ it('finds nothing wrong where git leaves out the values of a stack', async () =>
   execFileSync('git', ['init', '--quiet', bench.dir]);
   await writeFile(join(bench.dir, 'clusters', 'stacks', '.gitignore'), 'secrets.env\n');
   expect(await bench.run('validate', 'clusters')).toBe(0);
-  expect(bench.stderr.text()).toContain('stack shop: its values are not here, since git leaves them out: not checked');
+  expect(bench.stderr.text()).toContain('stack shop: not checked: the env file is ignored by git and missing here');
 });
 
 it.each([
   ['', '', /there is no file .*stacks\/shop\.yaml/],
-  ['services: {web: {image: web, mem_limit: 1g}}', '', /stacks\/shop\.yaml:1: service web has mem_limit/],
+  ['services: {web: {image: web, mem_limit: 1g}}', '', /stacks\/shop\.yaml:1: service web uses mem_limit/],
   ['services: {web: [}', '', /stack shop: stacks\/shop\.yaml:1: /],
-  [`services: {web: {image: "web:\${VERSION:?}"}}`, '', /VERSION needs a value: write it into stacks\/shop\.env/],
-  ['services: {web: {image: web}}', 'TAG', /stacks\/shop\.env:1: a line has the form NAME=value/],
+  [`services: {web: {image: "web:\${VERSION:?}"}}`, '', /VERSION requires a value: set it in stacks\/shop\.env/],
+  ['services: {web: {image: web}}', 'TAG', /stacks\/shop\.env:1: expected NAME=value/],
 ])('refuses what would fail after the merge: %j with %j', async (compose, env, message) => {
   const { code, out } = await withStack(compose, env);
   expect(out).toMatch(message);

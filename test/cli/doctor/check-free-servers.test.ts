@@ -32,7 +32,7 @@ describe('servers that are to make a swarm', () => {
     const all = [aServer('a', 1, { unanswered }), aServer('b', 2, { unanswered }), aServer('c', 3)];
     expect(said(...all).filter((line) => line.startsWith('trouble'))).toEqual([
       expect.stringMatching(
-        /^trouble: TCP 7946 of c gives a and b no answer → on c, until it restarts: iptables -I INPUT -s 192.0.2.1,192.0.2.2 -p tcp --dport 7946 -j ACCEPT; then open /,
+        /^trouble: no answer on TCP 7946 of c when probed from a and b → on c, as a fix until the next reboot: iptables -I INPUT -s 192.0.2.1,192.0.2.2 -p tcp --dport 7946 -j ACCEPT; then permanently open /,
       ),
     ]);
   });
@@ -41,20 +41,16 @@ describe('servers that are to make a swarm', () => {
     [
       'that does not answer',
       { ssh: 'b', trouble: 'no route', engine: null },
-      'trouble: b: no route → until this works',
+      'trouble: b: no route → fix access until this command succeeds',
     ],
-    ['that is in a swarm', aServer('b', 2, { isInSwarm: true }), 'warning: in a swarm already: b → '],
+    ['that is in a swarm', aServer('b', 2, { isInSwarm: true }), 'warning: already in a swarm: b → '],
     ['with live-restore', aServer('b', 2, { isLiveRestoring: true }), 'trouble: b cannot be in a swarm: live-restore'],
-    ['with the name of another one', aServer('a', 2), 'warning: several servers have the name a'],
-    [
-      'whose clock is wrong',
-      aServer('b', 2, { aheadMs: -60_000 }),
-      'warning: the clock of a is 60 s ahead of that of b',
-    ],
+    ['with the name of another one', aServer('a', 2), 'warning: several servers have the hostname a'],
+    ['whose clock is wrong', aServer('b', 2, { aheadMs: -60_000 }), 'warning: the clock of a is 60 s ahead of b'],
     [
       'with another Docker',
       aServer('b', 2, { version: '26.1.5' }),
-      'warning: Docker differs: 28.5.2 on a, 26.1.5 on b',
+      'warning: Docker versions differ: 28.5.2 on a, 26.1.5 on b',
     ],
   ])('hear of one %s', (_, other, line) => {
     expect(said(aServer('a', 1), other)).toContainEqual(expect.stringContaining(line));

@@ -29,7 +29,7 @@ describe('the world that npm start offers', () => {
     [
       'no engine answers',
       anExam({ answers: false, why: 'ENOENT', refusesOurVersion: false }),
-      'no Docker engine answers (ENOENT)',
+      'no Docker engine is reachable (ENOENT)',
     ],
     [
       'the engine is too old',
@@ -44,7 +44,7 @@ describe('the world that npm start offers', () => {
     [
       'the engine is in a living swarm',
       anExam({ answers: true, facts: anEngine({ swarm: { nodes: 5 } }) }),
-      'is in a swarm of 5 nodes, and a demo starts nothing beside its services',
+      'is in a swarm of 5 nodes, and the demo starts nothing alongside its services',
     ],
   ])('is simulated when %s, without trying a node', async (_, exam, reason) => {
     expect(await chosen(exam)).toEqual({ provider: 'simulated', reason: expect.stringContaining(reason) });

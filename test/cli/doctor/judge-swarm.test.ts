@@ -32,7 +32,7 @@ describe('what skep doctor says of a swarm', () => {
     expect(checkSwarm(well, START).map(({ level, saw }) => `${level} ${saw}`)).toEqual([
       'ok packets pass on 10 ways between servers',
       'ok 1 service found by name',
-      'ok 1 of 3 managers may fail, 3 are reached',
+      'ok the quorum tolerates the loss of 1 of 3 managers, 3 are reachable',
       'ok Docker 28.5.2 on all servers',
       'ok disks, memory, clocks, certificates and updates',
     ]);
@@ -50,7 +50,7 @@ describe('what skep doctor says of a swarm', () => {
     expect(wrongIn(seen)).toMatchObject([
       {
         level: 'trouble',
-        saw: 'w2 is down: the swarm does not hear of it',
+        saw: 'w2 is down: the swarm receives no heartbeats from the node',
         cures: [{}, { type: 'skep docker NAME -- node rm --force id-w2' }],
       },
     ]);
@@ -69,7 +69,7 @@ describe('what skep doctor says of a swarm', () => {
     [
       'two managers',
       ['m3'],
-      '2 managers stand no more failures than 1',
+      '2 managers tolerate no more failures than 1',
       ['skep docker NAME -- node promote w1', 'skep docker NAME -- node demote m2'],
     ],
   ])('tells what %s mean, and what to type', (_, gone, saw, types) => {
@@ -143,7 +143,7 @@ describe('what skep doctor says of a swarm', () => {
     const seen = aCheckUp({ swarm: { ...well.swarm, services } });
     const said = (...given: Parameters<typeof checkSwarm>) =>
       checkSwarm(...given).flatMap(({ check, level, saw }) => (check === 'data' ? `${level} ${saw}` : []));
-    const none = ['warning skep makes no backup of the volumes of db'];
+    const none = ['warning skep does not back up the volumes of db'];
     expect([said(seen, START), said(seen, START, aSpec())]).toEqual([none, none]);
     const backups = { to: 'rest:https://backup.example.com/', env: 'backup.env' };
     expect(said(seen, START, aSpec({ spec: { backups } }))).toEqual([]);
@@ -189,7 +189,7 @@ describe('what skep doctor says of a swarm', () => {
   it('tells of servers that restart together, and of disks', () => {
     const restarts: HostCondition = { sign: 'RebootsByItself', what: '02:00', system: 'apt' };
     const [together] = wrongIn(withServers({ signs: [restarts] }, ['m1', 'm2', 'm3']));
-    expect(together?.saw).toContain('the managers among them would take the quorum');
+    expect(together?.saw).toContain('would lose quorum if the managers among them rebooted together');
     const [full] = wrongIn(withServers({ signs: [{ sign: 'DiskFull', what: '' }] }));
     expect(full?.saw).toBe("w1: the disk with Docker's data is nearly full");
   });
@@ -197,14 +197,14 @@ describe('what skep doctor says of a swarm', () => {
   it('names engines that differ, and a release that does harm', () => {
     const seen = withMembers(({ hostname }) => (hostname === 'w2' ? { engineVersion: '28.2.2' } : {}));
     expect(wrongIn(seen).map(({ saw }) => saw)).toEqual([
-      'Docker 28.2.2 on w2 loses names and routes of overlay networks',
-      'Docker differs: 28.5.2 on m1, m2, m3 and w1, 28.2.2 on w2',
+      'Docker 28.2.2 on w2 loses DNS records and routes on overlay networks',
+      'Docker versions differ: 28.5.2 on m1, m2, m3 and w1, 28.2.2 on w2',
     ]);
   });
 
   it('never takes silence for health', () => {
     expect(wrongIn(withServers({ trouble: 'timed out', network: null }))).toMatchObject([
-      { saw: 'nothing is known of w1, as ssh does not get in: timed out' },
+      { saw: 'cannot check w1, because ssh failed: timed out' },
     ]);
     const blind = noFindings('not-root');
     const seen = withServers({ network: blind }, ['m1', 'm2', 'm3', 'w1', 'w2']);

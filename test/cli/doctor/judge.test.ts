@@ -78,7 +78,7 @@ describe('the engine', () => {
         {
           check: 'engine',
           level: 'trouble',
-          saw: 'no Docker engine answers (connect ENOENT)',
+          saw: 'no Docker engine is reachable (connect ENOENT)',
           cure: /^start Docker.*provider simulated/,
         },
       ].map((found) => ({ ...found, cure: expect.stringMatching(found.cure) })),
@@ -128,7 +128,7 @@ describe('the engine', () => {
   it("says that a privileged node has its own cgroup namespace on cgroup v2: Docker's default there", () => {
     const said = (cgroupVersion: 1 | 2) => onEngine({ cgroupVersion }, 'cgroup', { privileged: true, cgroup: 'host' });
     expect(said(1)[0]).toContain("the host's cgroup namespace");
-    expect(said(2)[0]).toContain('a cgroup namespace of their own');
+    expect(said(2)[0]).toContain('a private cgroup namespace');
   });
 
   it.each([
@@ -142,7 +142,7 @@ describe('the engine', () => {
   });
 
   it('says by how much and in which direction the clock is off', () => {
-    expect(onEngine({ clockAheadMs: -90_000, clockErrorMs: 0 }, 'clock')[0]).toContain('1m30s behind this program');
+    expect(onEngine({ clockAheadMs: -90_000, clockErrorMs: 0 }, 'clock')[0]).toContain('1m30s behind the local clock');
   });
 });
 
@@ -169,19 +169,19 @@ describe('the node that was tried', () => {
       'runs otherwise than its document says',
       { kind: 'runs', imageOrigin: 'here', further },
       'demo',
-      'trouble: a node runs only without privileged → write under spec.local: {privileged: false, capAdd: [SYS_ADMIN, NET_ADMIN]}',
+      'trouble: a node runs only in unprivileged mode → set in spec.local: {privileged: false, capAdd: [SYS_ADMIN, NET_ADMIN]}',
     ],
     [
       'runs otherwise, nobody having declared one',
       { kind: 'runs', imageOrigin: 'here', further },
       null,
-      'warning: a node runs only without privileged → write under spec.local: {privileged: false, capAdd: [SYS_ADMIN, NET_ADMIN]}',
+      'warning: a node runs only in unprivileged mode → set in spec.local: {privileged: false, capAdd: [SYS_ADMIN, NET_ADMIN]}',
     ],
     [
       'has no image',
       { kind: 'no-image', why: null },
       'demo',
-      `warning: ${image} is not on this engine, so no node was tried → docker pull ${image}, then skep doctor again`,
+      `warning: ${image} is not on this engine, so no node was tested → docker pull ${image}, then skep doctor again`,
     ],
     [
       'has none and it could not be pulled',
@@ -205,29 +205,29 @@ describe('the node that was tried', () => {
 describe('the host', () => {
   it('says honestly what it cannot tell under another kernel', () => {
     expect(onHost(null, 'modules')).toEqual([
-      expect.stringMatching(/^warning: cannot tell kernel modules, inotify limits and disk/),
+      expect.stringMatching(/^warning: cannot check kernel modules, inotify limits or disk space/),
     ]);
     expect(onHost(null, 'memory')).toEqual([
-      expect.stringMatching(/^warning: 16.0 GB of memory in all \(how much is free is not known\)/),
+      expect.stringMatching(/^warning: 16.0 GB of memory in total \(free memory unknown\)/),
     ]);
   });
 
   it.each([
-    ['present', ['ok: overlay is there', 'ok: vxlan is there', 'ok: ip_vs is there']],
+    ['present', ['ok: overlay is available', 'ok: vxlan is available', 'ok: ip_vs is available']],
     [
       'loadable',
       [
-        'ok: overlay is there, loaded when first used',
-        'ok: vxlan is there, loaded when first used',
+        'ok: overlay is available, loaded on first use',
+        'ok: vxlan is available, loaded on first use',
         expect.stringMatching(/^warning: ip_vs is not loaded.*modprobe ip_vs/),
       ],
     ],
     [
       'unknown',
       [
-        expect.stringMatching(/^warning: cannot tell .* overlay/),
-        expect.stringMatching(/^warning: cannot tell .* vxlan/),
-        expect.stringMatching(/^warning: cannot tell .* ip_vs/),
+        expect.stringMatching(/^warning: cannot determine .* overlay/),
+        expect.stringMatching(/^warning: cannot determine .* vxlan/),
+        expect.stringMatching(/^warning: cannot determine .* ip_vs/),
       ],
     ],
   ] as const)('whose modules are %s', (state, lines) => {
@@ -262,8 +262,8 @@ describe('the host', () => {
     expect(onHost({ memoryAvailable: free * 1e9 }, 'memory', nodes)).toEqual([expect.stringMatching(`^${level}: `)]);
   });
 
-  it.each(['inotify', 'disk'] as const)('says when it cannot tell: %s', (what) => {
-    expect(onHost({ [what]: null }, what)).toEqual([expect.stringMatching('^warning: cannot tell')]);
+  it.each(['inotify', 'disk'] as const)('says when it cannot determine: %s', (what) => {
+    expect(onHost({ [what]: null }, what)).toEqual([expect.stringMatching('^warning: cannot determine')]);
   });
 
   it('counts the nodes of all documents together', () => {
@@ -291,9 +291,7 @@ describe('addresses', () => {
   });
 
   it('meet a route of the host', () => {
-    expect(judged(routes('172.30.7.128/25'), aWanted({ subnet }))[0]).toMatch(
-      /^trouble: .*a route of the host, through eth1/,
-    );
+    expect(judged(routes('172.30.7.128/25'), aWanted({ subnet }))[0]).toMatch(/^trouble: .*a host route via eth1/);
   });
 
   it("meet another document's", () => {
@@ -316,7 +314,7 @@ describe('addresses', () => {
 
   it('of overlay networks warn', () => {
     expect(judged(routes('10.200.4.0/24'), aWanted())[0]).toMatch(
-      /^warning: overlay networks are made from 10.200.0.0\/16, which overlaps/,
+      /^warning: overlay networks are allocated from 10.200.0.0\/16, which overlaps/,
     );
   });
 
@@ -332,14 +330,14 @@ describe('published ports', () => {
   const publish = ['127.0.0.1:8080:80'];
 
   it.each([
-    ['a container', { published }, /^trouble: port 8080 is taken by the container web/],
+    ['a container', { published }, /^trouble: port 8080 is already used by the container web/],
     [
       'a program',
       { host: aHost({ listening: [{ address: '0.0.0.0', port: 8080 }] }) },
-      /^trouble: port 8080 is taken by a program/,
+      /^trouble: port 8080 is already used by a process/,
     ],
     ['a program on another address', { host: aHost({ listening: [{ address: '192.0.2.7', port: 8080 }] }) }, /^ok: /],
-    ['nobody, or a program that cannot be seen', { host: null }, /^warning: .*skep cannot tell/],
+    ['nobody, or a program that cannot be seen', { host: null }, /^warning: .*skep cannot determine/],
     [
       "the cluster's own forwarder",
       {
@@ -355,8 +353,8 @@ describe('published ports', () => {
 
   it('asked for by two documents', () => {
     expect(judged({}, aWanted({ publish }), aWanted({ publish: ['8080:81'] }, { cluster: 'other' }))).toEqual([
-      expect.stringContaining('taken by the document of other'),
-      expect.stringContaining('taken by the document of demo'),
+      expect.stringContaining('already used by the spec of other'),
+      expect.stringContaining('already used by the spec of demo'),
     ]);
   });
 
@@ -382,8 +380,8 @@ describe('what lies around skep', () => {
   it('warns where a program is missing that only some commands need', () => {
     expect(judged({})).toEqual(['docker-client ok: Docker 28', 'git ok: git 2']);
     expect(judged({ dockerClient: null, git: null })).toEqual([
-      'docker-client warning: no docker program on the PATH',
-      'git warning: no git program on the PATH',
+      'docker-client warning: docker not found on the PATH',
+      'git warning: git not found on the PATH',
     ]);
   });
 
@@ -393,8 +391,8 @@ describe('what lies around skep', () => {
       'Docker version 20.10.24, build 297e128',
       'trouble: Docker version 20.10.24, build 297e128: no stack can be deployed',
     ],
-    [null, 'trouble: no docker program on the PATH: no stack can be deployed'],
-    ['Docker dev', 'warning: Docker dev: cannot tell whether this version can deploy stacks'],
+    [null, 'trouble: docker not found on the PATH: no stack can be deployed'],
+    ['Docker dev', 'warning: Docker dev: cannot determine whether this version can deploy stacks'],
     [{ failure: 'docker --version timed out' }, 'warning: not checked: docker --version timed out'],
   ])('says whether docker client %s can deploy stacks', (dockerClient, said) => {
     expect(judged({ dockerClient }, true)[0]).toBe(`docker-client ${said}`);

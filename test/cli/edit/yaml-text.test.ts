@@ -94,7 +94,7 @@ describe('setting a value', () => {
   });
 
   it('names the pools when there is no such pool', () => {
-    expect(() => change('shop', 'workers.wbe.count', 5)).toThrow('there is no wbe (there: web, db)');
+    expect(() => change('shop', 'workers.wbe.count', 5)).toThrow('there is no wbe (available: web, db)');
   });
 
   it('quotes what would be read as something else', () => {
@@ -106,7 +106,7 @@ describe('setting a value', () => {
 
   it('takes values as YAML and refuses another name', () => {
     expect(parseChanges([{ path: 'a', value: '["8080:80"]' }])).toEqual([{ path: 'a', value: ['8080:80'] }]);
-    expect(() => parseChanges([{ path: 'metadata.name', value: 'b' }])).toThrow('the first word after create');
+    expect(() => parseChanges([{ path: 'metadata.name', value: 'b' }])).toThrow('the first argument of create');
   });
 });
 
@@ -148,7 +148,7 @@ spec:
 
   it.each(['workers.web.count', 'workers.mail.nodeLabels.tier', 'workers.web.nodeLabels'])(
     'is refused in a sentence where others would change with it: %s',
-    (path) => expect(() => set(path, path.endsWith('Labels') ? {} : 'x')).toThrow('write it out there first'),
+    (path) => expect(() => set(path, path.endsWith('Labels') ? {} : 'x')).toThrow('expand the alias first'),
   );
 });
 
@@ -164,7 +164,7 @@ describe('what is written anew', () => {
     const text = 'metadata: {name: a}\nspec:\n  rollout:\n  paused: true\n';
     const set = (path: string) => changeText(text, 'a', [{ path, value: '5m' }]).text;
     expect(set('rollout.drainTimeout')).toContain('  rollout:\n    drainTimeout: 5m\n');
-    expect(() => set('paused.x')).toThrow('the key above it has a single value');
+    expect(() => set('paused.x')).toThrow('its parent key has a scalar value');
   });
 
   it('keeps the line ends of Windows', () => {

@@ -41,7 +41,7 @@ describe('lines where there is no terminal', () => {
     expect(describeChanges(null, fleet(simulated), false)).toEqual([
       'demo (simulated)  Ready  3 of 3 nodes ready: everything is as declared.',
     ]);
-    expect(describeChanges(fleet(simulated), fleet(), false)).toEqual(['demo  its status file is gone']);
+    expect(describeChanges(fleet(simulated), fleet(), false)).toEqual(['demo  status file removed']);
   });
 
   it('are written with the time as files change', async () => {

@@ -39,15 +39,19 @@ it('the operator says which are lost; nothing is said to be removed from them', 
   const proposal = propose('m2', 'm3');
   expect(proposal).toMatchObject({ recovery: { how: 'survivor', survivor: 'm1', removes: ['m2', 'm3'] } });
   const steps = 'steps' in proposal && proposal.steps.join();
-  expect(steps).not.toContain('removed');
+  expect(steps).not.toMatch(/removed|deletes/);
   expect(steps).toContain('m1 becomes the only manager');
-  expect(steps).toContain('the tasks on it start again');
+  expect(steps).toContain('the tasks on it restart');
 });
 
 it('one that answers is not lost, nor is one that is no manager', () => {
-  expect(propose('w1')).toMatchObject({ refusal: expect.stringContaining('w1 is not another manager of demo') });
+  expect(propose('w1')).toMatchObject({
+    refusal: expect.stringContaining('w1 is not one of the other managers of demo'),
+  });
   const back = { ...seen, infrastructure: view };
-  expect(proposeSurvivor(back, 'm1', false, ['m2'])).toMatchObject({ refusal: expect.stringContaining('m2 answers') });
+  expect(proposeSurvivor(back, 'm1', false, ['m2'])).toMatchObject({
+    refusal: expect.stringContaining('m2 is reachable'),
+  });
 });
 
 it('when the one that went on alone is lost too, the swarm goes on with one that was given up before and is back', () => {
@@ -63,13 +67,13 @@ it('when the one that went on alone is lost too, the swarm goes on with one that
     recovery: { how: 'survivor', survivor: 'm2', removes: ['m1'] },
     steps: expect.arrayContaining([
       expect.stringContaining('skep starts m2, which was given up as lost'),
-      expect.stringContaining('m3 leaves the swarm as it knew it'),
+      expect.stringContaining('m3 leaves its old swarm'),
     ]),
   });
   expect(proposeSurvivor(later, 'm3', false, ['m1', 'm2'])).toMatchObject({ recovery: { survivor: 'm3' } });
   const away = { ...later, infrastructure: { ...view, machines } };
   expect(proposeSurvivor(away, undefined, false, ['m1'])).toMatchObject({
-    refusal: expect.stringContaining('m2 and m3 may still have the swarm as it was before: start one of them'),
+    refusal: expect.stringContaining('m2 and m3 may still have an earlier swarm state: start one of them'),
   });
 });
 
@@ -90,7 +94,7 @@ it('a swarm that was given up whole is not said to have never been there', () =>
   expect(said(given)).toContain(
     'skep takes the old one back when one of m1, m2, m3 answers with it. m1: it was given up',
   );
-  expect(said({ ...given, record: { ...seen.record, swarmId: null } })).toContain('it never had a swarm');
+  expect(said({ ...given, record: { ...seen.record, swarmId: null } })).toContain('the cluster never had a swarm');
 });
 
 it('nobody is told to remove a server whose disk holds the swarm', () => {
@@ -107,7 +111,7 @@ it('elsewhere machines are removed instead', () => {
   const { record, machines } = aSituation({ managers: 3 }, { managers: 3 });
   const infrastructure = { ...view, machines: machines.map((m, i) => (i === 0 ? m : { ...m, engine: null })) };
   const proposal = proposeSurvivor({ record, infrastructure, swarm: silent.swarm }, undefined, false, ['m2']);
-  expect(proposal).toMatchObject({ refusal: expect.stringContaining('--lost is only for servers of your own') });
+  expect(proposal).toMatchObject({ refusal: expect.stringContaining('--lost applies only to your own servers') });
 });
 
 describe('a server whose silence is no sign of a loss', () => {
@@ -125,12 +129,12 @@ describe('a server whose silence is no sign of a loss', () => {
   });
 
   it.each<[UnreachableCause | undefined, string]>([
-    [{ kind: 'login-refused' }, 'make the login to m3 work again'],
+    [{ kind: 'login-refused' }, 'restore SSH access to m3'],
     [{ kind: 'host-key-changed' }, 'skep trust demo m3'],
     [{ kind: 'connection-refused' }, 'start sshd on m3'],
     [{ kind: 'no-way', through: 'ops@b' }, 'start ops@b, or name another server'],
     [{ kind: 'docker-silent' }, 'start Docker on m3'],
-    [{ kind: 'ssh-not-started' }, 'correct what ssh says about m3'],
+    [{ kind: 'ssh-not-started' }, 'fix the ssh error for m3'],
     [undefined, 'restart m3'],
   ])('%j: nobody is told to give it up', (silence, cure) => {
     const proposal = proposeSurvivor(with3(silence), undefined, false);
@@ -149,7 +153,7 @@ describe('a server whose silence is no sign of a loss', () => {
     ['no-answer', []],
   ])('%s, given up all the same: it is confirmed by name, or refused', (kind, doubts) => {
     const proposal = proposeSurvivor(with3({ kind }), undefined, false, ['m2', 'm3']);
-    if (doubts === null) expect(proposal).toMatchObject({ refusal: expect.stringContaining('switch it off') });
+    if (doubts === null) expect(proposal).toMatchObject({ refusal: expect.stringContaining('power it off') });
     else expect('doubts' in proposal && proposal.doubts.map(({ machine }) => machine)).toEqual(doubts);
   });
 
@@ -160,7 +164,7 @@ describe('a server whose silence is no sign of a loss', () => {
     const none = { ...seen, infrastructure: { ...view, machines } };
     expect(proposeSurvivor(none, undefined, false, ['m1', 'm2', 'm3'])).toMatchObject({
       refusal: expect.stringMatching(
-        /^no manager answers: skep cannot log in to m1, m2, m3. First make the login to m1, m2, m3 work again, .* Only if/,
+        /^no manager answers: skep cannot log in to m1, m2, m3. First restore SSH access to m1, m2, m3, .* Only if/,
       ),
     });
   });

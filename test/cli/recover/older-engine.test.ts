@@ -19,7 +19,7 @@ it('who restores a backup into an older Docker than it is from hears it, with a 
     return olderEngineWarning({ record: its, infrastructure: infrastructure.value, swarm }, machine, made);
   };
   expect(told('99.1.0')).toBe(
-    `The backup is from Docker 99.1.0, and ${taker.id} has ${has}, which may not read all of it. To be safe, install Docker 99.1.0 on ${taker.id} first.`,
+    `The backup was created with Docker 99.1.0, but ${taker.id} has ${has}, which may not read all of it. To be safe, install Docker 99.1.0 on ${taker.id} first.`,
   );
   expect(told('99.1.0', 'local', 'demo-managers-new' as never)).toContain(
     'declare an engine or image with Docker 99.1.0 first',

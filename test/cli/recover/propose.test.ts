@@ -33,7 +33,7 @@ describe('a survivor with autolock', () => {
 
   it('needs its unlock key, and on AWS, where that is of no use, the others', () => {
     expect(refusal('local')).toContain('--unlock-key-file FILE');
-    expect(refusal('aws')).toMatch(/^autolock is on, .* the swarm is back only when enough managers are/);
+    expect(refusal('aws')).toMatch(/^autolock is on, .* the swarm recovers only when a quorum of managers returns/);
     expect(refusal('aws')).not.toContain('--unlock-key-file');
   });
 });

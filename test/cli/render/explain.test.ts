@@ -33,8 +33,8 @@ it('a stack that is not well has its cure, and not everything is as declared', (
   expect(text).toContain(
     'demo: Stack held, 3 of 3 nodes ready.\nstack hand is held: others deployed it (and 1 more problem).',
   );
-  expect(text).toContain('  * agree to what stack hand waits for: skep confirm demo --change a1b2');
-  expect(text).toContain('  * try stack shop once more: skep retry demo');
+  expect(text).toContain('  * approve the held change to stack hand: skep confirm demo --change a1b2');
+  expect(text).toContain('  * retry stack shop: skep retry demo');
 });
 
 it('the tree does not repeat as stalled what it says first', () => {

@@ -79,7 +79,7 @@ describe('the tree', () => {
         .split('\n')
         .slice(-2),
     ).toEqual([
-      '├─ last: restarted m2, and 2 more before (its kernel waits for a restart), 2h ago',
+      '├─ last: restarted m2, and 2 more earlier (its kernel waits for a restart), 2h ago',
       '└─ next: backups in 1h; maintenance window opens in 1d1h',
     ]);
     expect(draw(fleetOf([aStatus('shop', { ...cared, phase: 'Degraded' })]), 120)).not.toContain('last:');
@@ -195,7 +195,7 @@ describe('the tree', () => {
     expect(draw(fleet, 80)).toMatchInlineSnapshot(`
       "! no controller is running  last seen 2m ago; start one: skep run
       ✗ a.yaml:3:5: unknown key "cuont"
-      ✗ two documents are called twin: a.yaml:1, b.yaml:1  neither is in force
+      ✗ two cluster specs are called twin: a.yaml:1, b.yaml:1  neither is applied
       ! deletion of old is held  nobody confirmed
       └─ release: skep confirm old
       ? x.json: no JSON"

@@ -72,21 +72,21 @@ describe('what a step costs', () => {
       '  1. drains demo-web-x1y2  (web: 2 declared, 3 there)',
       '     → after 30s, takes about 12s, shop blinks',
       '  2. promotes demo-web-x1y2  (3 managers declared, 3 there)',
-      '     → margin 1 after it',
+      '     → manager fault tolerance 1 afterwards',
       '  3. drains demo-web-x1y2  (web: 2 declared, 3 there)',
     ]);
   });
 
   it('is summed up beneath, with the time without tolerance', () => {
     const lines = text(planned([[promote]], { withoutToleranceMs: 64_000 }));
-    expect(lines).toContain('  in all about 2m41s, estimated from earlier steps in this cluster');
-    expect(lines).toContain('  1m4s of it without tolerance: if a manager fails then, the quorum is lost');
+    expect(lines).toContain('  about 2m41s in total, estimated from earlier steps in this cluster');
+    expect(lines).toContain('  1m4s of that without fault tolerance: if a manager fails then, quorum is lost');
   });
 
   it('is said to be more when the forecast is cut, and to be a guess when nothing was seen', () => {
     const lines = text(planned([[promote]], { basis: 'defaults' }, true));
     expect(lines).toContain('  Forecast, 1 batch and more:');
-    expect(lines).toContain('  in all more than 2m41s, estimated from defaults: no earlier steps are known');
+    expect(lines).toContain('  more than 2m41s in total, estimated from defaults: no earlier steps are known');
   });
 
   it.each([40, 80, 200])('fits into %i columns, however many services blink', (width) => {
@@ -103,24 +103,24 @@ describe('what a step costs', () => {
     const forecast = [note, step, note, step];
     const file = aStatus('demo', { plan: { digest: 'd', nextBatch: [note, step], road: forecast, estimate } });
     const lines = explainText(file, { now: 0, alive: true }, 80, noPaint);
-    expect(lines).toContain('  * in all about 2m41s, estimated from earlier steps in this cluster');
+    expect(lines).toContain('  * about 2m41s in total, estimated from earlier steps in this cluster');
     expect(lines).toContain('  * then 1 more (skep plan shows all)');
     expect(lines.join()).not.toContain('write the record');
-    expect(lines).toContain('  * 2s of it without tolerance: if a manager fails then, the quorum is lost');
+    expect(lines).toContain('  * 2s of that without fault tolerance: if a manager fails then, quorum is lost');
   });
 
   it('is code in markdown, so that the name of a service is no markup', () => {
     const plan = planned([[drain({ blinks: ['<b>`'] })]], { withoutToleranceMs: 2_000 });
     const lines = planMarkdown([plan]);
     expect(lines).toContain('   → `` <b>` blinks ``  ');
-    expect(lines).toContain('* in all about 2m41s, estimated from earlier steps in this cluster');
+    expect(lines).toContain('* about 2m41s in total, estimated from earlier steps in this cluster');
   });
 
   it.each([
     [30, 20, '### skep plan', '`web-29`', '<details>'],
-    [60, 80, 'the steps are left out', '`web-59`', 'Forecast: 80 batches'],
-    [500, 1, 'each cluster has one line', '* `web-499`', ': 0 to make, 1 to change'],
-    [2_000, 1, 'only names are left', '`web-0`, `web-1`', '`web-1999`'],
+    [60, 80, 'the steps are omitted', '`web-59`', 'Forecast: 80 batches'],
+    [500, 1, 'each cluster has one line', '* `web-499`', ': 0 to create, 1 to change'],
+    [2_000, 1, 'only cluster names are listed', '`web-0`, `web-1`', '`web-1999`'],
   ])('fits into a comment: %s clusters with %s batches, %s', (clusters, batches, ...said) => {
     const forecast = Array.from({ length: batches }, (_, i) => [drain({ blinks: [`service-${i}`] })]);
     const plans = Array.from({ length: clusters }, (_, i) => ({ ...planned(forecast), name: `web-${i}` }));

@@ -143,14 +143,14 @@ describe('skep docker', () => {
     await putStatus(bench.dir, aStatus('sim', { provider: 'simulated', simulated: true }));
     expect(await bench.run('docker', 'sim', '--', 'ps')).toBe(1);
     expect(await bench.run('docker', 'nobody', '--', 'ps')).toBe(2);
-    expect(bench.stderr.text()).toContain('sim is simulated: there is no engine to talk to.');
+    expect(bench.stderr.text()).toContain('sim is simulated: there is no engine to connect to.');
   });
 
   it('says when there is no docker client', async () => {
     const bench = await benchWithDocker(nobody);
     Object.assign(bench.context, { env: { PATH: bench.dir } });
     expect(await bench.run('docker', 'demo', '--', 'ps')).toBe(1);
-    expect(bench.stderr.text()).toContain('There is no docker program on the PATH');
+    expect(bench.stderr.text()).toContain('There is no docker binary on the PATH');
   });
 });
 
@@ -190,7 +190,7 @@ describe('skep connect', () => {
     const bench = await benchWithDocker(nobody);
     await writeFile(join(bench.dir, 'skep-demo'), '[{"Metadata":{"Description":"mine"},"Endpoints":{}}]');
     expect(await bench.run('connect', 'demo')).toBe(1);
-    expect(bench.stderr.text()).toContain('exists, and skep did not make it');
+    expect(bench.stderr.text()).toContain('already exists and was not created by skep');
     await writeFile(join(bench.dir, 'skep-demo'), '');
     const { rm } = await import('node:fs/promises');
     await rm(join(bench.dir, 'skep-demo'));

@@ -49,7 +49,7 @@ describe('skep wait --well-for', () => {
   it('ends when the cluster was Ready for that long, and not before', async () => {
     const { code, afterMinutes, said } = await waitThrough(() => aStatus(), ['demo', '--well-for', '4m']);
     expect([code, afterMinutes]).toEqual([0, 4]);
-    expect(said).toContain('is Ready, and has to stay so for 4m from now on');
+    expect(said).toContain('is Ready, and must remain so for the next 4m');
   });
 
   it('fails when trouble comes that lasts, with its reason', async () => {
@@ -75,7 +75,7 @@ describe('skep wait --well-for', () => {
   it('takes the silence of a controller that has ended for no good news', async () => {
     const { code, said } = await waitThrough(() => aStatus(), ['demo', '--well-for', '4m', '--timeout', '30s'], 1);
     expect(code).toBe(1);
-    expect(said).toContain('no controller runs, so nobody knows whether it is still well');
+    expect(said).toContain('no controller is running, so nobody knows whether the cluster is still healthy');
   });
 
   it('counts no time in which skep could not look', async () => {
@@ -97,7 +97,7 @@ describe('skep wait --well-for', () => {
     };
     const { code, afterMinutes, said } = await follow(bench, live, ['--file', 'clusters', '--well-for', '30m']);
     expect([code, afterMinutes]).toEqual([1, 1]);
-    expect(said).toContain('its files have changed since');
+    expect(said).toContain('the files have changed since');
   });
 
   it('fails with the first of several clusters, and says nothing of the others', async () => {
